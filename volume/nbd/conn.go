@@ -18,6 +18,8 @@ import (
 // conn is a client's connection.
 type conn struct {
 	*server
+	*export            // what the client has chosen; the disk until then
+	opened     *export // the snapshot that is open, or nil
 	net        net.Conn
 	in         *bufio.Reader      // used by the worker whose turn it is
 	ctx        context.Context    //nolint:containedctx // the connection's
@@ -25,7 +27,8 @@ type conn struct {
 	running    sync.WaitGroup     // workers
 	number     uint64             // in the order in which connections were accepted
 	structured bool               // replies to READ are; Linux does not ask for it
-	allocation bool               // the client may ask which parts hold data
+	contexts   []string           // what the client may ask of parts; the ID of the first is 1
+	contextsOf string             // the export that they were chosen for
 
 	turn    chan struct{} // to read the next request; capacity 1
 	unread  *request      // was read by the worker before; used by the worker whose turn it is
@@ -48,7 +51,7 @@ const (
 )
 
 func newConn(s *server, accepted net.Conn) *conn {
-	c := &conn{server: s, net: accepted, in: bufio.NewReaderSize(accepted, 64<<10), turn: make(chan struct{}, 1)}
+	c := &conn{server: s, export: s.live, net: accepted, in: bufio.NewReaderSize(accepted, 64<<10), turn: make(chan struct{}, 1)}
 	c.out.init(accepted)
 	return c
 }
@@ -336,11 +339,13 @@ func (c *conn) check(r *request) Code {
 		return ErrInvalid
 	case r.command == cmdFlush:
 		return OK
+	case c.snapshot != nil && (r.command == cmdWrite || r.command == cmdTrim || r.command == cmdWriteZeroes):
+		return ErrPermission
 	case r.command == cmdRead && (outside || r.length > MaxPayload), r.command == cmdTrim && outside:
 		return ErrInvalid
 	case r.command == cmdRead, r.command == cmdTrim:
 		return OK
-	case r.command == cmdBlockStatus && c.allocation && !outside && r.length > 0:
+	case r.command == cmdBlockStatus && len(c.contexts) > 0 && !outside && r.length > 0:
 		return OK
 	case r.command == cmdWrite || r.command == cmdWriteZeroes:
 		if outside {

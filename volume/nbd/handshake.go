@@ -10,7 +10,7 @@ import (
 // errDone means that the client has left during the handshake.
 var errDone = errors.New("the client has ended the negotiation")
 
-// handshake negotiates until the client has chosen the disk.
+// handshake negotiates until the client has chosen an export.
 func (c *conn) handshake() error {
 	hello := binary.BigEndian.AppendUint64(nil, magicServer)
 	hello = binary.BigEndian.AppendUint64(hello, magicOption)
@@ -49,18 +49,20 @@ func (c *conn) handshake() error {
 	}
 }
 
-// option answers an option, and reports whether the client has chosen the disk.
+// option answers an option, and reports whether the client has chosen an export.
 func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, err error) {
 	switch option {
 	case optExportName:
-		if !c.isName(data) {
-			return false, fmt.Errorf("the client asks for the export %.100q", data)
+		e, err := c.find(data)
+		if err != nil { // the option has no answer for that
+			return false, fmt.Errorf("the client asks for the export %.100q: %w", data, err)
 		}
-		reply := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, c.disk.Size()), exportFlags)
+		c.choose(e)
+		reply := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, e.disk.Size()), e.flags)
 		if !noZeroes {
 			reply = append(reply, make([]byte, 124)...)
 		}
-		_, err := c.net.Write(reply)
+		_, err = c.net.Write(reply)
 		return true, err
 	case optAbort:
 		return false, errors.Join(errDone, c.reply(option, repAck, nil))
@@ -68,11 +70,7 @@ func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, e
 		if len(data) > 0 {
 			return false, c.reply(option, repErrInvalid, []byte("LIST has no data"))
 		}
-		name := c.opts.Name
-		if err := c.reply(option, repServer, append(binary.BigEndian.AppendUint32(nil, uint32(len(name))), name...)); err != nil {
-			return false, err
-		}
-		return false, c.reply(option, repAck, nil)
+		return false, c.list()
 	case optInfo, optGo:
 		return c.info(option, data)
 	case optStructured:
@@ -87,8 +85,15 @@ func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, e
 	return false, c.reply(option, repErrUnsup, []byte("this server does not support the option"))
 }
 
-// isName says whether the client means the disk: by its name, or by none.
-func (c *conn) isName(name []byte) bool { return len(name) == 0 || string(name) == c.opts.Name }
+// list answers LIST.
+func (c *conn) list() error {
+	var b []byte
+	for _, name := range append([]string{c.opts.Name}, c.snapshotNames()...) {
+		b = appendReply(b, optList, repServer, append(binary.BigEndian.AppendUint32(nil, uint32(len(name))), name...))
+	}
+	_, err := c.net.Write(appendReply(b, optList, repAck, nil))
+	return err
+}
 
 // info answers INFO and GO.
 func (c *conn) info(option uint32, data []byte) (chosen bool, err error) {
@@ -99,11 +104,15 @@ func (c *conn) info(option uint32, data []byte) (chosen bool, err error) {
 	if len(name) > maxName {
 		return false, c.reply(option, repErrTooBig, []byte("the name is too long"))
 	}
-	if !c.isName(name) {
-		return false, c.reply(option, repErrUnknown, []byte("there is no such export; this server has "+c.opts.Name))
+	e, err := c.find(name)
+	if err != nil {
+		return false, c.refuse(option, err)
 	}
-	export := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint16(nil, infoExport), c.disk.Size())
-	replies := [][]byte{binary.BigEndian.AppendUint16(export, exportFlags)}
+	if option == optGo {
+		c.choose(e)
+	}
+	export := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint16(nil, infoExport), e.disk.Size())
+	replies := [][]byte{binary.BigEndian.AppendUint16(export, e.flags)}
 	sizes := binary.BigEndian.AppendUint16(nil, infoBlockSize)
 	for _, size := range []uint32{minBlock, bestBlock, MaxPayload} {
 		sizes = binary.BigEndian.AppendUint32(sizes, size)
@@ -111,7 +120,7 @@ func (c *conn) info(option uint32, data []byte) (chosen bool, err error) {
 	replies = append(replies, sizes)
 	for ; len(asked) > 0; asked = asked[2:] {
 		if binary.BigEndian.Uint16(asked) == infoName {
-			replies = append(replies, append(binary.BigEndian.AppendUint16(nil, infoName), c.opts.Name...))
+			replies = append(replies, append(binary.BigEndian.AppendUint16(nil, infoName), e.name...))
 		}
 	}
 	for _, r := range replies {
@@ -137,10 +146,14 @@ func parseInfo(data []byte) (name, asked []byte, ok bool) {
 }
 
 func (c *conn) reply(option, kind uint32, data []byte) error {
-	b := binary.BigEndian.AppendUint64(nil, magicOptionReply)
+	_, err := c.net.Write(appendReply(nil, option, kind, data))
+	return err
+}
+
+func appendReply(b []byte, option, kind uint32, data []byte) []byte {
+	b = binary.BigEndian.AppendUint64(b, magicOptionReply)
 	b = binary.BigEndian.AppendUint32(b, option)
 	b = binary.BigEndian.AppendUint32(b, kind)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(data)))
-	_, err := c.net.Write(append(b, data...))
-	return err
+	return append(b, data...)
 }

@@ -762,22 +762,38 @@ func FuzzHandshake(f *testing.F) {
 	f.Add(append([]byte{0, 0, 0, 1}, "IHAVEOPT\x00\x00\x00\x01\x00\x00\x00\x02v1"...))
 	meta := queries("v1", contextName)
 	f.Add(append(append([]byte{0, 0, 0, 3}, "IHAVEOPT\x00\x00\x00\x08\x00\x00\x00\x00IHAVEOPT\x00\x00\x00\x0a\x00\x00\x00"+string(rune(len(meta)))...), meta...))
+	f.Add(options(option(optStructured, nil), option(optList, nil), option(optSetMeta, queries("v1@monday", contextName, changesContext+"sunday")),
+		option(optListMeta, queries("v1@sunday")), option(optInfo, infoRequest("v1@friday")), option(optGo, infoRequest("v1@monday", infoName))))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		ours, theirs := net.Pipe()
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			_, _ = io.Copy(io.Discard, theirs)
-		}()
-		go func() {
-			_, _ = theirs.Write(b)
-			_ = ours.SetReadDeadline(time.Now())
-		}()
-		c := newConn(&server{opts: Options{Name: "v1"}, disk: &memory{b: make([]byte, 4096)}, mapper: &mappedMemory{}}, ours)
+		all := week()
+		s := newServer(&mappedMemory{memory{b: make([]byte, 4096)}}, Options{Name: "v1", Code: codeOf, Snapshots: all})
+		c := s.add(t.Context(), &scripted{in: bytes.NewReader(b)})
 		_ = c.handshake()
-		_ = ours.Close()
-		<-done
+		c.closeSnapshot()
+		c.cancel()
+		if n := all.open.Load(); n != 0 {
+			t.Errorf("%d snapshots are still open", n)
+		}
 	})
+}
+
+// scripted is a connection whose client sends what it will, and reads nothing.
+type scripted struct {
+	net.Conn
+	in *bytes.Reader
+}
+
+func (s *scripted) Read(p []byte) (int, error)    { return s.in.Read(p) }
+func (*scripted) Write(p []byte) (int, error)     { return len(p), nil }
+func (*scripted) SetDeadline(time.Time) error     { return nil }
+func (*scripted) SetReadDeadline(time.Time) error { return nil }
+
+// options is what a client sends to negotiate.
+func options(each ...[]byte) []byte { return append([]byte{0, 0, 0, 3}, bytes.Join(each, nil)...) }
+
+func option(option uint32, data []byte) []byte {
+	b := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, magicOption), option)
+	return append(binary.BigEndian.AppendUint32(b, uint32(len(data))), data...)
 }
 
 // Linux reports a full disk as a broken one, and its file systems lose what they were writing. So its writes wait for space. Clients that

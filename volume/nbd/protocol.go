@@ -34,6 +34,7 @@ const (
 	repServer      = 2
 	repInfo        = 3
 	repMetaContext = 4
+	repIsError     = 1 << 31
 	repErrUnsup    = 1<<31 + 1
 	repErrInvalid  = 1<<31 + 3
 	repErrUnknown  = 1<<31 + 6
@@ -50,13 +51,15 @@ const (
 // Flags of an export.
 const (
 	flagHasFlags        = 1 << 0
+	flagReadOnly        = 1 << 1
 	flagSendFlush       = 1 << 2
 	flagSendFUA         = 1 << 3
 	flagSendTrim        = 1 << 5
 	flagSendWriteZeroes = 1 << 6
 	flagCanMultiConn    = 1 << 8
 
-	exportFlags = flagHasFlags | flagSendFlush | flagSendFUA | flagSendTrim | flagSendWriteZeroes | flagCanMultiConn
+	exportFlags   = flagHasFlags | flagSendFlush | flagSendFUA | flagSendTrim | flagSendWriteZeroes | flagCanMultiConn
+	snapshotFlags = flagHasFlags | flagReadOnly | flagCanMultiConn
 )
 
 // Commands.
@@ -77,17 +80,21 @@ const (
 	cmdOne    = 1 << 3
 )
 
-// Kinds and flags of chunks of structured replies, and states in base:allocation.
+// Kinds and flags of chunks of structured replies, and states in base:allocation and qemu:dirty-bitmap.
 const (
 	chunkDone = 1
 
-	chunkNone   = 0
-	chunkData   = 1
-	chunkStatus = 5
-	chunkError  = 1<<15 + 1
+	chunkNone    = 0
+	chunkData    = 1
+	chunkHole    = 2
+	chunkStatus  = 5
+	chunkIsError = 1 << 15
+	chunkError   = 1<<15 + 1
 
 	stateHole = 1
 	stateZero = 2
+
+	stateDirty = 1
 )
 
 // Code is an error number of the protocol.
@@ -96,6 +103,7 @@ type Code uint32
 // The error numbers.
 const (
 	OK             Code = 0
+	ErrPermission  Code = 1
 	ErrIO          Code = 5
 	ErrInvalid     Code = 22
 	ErrNoSpace     Code = 28

@@ -6,11 +6,9 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/semaphore"
-	"golang.org/x/sys/unix"
 )
 
 // Disk is what is served. Its methods return when the request is done.
@@ -55,10 +53,12 @@ type Started = Ticket
 type Options struct {
 	// Name is the export's name. Clients may also ask for the empty name.
 	Name string
-	// Code returns the error number for an error of the disk. With hangUp the connection ends without an answer, so
+	// Snapshots, unless nil, are exports, too: each has the disk's name, an @, and its own name.
+	Snapshots Snapshots
+	// Code returns the error number for an error of the disk or a snapshot. With hangUp the connection ends without an answer, so
 	// that the client reconnects and repeats its requests.
 	Code func(error) (code Code, hangUp bool)
-	// Memory limits the data of all running requests, in bytes; 64 MiB if zero.
+	// Memory limits the data of all running requests to the disk, in bytes; 64 MiB if zero. Those to snapshots get half as much, together.
 	Memory int64
 	Logger *slog.Logger // slog.Default() if nil
 
@@ -72,12 +72,9 @@ const (
 )
 
 type server struct {
-	opts   Options
-	disk   Disk
-	quick  Quick               // the disk, if it is one
-	mapper Mapper              // the same
-	reads  *semaphore.Weighted // memory for data
-	writes *semaphore.Weighted // the same: writes may wait for long
+	opts    Options
+	live    *export             // the disk
+	backups *semaphore.Weighted // memory for the data of snapshots
 
 	mu       sync.Mutex
 	conns    map[*conn]bool
@@ -97,9 +94,7 @@ func Serve(ctx context.Context, ln net.Listener, disk Disk, o Options) error {
 	if o.leaveTime == 0 {
 		o.leaveTime = leaveTime
 	}
-	s := &server{opts: o, disk: disk, reads: semaphore.NewWeighted(max(o.Memory/2, MaxPayload)), writes: semaphore.NewWeighted(max(o.Memory/2, MaxPayload)), conns: map[*conn]bool{}}
-	s.quick, _ = disk.(Quick)
-	s.mapper, _ = disk.(Mapper)
+	s := newServer(disk, o)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -131,6 +126,12 @@ func Serve(ctx context.Context, ln net.Listener, disk Disk, o Options) error {
 	}
 }
 
+func newServer(disk Disk, o Options) *server {
+	s := &server{opts: o, conns: map[*conn]bool{}}
+	s.live, s.backups = s.diskExport(disk), s.newMemory()
+	return s
+}
+
 // add numbers a connection: what an older one has been sent comes first.
 func (s *server) add(ctx context.Context, accepted net.Conn) *conn {
 	c := newConn(s, accepted)
@@ -152,50 +153,56 @@ func (s *server) serve(c *conn) {
 		defer s.mu.Unlock()
 		delete(s.conns, c)
 	}()
+	defer c.closeSnapshot()
 	_ = c.net.SetDeadline(time.Now().Add(negotiationTime))
 	if err := c.handshake(); err != nil {
 		if !errors.Is(err, errDone) && c.ctx.Err() == nil {
-			s.opts.Logger.Info("an NBD client did not choose the disk", "err", err)
+			s.opts.Logger.Info("an NBD client did not choose an export", "err", err)
 		}
 		return
 	}
 	_ = c.net.SetDeadline(time.Time{})
+	if c.snapshot == nil && !s.settle(c) {
+		return
+	}
 	n, ok := s.begin(c)
 	if !ok {
 		return
 	}
-	s.opts.Logger.Info("NBD client connected", "connections", n)
+	s.opts.Logger.Info("NBD client connected", "export", c.name, "connections", n)
 	c.serve()
 	s.mu.Lock()
 	s.serving--
 	n = s.serving
 	s.mu.Unlock()
-	s.opts.Logger.Info("NBD client disconnected", "connections", n, "why", c.reason())
+	s.opts.Logger.Info("NBD client disconnected", "export", c.name, "connections", n, "why", c.reason())
 }
 
-// begin waits for the older connections whose client has gone, until all that they were sent has taken effect, or never will. Then it
-// allows c its first request.
-func (s *server) begin(c *conn) (connections int, ok bool) {
+// settle waits for the older connections whose client has gone, until all that they were sent has taken effect, or never will.
+func (s *server) settle(c *conn) (ok bool) {
 	late := time.NewTimer(s.opts.leaveTime)
 	defer late.Stop()
 	for _, other := range s.leaving(c.number) {
 		select {
 		case <-other.ctx.Done():
 		case <-c.ctx.Done():
-			return 0, false
+			return false
 		case <-late.C:
 			late.Reset(0) // for the others
 			s.mu.Lock()   // it has begun, or never will
 			other.end(errors.New("the client has gone"))
 			s.mu.Unlock()
 		}
-		if _, ok := s.disk.(Settler); !ok {
+		if _, ok := c.disk.(Settler); !ok {
 			other.running.Wait()
 		}
 	}
-	if d, ok := s.disk.(Settler); ok && d.Settle(c.ctx) != nil {
-		return 0, false
-	}
+	d, ok := c.disk.(Settler)
+	return !ok || d.Settle(c.ctx) == nil
+}
+
+// begin allows a connection its first request.
+func (s *server) begin(c *conn) (connections int, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c.ctx.Err() != nil {
@@ -207,34 +214,15 @@ func (s *server) begin(c *conn) (connections int, ok bool) {
 	return s.serving, true
 }
 
-// leaving returns the connections before a number whose client has gone.
+// leaving returns the connections to the disk before a number whose client has gone.
 func (s *server) leaving(number uint64) []*conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var gone []*conn
 	for c := range s.conns {
-		if c.number < number && hungUp(c.net) {
+		if c.number < number && c.snapshot == nil && hungUp(c.net) {
 			gone = append(gone, c)
 		}
 	}
 	return gone
-}
-
-// hungUp reports whether the peer has closed its end, even if there are data to read.
-func hungUp(c net.Conn) bool {
-	sc, ok := c.(syscall.Conn)
-	if !ok {
-		return false
-	}
-	raw, err := sc.SyscallConn()
-	if err != nil {
-		return true
-	}
-	gone := false
-	err = raw.Control(func(fd uintptr) {
-		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		n, err := unix.Poll(fds, 0)
-		gone = err == nil && n > 0
-	})
-	return gone || err != nil
 }

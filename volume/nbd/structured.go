@@ -3,10 +3,11 @@ package nbd
 import (
 	"context"
 	"encoding/binary"
+	"strings"
 )
 
-// A client that negotiates structured replies can ask which parts of the disk hold data, in the context base:allocation. So a copy of a
-// disk leaves its holes out.
+// A client that negotiates structured replies can ask for the state of parts, in the contexts that it has chosen. So a copy of a disk leaves
+// its holes out, or what has not changed.
 
 // Mapper is a Disk that knows which of its parts hold data.
 type Mapper interface {
@@ -14,123 +15,102 @@ type Mapper interface {
 	Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error
 }
 
-const (
-	contextName = "base:allocation"
-	contextID   = 1
-	maxParts    = 4096 // in an answer
-)
+const maxParts = 4096 // in an answer, of all contexts together
 
-// metaContext answers LIST_META_CONTEXT and SET_META_CONTEXT.
-func (c *conn) metaContext(option uint32, data []byte) error {
-	if option == optSetMeta {
-		c.allocation = false // also if this request is refused
-	}
-	name, queries, ok := parseQueries(data)
-	switch {
-	case !ok:
-		return c.reply(option, repErrInvalid, []byte("the option's lengths don't fit"))
-	case !c.structured:
-		return c.reply(option, repErrInvalid, []byte("structured replies have to be negotiated first"))
-	case !c.isName(name):
-		return c.reply(option, repErrUnknown, []byte("there is no such export; this server has "+c.opts.Name))
-	}
-	chosen := option == optListMeta && len(queries) == 0
-	for _, q := range queries {
-		chosen = chosen || q == contextName || option == optListMeta && q == "base:"
-	}
-	chosen = chosen && c.mapper != nil
-	id := uint32(0)
-	if option == optSetMeta {
-		c.allocation, id = chosen, contextID
-	}
-	if chosen {
-		if err := c.reply(option, repMetaContext, append(binary.BigEndian.AppendUint32(nil, id), contextName...)); err != nil {
-			return err
-		}
-	}
-	return c.reply(option, repAck, nil)
-}
-
-// parseQueries returns the export's name and the queries in the data of an option for contexts.
-func parseQueries(data []byte) (name []byte, queries []string, ok bool) {
-	text := func() (b []byte) {
-		if ok = len(data) >= 4; !ok {
-			return nil
-		}
-		n := uint64(binary.BigEndian.Uint32(data))
-		if ok = n <= uint64(len(data)-4); !ok {
-			return nil
-		}
-		b, data = data[4:4+n], data[4+n:]
-		return b
-	}
-	if name = text(); !ok || len(data) < 4 {
-		return nil, nil, false
-	}
-	n := binary.BigEndian.Uint32(data)
-	data = data[4:]
-	for ; n > 0; n-- {
-		q := text()
-		if !ok {
-			return nil, nil, false
-		}
-		queries = append(queries, string(q))
-	}
-	return name, queries, len(data) == 0
-}
-
-// blockStatus returns the payload of the answer to a BLOCK_STATUS.
+// blockStatus returns the answer to a BLOCK_STATUS: a chunk for each context.
 func (c *conn) blockStatus(r *request) ([]byte, error) {
-	most := maxParts
+	most := maxParts / len(c.contexts)
 	if r.flags&cmdOne != 0 {
 		most = 1
 	}
-	b := binary.BigEndian.AppendUint32(nil, contextID)
-	length, state, parts := uint32(0), uint32(0), 0
-	add := func() {
-		if length > 0 {
-			b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, length), state)
-			parts++
+	var b []byte
+	for i, name := range c.contexts {
+		head := len(b)
+		b = binary.BigEndian.AppendUint32(append(b, make([]byte, chunkSize)...), contextID+uint32(i))
+		var err error
+		if b, err = c.appendParts(b, name, r, most); err != nil {
+			return nil, err
 		}
+		flags := uint16(0)
+		if i == len(c.contexts)-1 {
+			flags = chunkDone
+		}
+		putChunk(b[head:], flags, chunkStatus, r.cookie, len(b)-head-chunkSize)
 	}
-	err := c.mapper.Allocation(c.ctx, r.off, uint64(r.length), func(n uint64, hole bool) bool {
-		next := uint32(0)
-		if hole {
-			next = stateHole | stateZero
-		}
-		if length > 0 && next == state {
-			length += uint32(n)
-			return true
-		}
-		add()
-		if length = 0; parts == most {
-			return false
-		}
-		length, state = uint32(n), next
-		return true
-	})
-	add()
-	return b, err
+	return b, nil
 }
 
-// sendChunk answers a READ or BLOCK_STATUS in one chunk.
+// appendParts appends the parts of a range in a context.
+func (c *conn) appendParts(b []byte, name string, r *request, most int) ([]byte, error) {
+	var err error
+	p := parts{b: b, left: most, marked: stateHole | stateZero}
+	if older, ok := strings.CutPrefix(name, changesContext); ok {
+		p.marked = stateDirty
+		err = c.snapshot.Changes(c.ctx, older, r.off, uint64(r.length), p.visit)
+	} else {
+		err = c.mapper.Allocation(c.ctx, r.off, uint64(r.length), p.visit)
+	}
+	p.add()
+	return p.b, err
+}
+
+// parts encodes parts of a range: neighbours with the same state as one.
+type parts struct {
+	b             []byte
+	left          int    // how many may follow
+	marked        uint32 // the state of a part that is a hole, or has changed
+	length, state uint32 // of the last part, which is not in b yet
+}
+
+func (p *parts) visit(n uint64, is bool) bool {
+	next := uint32(0)
+	if is {
+		next = p.marked
+	}
+	if p.length > 0 && next == p.state {
+		p.length += uint32(n)
+		return true
+	}
+	p.add()
+	if p.left == 0 {
+		return false
+	}
+	p.length, p.state = uint32(n), next
+	return true
+}
+
+func (p *parts) add() {
+	if p.length > 0 {
+		p.b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(p.b, p.length), p.state)
+		p.left--
+	}
+	p.length = 0
+}
+
+// sendChunk answers a READ or BLOCK_STATUS. All but the second have one chunk.
 func (c *conn) sendChunk(r *request, code Code, more bool) error {
+	if r.command == cmdBlockStatus && code == OK {
+		return c.out.send(r.data[:chunkSize], r.data[chunkSize:], more)
+	}
 	var head [chunkSize + 8]byte
 	kind, own, data := uint16(chunkNone), 0, r.data // own is how many bytes of the payload are in head
 	switch {
 	case code != OK:
 		kind, own, data = chunkError, 6, nil
 		binary.BigEndian.PutUint32(head[chunkSize:], uint32(code))
-	case r.command == cmdBlockStatus:
-		kind = chunkStatus
 	case len(data) > 0:
 		kind, own = chunkData, 8
 		binary.BigEndian.PutUint64(head[chunkSize:], r.off)
 	}
-	binary.BigEndian.PutUint32(head[:], magicChunk)
-	binary.BigEndian.PutUint16(head[4:], chunkDone)
-	binary.BigEndian.PutUint16(head[6:], kind)
-	binary.BigEndian.PutUint64(head[8:], r.cookie)
-	binary.BigEndian.PutUint32(head[16:], uint32(own+len(data)))
+	putChunk(head[:], chunkDone, kind, r.cookie, own+len(data))
 	return c.out.send(head[:chunkSize+own], data, more)
+}
+
+// putChunk writes the head of a chunk.
+func putChunk(head []byte, flags, kind uint16, cookie uint64, length int) {
+	binary.BigEndian.PutUint32(head, magicChunk)
+	binary.BigEndian.PutUint16(head[4:], flags)
+	binary.BigEndian.PutUint16(head[6:], kind)
+	binary.BigEndian.PutUint64(head[8:], cookie)
+	binary.BigEndian.PutUint32(head[16:], uint32(length))
 }
