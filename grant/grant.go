@@ -173,7 +173,11 @@ func Sign(k Key, c Claims) (string, error) {
 	if err := c.Check(); err != nil {
 		return "", err
 	}
-	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, tokenClaims{Claims: c})
+	return sign(k, tokenClaims{Claims: c})
+}
+
+func sign(k Key, c jwt.Claims) (string, error) {
+	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, c)
 	t.Header["kid"] = k.id
 	token, err := t.SignedString(k.private)
 	if err != nil {
@@ -188,11 +192,22 @@ func Sign(k Key, c Claims) (string, error) {
 // Verify checks that one of the keys has signed the token, and returns its claims. The
 // error wraps ErrMalformed, ErrAlgorithm, ErrUnknownKey or ErrSignature.
 func Verify(token string, keys Keys) (Claims, error) {
-	if len(token) > MaxTokenBytes {
-		return Claims{}, fmt.Errorf("%w: the token has %d bytes, but the maximum is %d", ErrMalformed, len(token), MaxTokenBytes)
-	}
 	var c tokenClaims
-	t, err := parser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
+	if err := verify(token, keys, &c); err != nil {
+		return Claims{}, err
+	}
+	if err := c.Check(); err != nil {
+		return Claims{}, err
+	}
+	return c.Claims, nil
+}
+
+// verify checks the signature of a token, and decodes its claims into c, which it does not check.
+func verify(token string, keys Keys, c jwt.Claims) error {
+	if len(token) > MaxTokenBytes {
+		return fmt.Errorf("%w: the token has %d bytes, but the maximum is %d", ErrMalformed, len(token), MaxTokenBytes)
+	}
+	t, err := parser.ParseWithClaims(token, c, func(t *jwt.Token) (any, error) {
 		id, _ := t.Header["kid"].(string)
 		if public, ok := keys[id]; ok {
 			return public, nil
@@ -200,20 +215,14 @@ func Verify(token string, keys Keys) (Claims, error) {
 		return nil, fmt.Errorf("%w: %q", ErrUnknownKey, id)
 	})
 	switch {
-	case err == nil:
-	case errors.Is(err, ErrUnknownKey):
-		return Claims{}, err
+	case err == nil, errors.Is(err, ErrUnknownKey):
+		return err
 	case errors.Is(err, jwt.ErrTokenMalformed):
-		return Claims{}, fmt.Errorf("%w: %w", ErrMalformed, err)
+		return fmt.Errorf("%w: %w", ErrMalformed, err)
 	case t != nil && t.Header["alg"] != jwt.SigningMethodEdDSA.Alg():
-		return Claims{}, fmt.Errorf("%w: %.40q", ErrAlgorithm, t.Header["alg"])
-	default:
-		return Claims{}, fmt.Errorf("%w: %w", ErrSignature, err)
+		return fmt.Errorf("%w: %.40q", ErrAlgorithm, t.Header["alg"])
 	}
-	if err := c.Check(); err != nil {
-		return Claims{}, err
-	}
-	return c.Claims, nil
+	return fmt.Errorf("%w: %w", ErrSignature, err)
 }
 
 // parser is read-only once made.
