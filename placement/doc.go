@@ -16,6 +16,9 @@
 // A request can name daemons that already hold replicas of the log (Beside). Their
 // failure domains are then not used again.
 //
+// A request can also name daemons that it prefers. They are chosen unless they are more than a
+// tenth of their capacity fuller than others, so all daemons still fill up evenly.
+//
 // A daemon's failure domain is the value of its label "host", "rack" or "zone". In the
 // failure domain "daemon", each daemon is separate. A daemon without the label "host"
 // counts as a host of its own; agents set this label. A daemon without the label

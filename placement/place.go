@@ -11,6 +11,8 @@ const (
 	// maxMisses is how many consecutive draws may hit daemons that the request excludes. Then
 	// the picker lists all eligible daemons and draws from them.
 	maxMisses = 64
+	// maxFuller is by how much of its capacity a preferred daemon may be fuller than the one that would be chosen otherwise.
+	maxFuller = 0.1
 )
 
 // Place chooses daemons for the request. The error is a *RequestError if the request is
@@ -34,6 +36,7 @@ func (x *Index) Place(r Request, seed uint64) ([]string, error) {
 		if !ok {
 			return nil, x.explain(&r)
 		}
+		s = p.orPreferred(s)
 		d := &x.daemons[s]
 		dom, _ := domainOf(d, r.FailureDomain)
 		p.taken = append(p.taken, dom)
@@ -91,6 +94,20 @@ func (p *picker) next() (int, bool) {
 		p.eligible = p.index.eligible(p.req)
 	}
 	return p.drawEligible()
+}
+
+// orPreferred returns the least filled preferred daemon, or s if there is none or it is much fuller.
+func (p *picker) orPreferred(s int) int {
+	best := -1
+	for _, id := range p.req.Prefer {
+		if other, known := p.index.slot[id]; known && p.fits(other) {
+			best = p.lessFilled(best, other)
+		}
+	}
+	if best < 0 || fill(&p.index.daemons[best]) > fill(&p.index.daemons[s])+maxFuller {
+		return s
+	}
+	return best
 }
 
 // drawFromIndex draws from all daemons until enough candidates meet the request's rules. It

@@ -64,6 +64,8 @@ type Request struct {
 	// Beside lists the IDs of daemons that already hold replicas of the log. No daemon in
 	// their failure domains is chosen.
 	Beside []string
+	// Prefer lists the IDs of daemons that are chosen first, unless others are much less filled.
+	Prefer []string
 }
 
 // Rule is a placement rule that excludes a daemon or makes a request fail.
@@ -137,6 +139,8 @@ func (r Request) validate() error {
 		return &RequestError{"replicas", fmt.Sprintf("must be 1 to %d, not %d", MaxReplicas, r.Replicas)}
 	case r.ReplicaBytes < 0:
 		return &RequestError{"replica_size", "must not be negative"}
+	case len(r.Prefer) > MaxReplicas:
+		return &RequestError{"prefer", fmt.Sprintf("must list at most %d daemons, not %d", MaxReplicas, len(r.Prefer))}
 	case len(r.Beside) > MaxReplicas:
 		return &RequestError{"beside", fmt.Sprintf("must list at most %d daemons, not %d", MaxReplicas, len(r.Beside))}
 	}

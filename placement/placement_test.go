@@ -152,6 +152,7 @@ func TestBadRequests(t *testing.T) {
 		{"replica_size", Request{Replicas: 1, ReplicaBytes: -1}},
 		{"failure_domain", Request{Replicas: 1, FailureDomain: "planet"}},
 		{"beside", Request{Replicas: 1, Beside: make([]string, 8)}},
+		{"prefer", Request{Replicas: 1, Prefer: make([]string, 8)}},
 	} {
 		_, err := Place(nil, tc.req, 0)
 		var e *RequestError
@@ -226,6 +227,9 @@ func genRequest(t *rapid.T) Request {
 	}
 	if rapid.Bool().Draw(t, "is beside") {
 		r.Beside = rapid.SliceOfN(rapid.SampledFrom([]string{"d2", "d4", "d5", "d6"}), 1, 3).Draw(t, "beside")
+	}
+	if rapid.Bool().Draw(t, "prefers") {
+		r.Prefer = rapid.SliceOfN(rapid.SampledFrom([]string{"d1", "d4", "d7", "d8"}), 1, 3).Draw(t, "prefer")
 	}
 	if rapid.IntRange(0, 3).Draw(t, "select") == 0 {
 		r.Labels = map[string]string{"zone": "zone1"}
