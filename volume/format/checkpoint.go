@@ -51,13 +51,15 @@ func (p *Page) Decode(b []byte) error {
 //	32   u64  references to pages
 //	40   u64  objects
 //	48   u32  authors
-//	52   u32  snapshots, zero
+//	52   u32  snapshots; zero in version 1
 //	56   u64  the highest number of an object of kind p or m; zero in version 1
-//	64   in version 2 only: epoch and nonce of the last segment, u64 each, and 16 bytes of zeroes
+//	64   in version 2 only: epoch and nonce of the last segment, u64 each, u64 blocks of the disk that hold data if the objects don't say it,
+//	     and 8 bytes of zeroes
 //	     the references, u64 each
 //	     the objects: u64 reference of the first block, u64 number in its name, u32 author, u16 blocks,
 //	     u16 blocks alive. In version 2, bit 14 of blocks is set for an object of version 2, and bit 15 for one of kind m
 //	     the authors: UUID of the volume, u64 epoch, u64 nonce
+//	     the snapshots, see [Snapshot]
 type Checkpoint struct {
 	Version     uint32 // 1 if zero
 	Size        uint64
@@ -69,6 +71,8 @@ type Checkpoint struct {
 	Pages       []Ref    // one for each PageRefs blocks of the disk
 	Objects     []Object // in the order of First
 	Authors     []Author
+	Snapshots   []Snapshot // in the order of At
+	Used        uint64     // blocks of the disk that hold data; 0 if the table says so, which it does without snapshots and clones
 }
 
 // Author is a writer of objects: a volume in a term.
@@ -113,6 +117,9 @@ func (c *Checkpoint) Bytes() int64 {
 	n := checkpointFixed + len(c.Pages)*8 + len(c.Objects)*entrySize + len(c.Authors)*authorSize + TrailerSize
 	if c.Version == Version2 {
 		n += checkpointMore
+		for i := range c.Snapshots {
+			n += c.Snapshots[i].bytes()
+		}
 	}
 	return int64(n)
 }
@@ -128,11 +135,13 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 	le.PutUint64(b[32:], uint64(len(c.Pages)))
 	le.PutUint64(b[40:], uint64(len(c.Objects)))
 	le.PutUint32(b[48:], uint32(len(c.Authors)))
+	le.PutUint32(b[52:], uint32(len(c.Snapshots)))
 	if c.Version == Version2 {
 		le.PutUint64(b[56:], c.LastObject)
 		b = le.AppendUint64(b, c.LastTerm.Epoch)
 		b = le.AppendUint64(b, c.LastTerm.Nonce)
-		b = append(b, make([]byte, 16)...)
+		b = le.AppendUint64(b, c.Used)
+		b = le.AppendUint64(b, 0)
 	}
 	for _, r := range c.Pages {
 		b = le.AppendUint64(b, uint64(r))
@@ -148,6 +157,9 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 		b = append(b, a.Volume[:]...)
 		b = le.AppendUint64(b, a.Epoch)
 		b = le.AppendUint64(b, a.Nonce)
+	}
+	for i := range c.Snapshots {
+		b = c.Snapshots[i].append(b)
 	}
 	t.Version, t.Blocks, t.Extents, t.Content = c.Version, 0, 0, uint64(len(b))
 	return appendTrailer(b, &t, crc32c.Checksum(b))
@@ -185,25 +197,28 @@ func DecodeCheckpoint(b []byte, want Name) (*Checkpoint, error) {
 	}
 	le := binary.LittleEndian
 	c := &Checkpoint{Version: t.Version, Size: le.Uint64(b), Time: int64(le.Uint64(b[8:])), LastSegment: le.Uint64(b[16:]), Upto: le.Uint64(b[24:])}
-	pages, objects, authors := le.Uint64(b[32:]), le.Uint64(b[40:]), uint64(le.Uint32(b[48:]))
-	fixed, newer := checkpointFixed, le.Uint32(b[52:]) != 0
+	pages, objects, authors, snapshots := le.Uint64(b[32:]), le.Uint64(b[40:]), uint64(le.Uint32(b[48:])), uint64(le.Uint32(b[52:]))
+	fixed, newer := checkpointFixed, false
 	if c.LastObject = le.Uint64(b[56:]); t.Version == Version1 {
-		newer = newer || c.LastObject != 0
+		newer = snapshots != 0 || c.LastObject != 0
 	} else {
 		if fixed += checkpointMore; len(b) < fixed {
 			return bad("header")
 		}
 		c.LastTerm = Term{le.Uint64(b[64:]), le.Uint64(b[72:])}
-		newer = newer || le.Uint64(b[80:]) != 0 || le.Uint64(b[88:]) != 0
+		c.Used, newer = le.Uint64(b[80:]), le.Uint64(b[88:]) != 0
 	}
 	if newer {
 		return nil, fmt.Errorf("%w: checkpoint %s", ErrVersion, want)
 	}
 	left := uint64(len(b) - fixed)
-	if c.Size == 0 || c.Size > MaxSize || c.Size%BlockSize != 0 || pages != PagesOf(c.Size) || c.LastSegment > MaxNumber {
+	if !isSize(c.Size) || pages != PagesOf(c.Size) || c.LastSegment > MaxNumber {
 		return bad("header")
 	}
-	if objects > left/entrySize || authors > left/authorSize || pages*8+objects*entrySize+authors*authorSize != left {
+	if objects > left/entrySize || authors > left/authorSize || snapshots > MaxSnapshots {
+		return bad("length")
+	}
+	if end := pages*8 + objects*entrySize + authors*authorSize + snapshots*snapshotSize; end > left || end < left && snapshots == 0 {
 		return bad("length")
 	}
 	b = b[fixed:]
@@ -228,5 +243,25 @@ func DecodeCheckpoint(b []byte, want Name) (*Checkpoint, error) {
 		p := b[i*authorSize:]
 		c.Authors = append(c.Authors, Author{ID(p), Term{le.Uint64(p[16:]), le.Uint64(p[24:])}})
 	}
-	return c, nil
+	return c, c.decodeSnapshots(b[authors*authorSize:], snapshots, want)
+}
+
+func (c *Checkpoint) decodeSnapshots(b []byte, snapshots uint64, want Name) error {
+	if snapshots > 0 {
+		c.Snapshots = make([]Snapshot, 0, snapshots)
+	}
+	for ; snapshots > 0; snapshots-- {
+		s, err := decodeSnapshot(b)
+		if n := len(c.Snapshots); err == nil && n > 0 && s.At <= c.Snapshots[n-1].At {
+			err = ErrCorrupt
+		}
+		if err != nil {
+			return fmt.Errorf("%w: snapshots of checkpoint %s", err, want)
+		}
+		c.Snapshots, b = append(c.Snapshots, s), b[s.bytes():]
+	}
+	if len(b) > 0 {
+		return fmt.Errorf("%w: %d bytes behind checkpoint %s", ErrCorrupt, len(b), want)
+	}
+	return nil
 }

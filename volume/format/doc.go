@@ -25,17 +25,17 @@
 //
 // The metadata of a log record, 16 bytes:
 //
-//	0   u8   operation: 1 write, 2 zero, 3 head
+//	0   u8   operation: 1 write, 2 zero, 3 head, 4 change of a snapshot
 //	1   u8   zero
 //	2   u16  zero
 //	4   u32  length in bytes
 //	8   u64  offset in bytes
 //
 // A write has the data as its payload. A zero has no payload: its range reads as zeroes. A
-// head has no range; its payload says what in the store belongs to the disk:
+// head has no range, nor has the change of a snapshot, see [SnapshotChange]. A head's payload says what in the store belongs to the disk:
 //
 //	0    u32  magic "GVHD"
-//	4    u32  version
+//	4    u32  version; 3 is version 2 with changes of snapshots
 //	8    u64  size of the disk in bytes
 //	16   u64  upto: the store holds all records below this LSN
 //	24   u64  number of the last segment
@@ -45,7 +45,8 @@
 //	64   the stores' UUIDs, 16 bytes each
 //	     writers of the segments behind the checkpoint: u64 their first segment, u64 epoch,
 //	     u64 nonce
-//	     in version 2 only: epoch and nonce of the last segment, u64 each, and a u64 of zero
+//	     since version 2: epoch and nonce of the last segment, u64 each, and the u64 number of changes of snapshots, up to 128
+//	     these changes: u64 LSN after the record, u64 the last segment before it, u32 length, and the payload of the record
 //
 // Objects are named <volume UUID>/<kind>/<number>-<epoch>-<nonce>, the three as 16
 // hexadecimal digits. Epoch and nonce are those of the writer, so no name is used twice.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/pmemlog/crc32c"
@@ -27,6 +28,7 @@ func TestChange(t *testing.T) {
 		{Change{OpZero, 0, 1<<32 - 4096}, 0},
 		{Change{OpWrite, MaxSize - 4096, 4096}, 4096},
 		{Change{Op: OpHead}, 100},
+		{Change{Op: OpSnapshot}, 40},
 	} {
 		if got, err := DecodeChange(c.Encode(), c.payload); err != nil || got != c.Change {
 			t.Errorf("%+v: %+v, %v", c, got, err)
@@ -44,7 +46,8 @@ func TestChange(t *testing.T) {
 		{Change{OpZero, 1<<64 - 4096, 8192}, 0, ErrCorrupt},
 		{Change{OpZero, 0, 4096}, 4096, ErrCorrupt},
 		{Change{OpHead, 0, 4096}, 0, ErrCorrupt},
-		{Change{4, 0, 4096}, 4096, ErrVersion},
+		{Change{OpSnapshot, 0, 4096}, 0, ErrCorrupt},
+		{Change{5, 0, 4096}, 4096, ErrVersion},
 	} {
 		if got, err := DecodeChange(c.Encode(), c.payload); !errors.Is(err, c.want) {
 			t.Errorf("%+v: %+v, %v; want %v", c, got, err, c.want)
@@ -65,9 +68,20 @@ func someHead2() *Head {
 	return h
 }
 
+// someHead3 has changes of snapshots.
+func someHead3() *Head {
+	h := someHead2()
+	h.Records = []SnapshotRecord{{someSnapshotChange(), 128, 5}, {SnapshotChange{ID: ID{8}, Delete: true, Time: 7}, 640, 9}}
+	return h
+}
+
+func someSnapshotChange() SnapshotChange {
+	return SnapshotChange{ID: ID{7, 8, 9}, Name: "Monday_2026-12-21T07:00:00+01:00", Time: 1766300400000, Size: 1 << 30}
+}
+
 func TestHead(t *testing.T) {
 	t.Parallel()
-	for _, h := range []*Head{someHead(), someHead2()} {
+	for _, h := range []*Head{someHead(), someHead2(), someHead3()} {
 		testHead(t, h)
 	}
 }
@@ -94,7 +108,7 @@ func testHead(t *testing.T, h *Head) {
 		}
 	}
 	newer := slices.Clone(b)
-	newer[4] = 3
+	newer[4] = 4
 	if _, err := DecodeHead(newer); !errors.Is(err, ErrVersion) {
 		t.Errorf("a newer version: %v", err)
 	}
@@ -102,7 +116,10 @@ func testHead(t *testing.T, h *Head) {
 	for i := range uint64(MaxWriters) {
 		most.Writers = append(most.Writers, Writer{First: i + 1})
 	}
-	if b := most.Encode(); len(b) > 4096 {
+	for range MaxRecords {
+		most.Records = append(most.Records, SnapshotRecord{SnapshotChange: someSnapshotChange()})
+	}
+	if b := most.Encode(); len(b) > 16<<10 {
 		t.Errorf("the largest head has %d bytes", len(b))
 	}
 }
@@ -334,9 +351,34 @@ func someCheckpoint2() (*Checkpoint, Trailer) {
 	return c, t
 }
 
+// someCheckpoint3 has snapshots.
+func someCheckpoint3() (*Checkpoint, Trailer) {
+	c, t := someCheckpoint2()
+	c.Used = 5
+	c.Snapshots = []Snapshot{
+		{ID: ID{7}, Name: "a", At: 64, Time: 5, Size: 4096, Checkpoint: Number{1, term}, LastSegment: 1, LastObject: 2, RolledBack: 100, Alone: 9, Deleted: true},
+		{ID: ID{8}, Name: strings.Repeat("x", MaxSnapshotName), At: 640, Time: 6, Size: 5 << 20, Checkpoint: Number{2, term}, LastSegment: 2, LastObject: 7, Holders: []ID{{1}, {2}}},
+	}
+	return c, t
+}
+
+// Names are as people give them: days, times, words.
+func TestSnapshotName(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{
+		"monday": true, "2026-12-24T11:00:00+01:00": true, "Before_Upgrade.1": true, strings.Repeat("x", 63): true,
+		"": false, "-a": false, "a b": false, "a/b": false, "a@b": false, "ä": false, "a\n": false, strings.Repeat("x", 64): false,
+	} {
+		c := SnapshotChange{Name: name, Size: 4096}
+		if _, err := DecodeSnapshotChange(c.Encode()); IsSnapshotName(name) != want || (err == nil) != want {
+			t.Errorf("%q: %v, %v", name, IsSnapshotName(name), err)
+		}
+	}
+}
+
 func TestCheckpoint(t *testing.T) {
 	t.Parallel()
-	for _, some := range []func() (*Checkpoint, Trailer){someCheckpoint, someCheckpoint2} {
+	for _, some := range []func() (*Checkpoint, Trailer){someCheckpoint, someCheckpoint2, someCheckpoint3} {
 		c, trailer := some()
 		testCheckpoint(t, c, trailer)
 	}
@@ -388,14 +430,23 @@ func FuzzDecode(f *testing.F) {
 	f.Add(c2.Encode(at))
 	f.Add(someHead().Encode())
 	f.Add(someHead2().Encode())
+	f.Add(someHead3().Encode())
+	c3, _ := someCheckpoint3()
+	f.Add(c3.Encode(at))
+	change := someSnapshotChange()
+	f.Add(change.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if h, err := DecodeHead(b); err == nil && !bytes.Equal(h.Encode(), b) {
 			t.Errorf("a head that isn't read back: %+v", h)
+		}
+		if c, err := DecodeSnapshotChange(b); err == nil && !bytes.Equal(c.Encode(), b) {
+			t.Errorf("a change of a snapshot that isn't read back: %+v", c)
 		}
 		for _, name := range []Name{trailer.Name, merged.Name, at.Name} {
 			b := slices.Clone(b)
 			fixSums(b)
 			_, _, _ = DecodeTail(b, name)
+			_, _ = Verify(b, name)
 			if c, err := DecodeCheckpoint(b, name); err == nil {
 				if again, err := DecodeCheckpoint(c.Encode(Trailer{Name: name}), name); err != nil || !reflect.DeepEqual(c, again) {
 					t.Errorf("a checkpoint that isn't read back: %+v: %v", c, err)

@@ -47,6 +47,22 @@ func TestVersion1(t *testing.T) {
 	}
 }
 
+// The same for snapshots, which volumes of version 2 can have.
+func TestSnapshots(t *testing.T) {
+	t.Parallel()
+	change := someSnapshotChange()
+	if got, err := DecodeSnapshotChange(golden.Check(t, "snapshotchange.v2", change.Encode())); err != nil || got != change {
+		t.Errorf("change: %+v, %v", got, err)
+	}
+	if head, err := DecodeHead(golden.Check(t, "snapshothead.v2", someHead3().Encode())); err != nil || !reflect.DeepEqual(head, someHead3()) {
+		t.Errorf("head: %+v, %v", head, err)
+	}
+	c, at := someCheckpoint3()
+	if got, err := DecodeCheckpoint(golden.Check(t, "snapshotcheckpoint.v2", c.Encode(at)), at.Name); err != nil || !reflect.DeepEqual(got, c) {
+		t.Errorf("checkpoint: %+v, %v", got, err)
+	}
+}
+
 // The same for version 2. What is as in version 1 is not repeated.
 func TestVersion2(t *testing.T) {
 	t.Parallel()

@@ -9,10 +9,16 @@ const (
 	headMagic  = 0x44485647 // "GVHD"
 	headFixed  = 64
 	writerSize = 24
-	headEnd    = 24 // of version 2
+	headEnd    = 24 // since version 2
+	recordHead = 20 // of the change of a snapshot
+
+	// headSnapshots is the version of a head that names changes of snapshots.
+	headSnapshots = 3
 
 	// MaxStores is the maximum number of stores in a head.
 	MaxStores = 4
+	// MaxRecords is the maximum number of changes of snapshots in a head.
+	MaxRecords = 128
 	// MaxWriters is the maximum number of writers in a head: of the segments behind its
 	// checkpoint.
 	MaxWriters = 32
@@ -41,8 +47,9 @@ type Head struct {
 	LastSegment uint64 // 0 if there is none
 	Checkpoint  Number // zero if there is none
 	Stores      []ID
-	Writers     []Writer // of the segments after the checkpoint's last one, in the order of First
-	LastTerm    Term     // in which the last segment was written; zero in version 1
+	Writers     []Writer         // of the segments after the checkpoint's last one, in the order of First
+	LastTerm    Term             // in which the last segment was written; zero in version 1
+	Records     []SnapshotRecord // changes of snapshots below Upto that the checkpoint does not include, in the order of LSNs
 }
 
 // Number names an object of a volume and a kind.
@@ -62,13 +69,16 @@ func (n Number) append(b []byte) []byte {
 
 // Encode returns the payload of the log record.
 func (h *Head) Encode() []byte {
-	if len(h.Stores) > MaxStores || len(h.Writers) > MaxWriters {
-		panic(fmt.Sprintf("volume format: a head with %d stores and %d writers", len(h.Stores), len(h.Writers)))
+	if len(h.Stores) > MaxStores || len(h.Writers) > MaxWriters || len(h.Records) > MaxRecords {
+		panic(fmt.Sprintf("volume format: a head with %d stores, %d writers and %d changes of snapshots", len(h.Stores), len(h.Writers), len(h.Records)))
 	}
 	b := make([]byte, headFixed, headFixed+len(h.Stores)*len(ID{})+len(h.Writers)*writerSize+headEnd)
 	le := binary.LittleEndian
 	le.PutUint32(b, headMagic)
 	le.PutUint32(b[4:], max(Version1, h.Version))
+	if len(h.Records) > 0 {
+		le.PutUint32(b[4:], headSnapshots)
+	}
 	le.PutUint64(b[8:], h.Size)
 	le.PutUint64(b[16:], h.Upto)
 	le.PutUint64(b[24:], h.LastSegment)
@@ -86,7 +96,15 @@ func (h *Head) Encode() []byte {
 	if h.Version == Version2 {
 		b = le.AppendUint64(b, h.LastTerm.Epoch)
 		b = le.AppendUint64(b, h.LastTerm.Nonce)
-		b = le.AppendUint64(b, 0)
+		b = le.AppendUint64(b, uint64(len(h.Records)))
+	}
+	for i := range h.Records {
+		r := &h.Records[i]
+		payload := r.Encode()
+		b = le.AppendUint64(b, r.End)
+		b = le.AppendUint64(b, r.Segment)
+		b = le.AppendUint32(b, uint32(len(payload)))
+		b = append(b, payload...)
 	}
 	return b
 }
@@ -109,22 +127,25 @@ func DecodeHead(b []byte) (*Head, error) {
 	if len(b) < headFixed || le.Uint32(b) != headMagic {
 		return nil, fmt.Errorf("%w: head of %d bytes", ErrCorrupt, len(b))
 	}
-	version, end := le.Uint32(b[4:]), 0
+	version, end, snapshots := le.Uint32(b[4:]), 0, false
 	switch version {
 	case Version1:
+	case headSnapshots:
+		version, snapshots = Version2, true
+		fallthrough
 	case Version2:
 		end = headEnd
 	default:
 		return nil, fmt.Errorf("%w: head of version %d", ErrVersion, version)
 	}
 	stores, writers := le.Uint32(b[56:]), le.Uint32(b[60:])
-	if stores > MaxStores || writers > MaxWriters || len(b) != headFixed+int(stores)*len(ID{})+int(writers)*writerSize+end {
+	if stores > MaxStores || writers > MaxWriters || len(b) < headFixed+int(stores)*len(ID{})+int(writers)*writerSize+end {
 		return nil, fmt.Errorf("%w: head of %d bytes with %d stores and %d writers", ErrCorrupt, len(b), stores, writers)
 	}
 	h := &Head{
 		Version: version, Size: le.Uint64(b[8:]), Upto: le.Uint64(b[16:]), LastSegment: le.Uint64(b[24:]), Checkpoint: number(b[32:]),
 	}
-	if h.Size == 0 || h.Size > MaxSize || h.Size%BlockSize != 0 || h.LastSegment > MaxNumber || h.Checkpoint.Number > MaxNumber {
+	if !isSize(h.Size) || h.LastSegment > MaxNumber || h.Checkpoint.Number > MaxNumber {
 		return nil, fmt.Errorf("%w: head %+v", ErrCorrupt, h)
 	}
 	b = b[headFixed:]
@@ -144,11 +165,38 @@ func DecodeHead(b []byte) (*Head, error) {
 	}
 	if version == Version2 {
 		h.LastTerm = Term{le.Uint64(b), le.Uint64(b[8:])}
-		if le.Uint64(b[16:]) != 0 {
-			return nil, fmt.Errorf("%w: head with snapshots", ErrVersion)
+		records := le.Uint64(b[16:])
+		b = b[end:]
+		if snapshots != (records > 0) || records > MaxRecords {
+			return nil, fmt.Errorf("%w: head with %d changes of snapshots", ErrCorrupt, records)
+		}
+		for range records {
+			var err error
+			if b, err = h.decodeRecord(b); err != nil {
+				return nil, err
+			}
 		}
 	}
+	if len(b) > 0 {
+		return nil, fmt.Errorf("%w: head with %d bytes too many", ErrCorrupt, len(b))
+	}
 	return h, nil
+}
+
+// decodeRecord reads the next change of a snapshot, and returns what follows it.
+func (h *Head) decodeRecord(b []byte) ([]byte, error) {
+	le := binary.LittleEndian
+	if len(b) < recordHead || uint64(le.Uint32(b[16:])) > uint64(len(b)-recordHead) {
+		return nil, fmt.Errorf("%w: head that ends in a change of a snapshot", ErrCorrupt)
+	}
+	r, end := SnapshotRecord{End: le.Uint64(b), Segment: le.Uint64(b[8:])}, recordHead+int(le.Uint32(b[16:]))
+	if n := len(h.Records); r.End > h.Upto || r.Segment > h.LastSegment || n > 0 && (r.End <= h.Records[n-1].End || r.Segment < h.Records[n-1].Segment) {
+		return nil, fmt.Errorf("%w: head with changes of snapshots out of order", ErrCorrupt)
+	}
+	var err error
+	r.SnapshotChange, err = DecodeSnapshotChange(b[recordHead:end])
+	h.Records = append(h.Records, r)
+	return b[end:], err
 }
 
 // TermOf returns the term in which a segment behind the checkpoint was written. It returns false

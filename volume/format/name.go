@@ -51,19 +51,25 @@ func ParseName(text string) (Name, bool) {
 	if n.Volume, ok = ParseID(parts[0]); !ok {
 		return n, false
 	}
-	numbers := strings.Split(parts[2], "-")
+	n.Kind = Kind(parts[1][0])
+	n.Number, ok = ParseNumber(parts[2])
+	return n, ok && strings.ContainsRune("spcmd", rune(n.Kind))
+}
+
+// ParseNumber reads the last part of an object's name.
+func ParseNumber(text string) (n Number, ok bool) {
+	numbers := strings.Split(text, "-")
 	if len(numbers) != 3 {
 		return n, false
 	}
-	n.Kind = Kind(parts[1][0])
-	for i, to := range []*uint64{&n.Number.Number, &n.Epoch, &n.Nonce} {
+	for i, to := range []*uint64{&n.Number, &n.Epoch, &n.Nonce} {
 		v, err := strconv.ParseUint(numbers[i], 16, 64)
 		if err != nil {
 			return n, false
 		}
 		*to = v
 	}
-	return n, n.String() == text && strings.ContainsRune("spcmd", rune(n.Kind))
+	return n, n.String() == text
 }
 
 // String returns the usual form of a UUID.

@@ -155,6 +155,17 @@ func (b *Builder) Move(place uint64, ref Ref, content []byte, sum uint32) {
 	b.added(place, ref)
 }
 
+// AddDamaged appends a block for a place, of which the content is lost: its checksum is wrong.
+func (b *Builder) AddDamaged(place uint64) (Ref, error) {
+	ref, err := b.Add(place, func(p []byte) error { clear(p); return nil })
+	if n := len(b.front.Sums); n > 0 {
+		b.front.Sums[n-1] ^= 1
+	} else if err == nil {
+		b.buf[len(b.buf)-StoredBlock+BlockSize] ^= 1
+	}
+	return ref, err
+}
+
 // added notes a block in the directory.
 func (b *Builder) added(place uint64, ref Ref) {
 	if n := len(b.extents); n > 0 && b.extents[n-1].End() == place && b.extents[n-1].last()+1 == ref && ref.Block() > 0 {
