@@ -44,7 +44,9 @@ type Folder struct {
 	store string // its ID; empty while it is not known
 	now   atomic.Pointer[os.Root]
 	files *lru.Cache[string, *os.File] // by name; a file is closed when it leaves the cache
-	read  func(file *os.File, p []byte, off int64) (int, error)
+	// forgotten counts the calls of Forget: a file that was opened before one may be that of an object which was replaced.
+	forgotten atomic.Uint64
+	read      func(file *os.File, p []byte, off int64) (int, error)
 
 	mu     sync.Mutex
 	synced map[string]bool // folders whose entry is durable
@@ -69,14 +71,14 @@ func CreateFolder(dir, id string) (string, error) {
 	if id == "" {
 		id = newUUID()
 	}
-	if err := f.mark(id); err != nil {
+	if err := f.Mark(id); err != nil {
 		return "", f.failed("write", markerName, err)
 	}
 	return f.id() // another's, if two made the store at the same time
 }
 
-// mark makes the folder a store, unless it has become one meanwhile.
-func (f *Folder) mark(id string) error {
+// Mark makes the folder a store with this ID, unless it has become one meanwhile.
+func (f *Folder) Mark(id string) error {
 	temporary := markerName + unfinished + rand.Text()
 	err := f.write(temporary, []byte(id+"\n"))
 	if err == nil {
@@ -161,25 +163,14 @@ func (f *Folder) Put(_ context.Context, name string, b []byte) error {
 }
 
 func (f *Folder) put(name string, b []byte) error {
-	if err := f.makeFolders(path.Dir(name)); err != nil {
-		return f.failed("create", path.Dir(name), err)
+	u, err := f.upload(name)
+	if err != nil {
+		return err
 	}
-	temporary := name + unfinished + rand.Text()
-	if err := f.write(temporary, b); err != nil {
-		if errors.Is(err, fs.ErrNotExist) { // somebody has removed the folder: the next Put makes it again
-			f.mu.Lock()
-			clear(f.synced)
-			f.mu.Unlock()
-		}
-		return f.failed("write", name, errors.Join(err, ignore(f.root().Remove(temporary), fs.ErrNotExist)))
+	if _, err := u.Write(b); err != nil {
+		return errors.Join(err, u.Abort())
 	}
-	if err := f.root().Rename(temporary, name); err != nil {
-		// Over NFS, a rename may have been done although it returns an error.
-		if info, serr := f.root().Stat(name); serr != nil || info.Size() != int64(len(b)) {
-			return f.failed("rename", name, errors.Join(err, ignore(f.root().Remove(temporary), fs.ErrNotExist)))
-		}
-	}
-	return f.failed("sync the folder of", name, f.syncFolder(path.Dir(name)))
+	return u.Commit()
 }
 
 func ignore(err, what error) error {
@@ -421,19 +412,27 @@ func (f *Folder) reopen(used *os.Root) bool {
 }
 
 // Forget implements [Forgetful].
-func (f *Folder) Forget(name string) { f.files.Remove(name) }
+func (f *Folder) Forget(name string) {
+	f.forgotten.Add(1)
+	f.files.Remove(name)
+}
 
 // open returns an object's file, which stays in the cache.
 func (f *Folder) open(name string) (*os.File, error) {
 	if file, ok := f.files.Get(name); ok {
 		return file, nil
 	}
+	forgotten := f.forgotten.Load()
 	file, err := f.root().Open(name)
 	if err != nil {
 		return nil, err
 	}
-	if other, ok, _ := f.files.PeekOrAdd(name, file); ok {
+	other, ok, _ := f.files.PeekOrAdd(name, file)
+	if ok {
 		return other, file.Close()
+	}
+	if f.forgotten.Load() != forgotten {
+		f.files.Remove(name) // which closes it: the caller opens the object again
 	}
 	return file, nil
 }
@@ -459,7 +458,8 @@ func (f *Folder) Tail(_ context.Context, name string, most int64) (b []byte, err
 
 // Delete implements [Store].
 func (f *Folder) Delete(_ context.Context, name string) error {
-	f.files.Remove(name)
+	f.files.Remove(name) // NFS keeps a file that is open
+	defer f.Forget(name)
 	return f.failed("remove", name, f.sparing(func() error { return ignore(f.root().Remove(name), fs.ErrNotExist) }))
 }
 

@@ -220,6 +220,16 @@ func (l Location) Complete(getenv func(string) string) (Location, error) {
 	return l, nil
 }
 
+// Within returns a place within this one.
+func (l Location) Within(name string) Location {
+	if l.Dir != "" {
+		l.Dir = filepath.Join(l.Dir, name)
+	} else {
+		l.Prefix = strings.Trim(l.Prefix+"/"+name, "/")
+	}
+	return l
+}
+
 // String returns the location's canonical form, a URL that [ParseLocation] reads.
 func (l Location) String() string {
 	if l.Dir != "" {

@@ -17,6 +17,8 @@ var (
 	ErrFull    = errors.New("the store is full")
 	ErrForeign = errors.New("this is not the volume's store")
 	ErrNoStore = errors.New("there is no store here")
+	// ErrLeft: the store was one of several with the same objects, and is no longer. Ask the others, also new ones.
+	ErrLeft = errors.New("this copy is no longer used")
 )
 
 // Store holds objects.
@@ -43,7 +45,18 @@ type Quick interface {
 	GetNow(name string, off int64, p []byte) bool
 }
 
+// ByRecipe is a Store on hosts that may have a replica of the volume's log.
+type ByRecipe interface {
+	// PutByRecipe is Put of a segment, whose blocks the log still has. The recipe is one of package volume/format; a host that can't follow it gets the bytes.
+	PutByRecipe(ctx context.Context, name string, b, recipe []byte) error
+}
+
 // Forgetful is a Store that may keep objects open, and can be told that one is damaged: it may have been put back since.
 type Forgetful interface {
 	Forget(name string)
+}
+
+// Joined is a Store that keeps the objects in others.
+type Joined interface {
+	Stores() []Store
 }

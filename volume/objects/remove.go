@@ -17,6 +17,9 @@ const removals = 16
 // RemoveAll removes all objects whose names begin with a folder's name, such as a volume's ID, and what crashes have
 // left there. removed is called after each object, from any goroutine.
 func RemoveAll(ctx context.Context, s Store, folder string, removed func()) error {
+	if j, ok := s.(Joined); ok {
+		return each(j, func(one Store) error { return RemoveAll(ctx, one, folder, removed) })
+	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(removals)
 	err := s.List(gctx, folder+"/", func(name string, _ int64) error {
@@ -67,6 +70,9 @@ func Remove(ctx context.Context, s Store, name string) error {
 
 // RemoveUnfinished removes what crashes have left of objects that were being put: those with the prefix that are old.
 func RemoveUnfinished(ctx context.Context, s Store, prefix string, old func(name string) bool) error {
+	if j, ok := s.(Joined); ok {
+		return each(j, func(one Store) error { return RemoveUnfinished(ctx, one, prefix, old) })
+	}
 	f, ok := s.(*Folder)
 	if !ok {
 		return nil // S3 keeps nothing of a Put that was cut off
@@ -77,6 +83,15 @@ func RemoveUnfinished(ctx context.Context, s Store, prefix string, old func(name
 		}
 		return nil
 	}))
+}
+
+// each calls f with all stores.
+func each(j Joined, f func(Store) error) error {
+	var errs []error
+	for _, s := range j.Stores() {
+		errs = append(errs, f(s))
+	}
+	return errors.Join(errs...)
 }
 
 // removeTree removes a folder with everything in it.
