@@ -208,14 +208,14 @@ POWERCUTS ?= 2
 
 .PHONY: guesttest
 guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, and POWERCUTS power cuts under SQLite
-	GRAVEN_REQUIRE=all go test ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture)$$' -count=1 -timeout 0 -v \
+	GRAVEN_REQUIRE=all go test ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore))$$' -count=1 -timeout 0 -v \
 		-guestkernel $(LINUX) -powercuts $(POWERCUTS) $(GUESTFLAGS)
 
 .PHONY: guesttest-if-changed
 guesttest-if-changed: ## the shortest of guesttest, unless nothing that it tests has changed since yesterday
 	@if tools/unchanged | grep -x guesttest >/dev/null; then \
 		echo "left out: nothing that it tests has changed in the last day's commits; make guesttest runs it"; \
-	else $(MAKE) --no-print-directory guesttest POWERCUTS=1 GUESTFLAGS='-skip OnS3'; fi
+	else $(MAKE) --no-print-directory guesttest POWERCUTS=1 GUESTFLAGS='-skip S3'; fi
 
 ##### Tools
 

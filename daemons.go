@@ -16,6 +16,7 @@ import (
 // its own, which its grants name.
 type Daemons struct {
 	key  *tcp.Key // nil without TLS
+	tls  *identity.TLS
 	dial replog.Dialer
 }
 
@@ -30,7 +31,7 @@ func NewDaemons(t *identity.TLS, o verbs.Options) (*Daemons, error) {
 	}
 	o.TCP.Key = key
 	o.TCP.DialTLS = func(_, host string) (*tls.Config, error) { return t.Client(host), nil }
-	return &Daemons{key: key, dial: verbs.NewDialer(o).Dial}, nil
+	return &Daemons{key: key, tls: t, dial: verbs.NewDialer(o).Dial}, nil
 }
 
 // digest names the key; "" without one.
@@ -39,6 +40,15 @@ func (d *Daemons) digest() string {
 		return ""
 	}
 	return d.key.Digest()
+}
+
+// Proof returns the key that grants for this program name, and the TLS configuration with which it connects to a host's daemon to prove it. Both are
+// empty without TLS.
+func (d *Daemons) Proof() (clientKey string, config func(host string) (*tls.Config, error)) {
+	if d.key == nil {
+		return "", nil
+	}
+	return d.key.Digest(), func(host string) (*tls.Config, error) { return d.key.Prove(d.tls.Client(host), host), nil }
 }
 
 // Control returns the client by which replog opens a log. The control plane shows name to other users.

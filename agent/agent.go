@@ -32,6 +32,8 @@ type Agent struct {
 	watermarks *watermarks
 	reach      *reach
 	scrubs     *scrubber
+	store      *storeDisk // nil for none
+	tends      *tends
 	monitor    *monitor
 	forgets    string        // why the pool is lost when the machine restarts; empty if it is not known to be
 	news       chan struct{} // asks for a heartbeat now
@@ -91,6 +93,10 @@ func (a *Agent) init() error {
 	a.catalog, a.jobs, a.recoveries = newCatalog(a), newJobs(a), newRecoveries(a)
 	a.wanted = &newReplicas{a: a, wake: make(chan struct{}, 1)}
 	a.scrubs, a.monitor, a.reach = newScrubber(a), newMonitor(a), newReach(a)
+	a.tends = newTends(a)
+	if a.store, err = newStoreDisk(a); err != nil {
+		return err
+	}
 	a.metrics.badBlocks = a.lookAtBadBlocks(sysfs)
 	a.lookUnderThePool(sysfs)
 	if err = a.trust.load(a.opts.Dir, self.Cluster.String()); err != nil {

@@ -79,7 +79,7 @@ func (o *Options) cardAddrs(ctx context.Context, listener string) ([]netip.Addr,
 		return nil, err
 	}
 	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-		host, _, _ = splitAdvertise(o.Advertise) // it was checked
+		host, _, _ = splitAdvertise("Advertise", o.Advertise) // it was checked
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()

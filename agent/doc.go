@@ -44,6 +44,12 @@
 // from the trim LSN on. Without a writer, the next open repairs it. In a read-only
 // pool no session is ended.
 //
+// With Options.StoreDir the agent offers a store disk, where gateways keep copies of volumes; see
+// package volume/copies. It reports the disk to the control plane, and removes a copy only if the
+// control plane says so. A disk that can't be used is reported and tried again; the replicas are
+// served all the same. It also tests whether it can connect to disks of other daemons that the
+// control plane names, since these can't find that out from their own hosts.
+//
 // With Options.TLS a session must prove the key that its grant names, and readers
 // need a grant, too: see docs/security.md. The agent stores a new grant key on disk
 // before it reports the key as known. The control plane signs with it only then.
@@ -59,7 +65,7 @@
 //
 // # On media and on the wire
 //
-// Options.Dir holds the file pool (see pmemlog) and two more. The file grant-keys.json,
+// Options.Dir holds the file pool (see pmemlog) and three more. The file grant-keys.json,
 //
 //	{"version":0,"cluster_id":"…","keys_version":3,
 //	 "grant_keys":{"<key ID>":"<base64>"},"retired_keys":{…}}
@@ -75,6 +81,13 @@
 // is up to a minute older. The agent sends it to every server, which can then detect
 // that etcd was rolled back. If the file is damaged, a rollback during the agent's
 // downtime is not detected.
+//
+// The file store-disk.json,
+//
+//	{"version":0,"dir":"/var/lib/graven/store","disk":{"disk":"<ID>","opens":4}}
+//
+// tells the store disk from its older images, and a folder whose file system is not mounted from a
+// wrong one. If it is damaged, neither is detected at the next start.
 //
 // Writers speak rdmaio/tcp to the agent. The agent speaks HTTP to the control plane,
 // as package openapi defines.

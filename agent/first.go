@@ -4,9 +4,11 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+
+	"github.com/gravenio/graven/volume/copies"
 )
 
-// firstStart checks that the agent can listen, if New would create a pool: a start that fails must leave none behind, whose size
+// firstStart checks that the agent can listen and has its store disk, if New would create a pool: a start that fails must leave none behind, whose size
 // the next start could only enlarge. Wrong options are left to New, which refuses them before it creates anything.
 func firstStart(o Options) error {
 	o = o.withDefaults()
@@ -16,17 +18,18 @@ func firstStart(o Options) error {
 	if _, err := os.Stat(o.poolPath()); !errors.Is(err, fs.ErrNotExist) {
 		return nil //nolint:nilerr // there is a pool
 	}
-	ln, err := listen("Listen", o.Listen)
-	if err != nil {
-		return err
+	for _, at := range []struct{ field, address string }{{"Listen", o.Listen}, {"MetricsListen", o.MetricsListen}, {"StoreListen", o.StoreListen}} {
+		if at.address == "" {
+			continue
+		}
+		ln, err := listen(at.field, at.address)
+		if err != nil {
+			return err
+		}
+		defer ln.Close()
 	}
-	defer ln.Close()
-	if o.MetricsListen == "" {
+	if o.StoreDir == "" || CreatesStore(o.Dir, o.StoreDir) {
 		return nil
 	}
-	metrics, err := listen("MetricsListen", o.MetricsListen)
-	if err != nil {
-		return err
-	}
-	return metrics.Close()
+	return examineStore(absolute(o.StoreDir), &copies.Options{Size: uint64(o.StoreSize)})
 }

@@ -184,6 +184,7 @@ type gate struct {
 	mu         sync.Mutex
 	look       func(r *http.Request, body []byte)
 	refuse     func(r *http.Request) bool
+	stores     http.Handler // for reports of store disks; nil: the server
 }
 
 func newGate(t *testing.T, to string) *gate {
@@ -211,9 +212,14 @@ func newGate(t *testing.T, to string) *gate {
 			g.look(r, body)
 		}
 		refused := g.refuse != nil && g.refuse(r)
+		stores := g.stores
 		g.mu.Unlock()
 		if refused {
 			panic(http.ErrAbortHandler)
+		}
+		if stores != nil && strings.HasSuffix(r.URL.Path, "/store") {
+			stores.ServeHTTP(w, r)
+			return
 		}
 		proxy.ServeHTTP(w, r)
 		if strings.HasSuffix(r.URL.Path, "/heartbeat") {

@@ -59,6 +59,9 @@ func (l *lease) run(ctx context.Context) error {
 		err := l.register(ctx)
 		if err == nil {
 			l.a.metrics.lease.Store(true)
+			if l.a.store != nil {
+				signal(l.a.store.news)
+			}
 			err = l.renew(ctx)
 			l.a.metrics.lease.Store(false)
 		}

@@ -130,6 +130,9 @@ func (m *metrics) register(a *Agent) error {
 		all = append(all, number("certificate_expires_timestamp_seconds", "When this daemon's certificate expires, in seconds since 1970.",
 			func() float64 { return float64(expires().Unix()) }))
 	}
+	if a.store != nil {
+		all = append(all, a.store.metrics(number)...)
+	}
 	for _, c := range all {
 		if err := a.opts.Registry.Register(c); err != nil {
 			return fmt.Errorf("agent: Registry: %w", err)

@@ -119,8 +119,16 @@ func (a *Agent) free() int64 {
 		return free(s)
 	}
 	left := max(0, room-(a.pool.Identity().Size-s.Free))
-	if extra := bits.Len64(uint64(left)) - roomDigits; left < s.Free && extra > 0 {
-		left &^= 1<<extra - 1
+	if left < s.Free {
+		left = steady(left)
 	}
 	return min(free(s), left)
+}
+
+// steady rounds free space down to roomDigits bits, so that a report does not change with each byte that some program writes.
+func steady(room int64) int64 {
+	if extra := bits.Len64(uint64(room)) - roomDigits; extra > 0 {
+		room &^= 1<<extra - 1
+	}
+	return room
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -94,6 +95,25 @@ type Options struct {
 	// AdvertiseUntried skips the test connection to that address. It is for hosts that can't
 	// dial it themselves although writers can.
 	AdvertiseUntried bool
+
+	// StoreDir is the folder of the store disk, where the agent keeps copies of volumes; empty for none. The agent
+	// creates one in Dir at its first start; another one must have been formatted. If its file system is not mounted later, or fails, the
+	// agent serves its replicas all the same, and reports what is wrong.
+	StoreDir string
+
+	// StoreSize is how many bytes the copies may take; 0 for what the disk's file system has.
+	StoreSize int64
+
+	// StoreListen is the address to serve the copies on, host:port. The default is the host of Listen with DefaultStorePort, or with a free
+	// port if Listen has port 0.
+	StoreListen string
+
+	// StoreAdvertise is the address at which gateways reach the copies, a host or host:port, if it is not that of StoreListen or Advertise.
+	StoreAdvertise string
+
+	// Tend makes the copies of a volume complete that no gateway serves, and gives way to any gateway. The agent calls it for one volume at a
+	// time, and again after an error. Nil: other agents do so.
+	Tend func(ctx context.Context, volumeID string) error
 
 	// Endpoints are the API servers, as http or https URLs. The agent uses one until it
 	// fails, then another.
@@ -212,6 +232,7 @@ func (o Options) withDefaults() Options {
 	if o.Listen == "" {
 		o.Listen = "127.0.0.1:0"
 	}
+	o.storeDefaults()
 	if o.Labels["host"] == "" {
 		o.hostAssumed = true
 		o.Labels = withHost(o.Labels)
@@ -351,9 +372,12 @@ func (o *Options) validateAddresses() error {
 		return bad("Advertise", "must be set to a host that writers can dial, since Listen %q means all addresses", o.Listen)
 	}
 	if o.Advertise != "" {
-		if _, _, err := splitAdvertise(o.Advertise); err != nil {
+		if _, _, err := splitAdvertise("Advertise", o.Advertise); err != nil {
 			return err
 		}
+	}
+	if err := o.validateStore(); err != nil {
+		return err
 	}
 	if o.MetricsListen != "" {
 		if _, err := hostOf("MetricsListen", o.MetricsListen); err != nil {
@@ -403,21 +427,21 @@ func hostOf(field, address string) (string, error) {
 
 // splitAdvertise returns the host, and the port or "". An IPv6 address without a port needs
 // no brackets.
-func splitAdvertise(text string) (host, port string, err error) {
+func splitAdvertise(field, text string) (host, port string, err error) {
 	host = text
 	if _, err := netip.ParseAddr(text); err != nil && strings.Contains(text, ":") {
 		if host, port, err = net.SplitHostPort(text); err != nil {
-			return "", "", bad("Advertise", "%q must be a host or host:port, an IPv6 address with a port in brackets", text)
+			return "", "", bad(field, "%q must be a host or host:port, an IPv6 address with a port in brackets", text)
 		}
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-			return "", "", bad("Advertise", "%q: port must be 1 to 65535, not %q", text, port)
+			return "", "", bad(field, "%q: port must be 1 to 65535, not %q", text, port)
 		}
 	}
 	if !hostPattern.MatchString(host) {
-		return "", "", bad("Advertise", "%q: %q is no IP address or host name", text, host)
+		return "", "", bad(field, "%q: %q is no IP address or host name", text, host)
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
-		return "", "", bad("Advertise", "%q means all addresses: set the one that writers dial", text)
+		return "", "", bad(field, "%q means all addresses: set the one that writers dial", text)
 	}
 	return host, port, nil
 }

@@ -118,12 +118,12 @@ func TestSplitAdvertise(t *testing.T) {
 		"h1": {"h1", ""}, "10.0.0.1": {"10.0.0.1", ""}, "::1": {"::1", ""}, "fe80::1%eth0": {"fe80::1%eth0", ""},
 		"h1:7071": {"h1", "7071"}, "10.0.0.1:7071": {"10.0.0.1", "7071"}, "[::1]:7071": {"::1", "7071"},
 	} {
-		if host, port, err := splitAdvertise(text); err != nil || host != want[0] || port != want[1] {
+		if host, port, err := splitAdvertise("Advertise", text); err != nil || host != want[0] || port != want[1] {
 			t.Errorf("%s: %q, %q, %v", text, host, port, err)
 		}
 	}
 	for _, text := range []string{"h1:", "h1:0", "h1:http", "h1:70000", "a b", "http://h1:7071", "0.0.0.0", "[::]:7071", "[::1]", ":7071"} {
-		if host, port, err := splitAdvertise(text); err == nil {
+		if host, port, err := splitAdvertise("Advertise", text); err == nil {
 			t.Errorf("%s is taken for %q, %q", text, host, port)
 		}
 	}

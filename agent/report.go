@@ -64,7 +64,7 @@ func free(s pmemlog.Space) int64 {
 func (a *Agent) advertised() (host string, port int32) {
 	host, digits, _ := net.SplitHostPort(a.Addr().String()) // it is one of a listening socket
 	if a.opts.Advertise != "" {
-		told, port, _ := splitAdvertise(a.opts.Advertise) // it was checked
+		told, port, _ := splitAdvertise("Advertise", a.opts.Advertise) // it was checked
 		host, digits = told, cmp.Or(port, digits)
 	}
 	n, _ := strconv.Atoi(digits)

@@ -16,6 +16,7 @@ type work struct {
 	a        *Agent
 	listener *tcp.Listener
 	http     net.Listener // nil for none
+	gateways net.Listener // of the store disk; nil for none
 
 	fatal chan error // the first one ends the agent
 	wg    sync.WaitGroup
@@ -41,6 +42,15 @@ func (a *Agent) newWork(ctx context.Context) (*work, error) {
 		}
 		a.log.Info("metrics", "addr", w.http.Addr())
 	}
+	if a.store != nil {
+		if w.gateways, err = a.listenForGateways(); err != nil {
+			_ = ln.Close()
+			if w.http != nil {
+				_ = w.http.Close()
+			}
+			return nil, err
+		}
+	}
 	if a.opts.TLS == nil {
 		a.log.Warn("TLS is off: clients are not authenticated, and anyone who can connect can read", "addr", w.listener.Addr())
 	}
@@ -50,6 +60,9 @@ func (a *Agent) newWork(ctx context.Context) (*work, error) {
 		a.observed = w.http.Addr()
 	}
 	a.mu.Unlock()
+	if w.gateways != nil {
+		a.store.address = a.storeAddress(w.gateways.Addr())
+	}
 	a.card = a.tryCard(ctx, cards)
 	close(a.listening)
 	if a.opts.OnListening != nil {
@@ -81,6 +94,13 @@ func (w *work) run(ctx context.Context) error {
 	scrubbed := w.start(func() error { return w.a.scrubs.run(serving) })
 	probed := w.start(func() error { return w.a.monitor.probe(serving) })
 	w.start(func() error { return w.a.monitor.tell(serving) })
+	tended := w.start(func() error { return w.a.tends.run(serving) })
+	stored := w.start(func() error {
+		if w.gateways == nil {
+			return nil
+		}
+		return w.a.store.run(serving, w.gateways)
+	})
 	reached := w.start(func() error { return w.a.reach.run(serving) })
 	w.start(func() error { return w.a.reach.tryOthers(serving) })
 	told := w.start(func() error {
@@ -110,6 +130,8 @@ func (w *work) run(ctx context.Context) error {
 		<-scrubbed
 		<-probed
 		<-reached
+		<-tended
+		<-stored
 		w.a.settle()
 		return nil
 	})

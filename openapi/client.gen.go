@@ -143,8 +143,9 @@ type ClientInterface interface {
 
 	// DrainDaemon Drain a daemon, which moves its replicas away and places no new ones on it
 	//
-	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits; the
-	// daemon is empty when its `reserved_bytes` is 0. Draining a draining daemon changes nothing.
+	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
+	// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+	// changes nothing.
 	//
 	// Corresponds with POST /v1/daemons/{daemon_id}/drain (the `DrainDaemon` operationId).
 	DrainDaemon(ctx context.Context, daemonID DaemonRef, params *DrainDaemonParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -168,6 +169,34 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/daemons/{daemon_id}/heartbeat (the `HeartbeatDaemon` operationId).
 	HeartbeatDaemon(ctx context.Context, daemonID DaemonRef, body HeartbeatDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportStoreWithBody Report the disk that a daemon offers for copies of volumes
+	//
+	// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+	// The answer repeats what is to be removed until a report no longer lists it.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+	ReportStoreWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportStore Report the disk that a daemon offers for copies of volumes
+	//
+	// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+	// The answer repeats what is to be removed until a report no longer lists it.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+	ReportStore(ctx context.Context, daemonID DaemonRef, body ReportStoreJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RemoveStoredCopy Have a daemon remove a copy of a volume that no volume lists
+	//
+	// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
+	// are never removed unasked. The daemon removes the copy after its next report.
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/store/copies/{copy_id} (the `RemoveStoredCopy` operationId).
+	RemoveStoredCopy(ctx context.Context, daemonID DaemonRef, copyID UUID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// UndrainDaemon Stop draining a daemon and place replicas on it again
 	//
@@ -509,12 +538,20 @@ type ClientInterface interface {
 
 	// CreateVolumeWithBody Create a volume and its log
 	//
+	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both.
+	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
 	CreateVolumeWithBody(ctx context.Context, params *CreateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// CreateVolume Create a volume and its log
+	//
+	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -525,7 +562,11 @@ type ClientInterface interface {
 	//
 	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-	// with `emptied=true`, which deletes the volume and its log.
+	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+	//
+	// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
+	// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+	// which the same holds.
 	//
 	// Corresponds with DELETE /v1/volumes/{volume} (the `DeleteVolume` operationId).
 	DeleteVolume(ctx context.Context, volume VolumeRef, params *DeleteVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -534,6 +575,92 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/volumes/{volume} (the `GetVolume` operationId).
 	GetVolume(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// VolumeArrivedWithBody Say that a volume has arrived in the store to which it moves
+	//
+	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+	// sends it again when that one has been emptied.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+	VolumeArrivedWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// VolumeArrived Say that a volume has arrived in the store to which it moves
+	//
+	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+	// sends it again when that one has been emptied.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+	VolumeArrived(ctx context.Context, volume VolumeRef, body VolumeArrivedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeCopiesWithBody Get access to a volume's copies on the cluster's own disks, and change their list
+	//
+	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+	ChangeCopiesWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
+	//
+	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+	ChangeCopies(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReplaceVolumeLogWithBody Give a volume a new, empty log
+	//
+	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+	ReplaceVolumeLogWithBody(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReplaceVolumeLog Give a volume a new, empty log
+	//
+	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+	ReplaceVolumeLog(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MoveVolumeWithBody Move a volume to another store while it is used
+	//
+	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+	// move back. A volume that was cloned, or has clones, can't be moved.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+	MoveVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MoveVolume Move a volume to another store while it is used
+	//
+	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+	// move back. A volume that was cloned, or has clones, can't be moved.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+	MoveVolume(ctx context.Context, volume VolumeRef, body MoveVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ReportVolumeWithBody Report how full a volume is and what is wrong with its store
 	//
@@ -553,10 +680,98 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/report (the `ReportVolume` operationId).
 	ReportVolume(ctx context.Context, volume VolumeRef, body ReportVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// ResizeVolumeWithBody Make a served volume larger
+	//
+	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// and use `graven volume resize --shrink`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+	ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ResizeVolume Make a served volume larger
+	//
+	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// and use `graven volume resize --shrink`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+	ResizeVolume(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RetireVolume Delete a volume whose clones stay
+	//
+	// Its name, its log and its snapshots are deleted at once. Its objects stay in the store for the clones, which say so in
+	// `cloned_from.retired`; the client may remove those that no clone needs. The deletion of the last clone removes the rest. The request
+	// may be repeated with the volume's ID.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/retire (the `RetireVolume` operationId).
+	RetireVolume(ctx context.Context, volume VolumeRef, params *RetireVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// NextSnapshotTaskWithBody Report a volume's snapshots, and wait for the next task
+	//
+	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+	NextSnapshotTaskWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// NextSnapshotTask Report a volume's snapshots, and wait for the next task
+	//
+	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+	NextSnapshotTask(ctx context.Context, volume VolumeRef, body NextSnapshotTaskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListSnapshots List the snapshots of a volume, the oldest first
+	//
+	// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+	//
+	// Corresponds with GET /v1/volumes/{volume}/snapshots (the `ListSnapshots` operationId).
+	ListSnapshots(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CreateSnapshotWithBody Take a snapshot of a volume
+	//
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+	CreateSnapshotWithBody(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// CreateSnapshot Take a snapshot of a volume
+	//
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+	CreateSnapshot(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, body CreateSnapshotJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DeleteSnapshot Delete a snapshot of a volume
+	//
+	// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
+	DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// MoveVolumeStoreWithBody Record where a volume's store is now
 	//
 	// For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-	// the marker there. A gateway uses the new URL from its next start on.
+	// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+	// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -566,7 +781,8 @@ type ClientInterface interface {
 	// MoveVolumeStore Record where a volume's store is now
 	//
 	// For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-	// the marker there. A gateway uses the new URL from its next start on.
+	// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+	// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -697,8 +913,9 @@ func (c *Client) RegisterDaemon(ctx context.Context, daemonID DaemonRef, body Re
 
 // DrainDaemon Drain a daemon, which moves its replicas away and places no new ones on it
 //
-// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits; the
-// daemon is empty when its `reserved_bytes` is 0. Draining a draining daemon changes nothing.
+// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
+// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+// changes nothing.
 //
 // Corresponds with POST /v1/daemons/{daemon_id}/drain (the `DrainDaemon` operationId).
 func (c *Client) DrainDaemon(ctx context.Context, daemonID DaemonRef, params *DrainDaemonParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -743,6 +960,64 @@ func (c *Client) HeartbeatDaemonWithBody(ctx context.Context, daemonID DaemonRef
 // Corresponds with POST /v1/daemons/{daemon_id}/heartbeat (the `HeartbeatDaemon` operationId).
 func (c *Client) HeartbeatDaemon(ctx context.Context, daemonID DaemonRef, body HeartbeatDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewHeartbeatDaemonRequest(c.Server, daemonID, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportStoreWithBody Report the disk that a daemon offers for copies of volumes
+//
+// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+// The answer repeats what is to be removed until a report no longer lists it.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+func (c *Client) ReportStoreWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportStoreRequestWithBody(c.Server, daemonID, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportStore Report the disk that a daemon offers for copies of volumes
+//
+// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+// The answer repeats what is to be removed until a report no longer lists it.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+func (c *Client) ReportStore(ctx context.Context, daemonID DaemonRef, body ReportStoreJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportStoreRequest(c.Server, daemonID, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RemoveStoredCopy Have a daemon remove a copy of a volume that no volume lists
+//
+// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
+// are never removed unasked. The daemon removes the copy after its next report.
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/store/copies/{copy_id} (the `RemoveStoredCopy` operationId).
+func (c *Client) RemoveStoredCopy(ctx context.Context, daemonID DaemonRef, copyID UUID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRemoveStoredCopyRequest(c.Server, daemonID, copyID)
 	if err != nil {
 		return nil, err
 	}
@@ -1483,6 +1758,10 @@ func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, req
 
 // CreateVolumeWithBody Create a volume and its log
 //
+// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both.
+//
 // Takes any type of body and a specified content type.
 //
 // Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
@@ -1499,6 +1778,10 @@ func (c *Client) CreateVolumeWithBody(ctx context.Context, params *CreateVolumeP
 }
 
 // CreateVolume Create a volume and its log
+//
+// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1519,7 +1802,11 @@ func (c *Client) CreateVolume(ctx context.Context, params *CreateVolumeParams, b
 //
 // The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 // volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-// with `emptied=true`, which deletes the volume and its log.
+// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+//
+// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
+// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+// which the same holds.
 //
 // Corresponds with DELETE /v1/volumes/{volume} (the `DeleteVolume` operationId).
 func (c *Client) DeleteVolume(ctx context.Context, volume VolumeRef, params *DeleteVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1539,6 +1826,172 @@ func (c *Client) DeleteVolume(ctx context.Context, volume VolumeRef, params *Del
 // Corresponds with GET /v1/volumes/{volume} (the `GetVolume` operationId).
 func (c *Client) GetVolume(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewGetVolumeRequest(c.Server, volume)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// VolumeArrivedWithBody Say that a volume has arrived in the store to which it moves
+//
+// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+// sends it again when that one has been emptied.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+func (c *Client) VolumeArrivedWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewVolumeArrivedRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// VolumeArrived Say that a volume has arrived in the store to which it moves
+//
+// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+// sends it again when that one has been emptied.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+func (c *Client) VolumeArrived(ctx context.Context, volume VolumeRef, body VolumeArrivedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewVolumeArrivedRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeCopiesWithBody Get access to a volume's copies on the cluster's own disks, and change their list
+//
+// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+func (c *Client) ChangeCopiesWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeCopiesRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
+//
+// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+func (c *Client) ChangeCopies(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeCopiesRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReplaceVolumeLogWithBody Give a volume a new, empty log
+//
+// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+func (c *Client) ReplaceVolumeLogWithBody(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReplaceVolumeLogRequestWithBody(c.Server, volume, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReplaceVolumeLog Give a volume a new, empty log
+//
+// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+func (c *Client) ReplaceVolumeLog(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReplaceVolumeLogRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MoveVolumeWithBody Move a volume to another store while it is used
+//
+// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+// move back. A volume that was cloned, or has clones, can't be moved.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+func (c *Client) MoveVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMoveVolumeRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MoveVolume Move a volume to another store while it is used
+//
+// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+// move back. A volume that was cloned, or has clones, can't be moved.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+func (c *Client) MoveVolume(ctx context.Context, volume VolumeRef, body MoveVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMoveVolumeRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1587,10 +2040,188 @@ func (c *Client) ReportVolume(ctx context.Context, volume VolumeRef, body Report
 	return c.Client.Do(req)
 }
 
+// ResizeVolumeWithBody Make a served volume larger
+//
+// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// and use `graven volume resize --shrink`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewResizeVolumeRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ResizeVolume Make a served volume larger
+//
+// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// and use `graven volume resize --shrink`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+func (c *Client) ResizeVolume(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewResizeVolumeRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RetireVolume Delete a volume whose clones stay
+//
+// Its name, its log and its snapshots are deleted at once. Its objects stay in the store for the clones, which say so in
+// `cloned_from.retired`; the client may remove those that no clone needs. The deletion of the last clone removes the rest. The request
+// may be repeated with the volume's ID.
+//
+// Corresponds with POST /v1/volumes/{volume}/retire (the `RetireVolume` operationId).
+func (c *Client) RetireVolume(ctx context.Context, volume VolumeRef, params *RetireVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRetireVolumeRequest(c.Server, volume, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// NextSnapshotTaskWithBody Report a volume's snapshots, and wait for the next task
+//
+// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+func (c *Client) NextSnapshotTaskWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewNextSnapshotTaskRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// NextSnapshotTask Report a volume's snapshots, and wait for the next task
+//
+// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+func (c *Client) NextSnapshotTask(ctx context.Context, volume VolumeRef, body NextSnapshotTaskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewNextSnapshotTaskRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListSnapshots List the snapshots of a volume, the oldest first
+//
+// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+//
+// Corresponds with GET /v1/volumes/{volume}/snapshots (the `ListSnapshots` operationId).
+func (c *Client) ListSnapshots(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListSnapshotsRequest(c.Server, volume)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CreateSnapshotWithBody Take a snapshot of a volume
+//
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+func (c *Client) CreateSnapshotWithBody(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCreateSnapshotRequestWithBody(c.Server, volume, params, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// CreateSnapshot Take a snapshot of a volume
+//
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+func (c *Client) CreateSnapshot(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, body CreateSnapshotJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewCreateSnapshotRequest(c.Server, volume, params, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DeleteSnapshot Delete a snapshot of a volume
+//
+// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+//
+// Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
+func (c *Client) DeleteSnapshot(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDeleteSnapshotRequest(c.Server, volume, snapshot)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // MoveVolumeStoreWithBody Record where a volume's store is now
 //
 // For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-// the marker there. A gateway uses the new URL from its next start on.
+// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1610,7 +2241,8 @@ func (c *Client) MoveVolumeStoreWithBody(ctx context.Context, volume VolumeRef, 
 // MoveVolumeStore Record where a volume's store is now
 //
 // For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-// the marker there. A gateway uses the new URL from its next start on.
+// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2044,6 +2676,94 @@ func NewHeartbeatDaemonRequestWithBody(server string, daemonID DaemonRef, conten
 	}
 
 	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewReportStoreRequest calls the generic ReportStore builder with application/json body
+func NewReportStoreRequest(server string, daemonID DaemonRef, body ReportStoreJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReportStoreRequestWithBody(server, daemonID, "application/json", bodyReader)
+}
+
+// NewReportStoreRequestWithBody constructs an http.Request for the ReportStore method, with any body, and a specified content type
+func NewReportStoreRequestWithBody(server string, daemonID DaemonRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/store", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewRemoveStoredCopyRequest constructs an http.Request for the RemoveStoredCopy method
+func NewRemoveStoredCopyRequest(server string, daemonID DaemonRef, copyID UUID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "copy_id", copyID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/store/copies/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
 
 	return req, nil
 }
@@ -3720,6 +4440,18 @@ func NewDeleteVolumeRequest(server string, volume VolumeRef, params *DeleteVolum
 			}
 		}
 
+		if params.EmptiedOrigin != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "emptied_origin", *params.EmptiedOrigin, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
 		if encoded := queryValues.Encode(); encoded != "" {
 			rawQueryFragments = append(rawQueryFragments, encoded)
 		}
@@ -3783,6 +4515,209 @@ func NewGetVolumeRequest(server string, volume VolumeRef) (*http.Request, error)
 	return req, nil
 }
 
+// NewVolumeArrivedRequest calls the generic VolumeArrived builder with application/json body
+func NewVolumeArrivedRequest(server string, volume VolumeRef, body VolumeArrivedJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewVolumeArrivedRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewVolumeArrivedRequestWithBody constructs an http.Request for the VolumeArrived method, with any body, and a specified content type
+func NewVolumeArrivedRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/arrived", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewChangeCopiesRequest calls the generic ChangeCopies builder with application/json body
+func NewChangeCopiesRequest(server string, volume VolumeRef, body ChangeCopiesJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewChangeCopiesRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewChangeCopiesRequestWithBody constructs an http.Request for the ChangeCopies method, with any body, and a specified content type
+func NewChangeCopiesRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/copies", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewReplaceVolumeLogRequest calls the generic ReplaceVolumeLog builder with application/json body
+func NewReplaceVolumeLogRequest(server string, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReplaceVolumeLogRequestWithBody(server, volume, params, "application/json", bodyReader)
+}
+
+// NewReplaceVolumeLogRequestWithBody constructs an http.Request for the ReplaceVolumeLog method, with any body, and a specified content type
+func NewReplaceVolumeLogRequestWithBody(server string, volume VolumeRef, params *ReplaceVolumeLogParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/log", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.IdempotencyKey != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewMoveVolumeRequest calls the generic MoveVolume builder with application/json body
+func NewMoveVolumeRequest(server string, volume VolumeRef, body MoveVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewMoveVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewMoveVolumeRequestWithBody constructs an http.Request for the MoveVolume method, with any body, and a specified content type
+func NewMoveVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/move", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewReportVolumeRequest calls the generic ReportVolume builder with application/json body
 func NewReportVolumeRequest(server string, volume VolumeRef, body ReportVolumeJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -3826,6 +4761,286 @@ func NewReportVolumeRequestWithBody(server string, volume VolumeRef, contentType
 	}
 
 	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewResizeVolumeRequest calls the generic ResizeVolume builder with application/json body
+func NewResizeVolumeRequest(server string, volume VolumeRef, body ResizeVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewResizeVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewResizeVolumeRequestWithBody constructs an http.Request for the ResizeVolume method, with any body, and a specified content type
+func NewResizeVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/resize", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewRetireVolumeRequest constructs an http.Request for the RetireVolume method
+func NewRetireVolumeRequest(server string, volume VolumeRef, params *RetireVolumeParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/retire", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+
+		if params.IfMatch != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "If-Match", *params.IfMatch, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("If-Match", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewNextSnapshotTaskRequest calls the generic NextSnapshotTask builder with application/json body
+func NewNextSnapshotTaskRequest(server string, volume VolumeRef, body NextSnapshotTaskJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewNextSnapshotTaskRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewNextSnapshotTaskRequestWithBody constructs an http.Request for the NextSnapshotTask method, with any body, and a specified content type
+func NewNextSnapshotTaskRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/snapshot-tasks", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewListSnapshotsRequest constructs an http.Request for the ListSnapshots method
+func NewListSnapshotsRequest(server string, volume VolumeRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/snapshots", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewCreateSnapshotRequest calls the generic CreateSnapshot builder with application/json body
+func NewCreateSnapshotRequest(server string, volume VolumeRef, params *CreateSnapshotParams, body CreateSnapshotJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewCreateSnapshotRequestWithBody(server, volume, params, "application/json", bodyReader)
+}
+
+// NewCreateSnapshotRequestWithBody constructs an http.Request for the CreateSnapshot method, with any body, and a specified content type
+func NewCreateSnapshotRequestWithBody(server string, volume VolumeRef, params *CreateSnapshotParams, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/snapshots", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	if params != nil {
+
+		if params.IdempotencyKey != nil {
+			var headerParam0 string
+
+			headerParam0, err = runtime.StyleParamWithOptions("simple", false, "Idempotency-Key", *params.IdempotencyKey, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationHeader, Type: "string", Format: ""})
+			if err != nil {
+				return nil, err
+			}
+
+			req.Header.Set("Idempotency-Key", headerParam0)
+		}
+
+	}
+
+	return req, nil
+}
+
+// NewDeleteSnapshotRequest constructs an http.Request for the DeleteSnapshot method
+func NewDeleteSnapshotRequest(server string, volume VolumeRef, snapshot SnapshotRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "snapshot", snapshot, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/snapshots/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
 
 	return req, nil
 }
@@ -3999,8 +5214,9 @@ type ClientWithResponsesInterface interface {
 
 	// DrainDaemonWithResponse Drain a daemon, which moves its replicas away and places no new ones on it
 	//
-	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits; the
-	// daemon is empty when its `reserved_bytes` is 0. Draining a draining daemon changes nothing.
+	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
+	// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+	// changes nothing.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -4026,6 +5242,36 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/daemons/{daemon_id}/heartbeat (the `HeartbeatDaemon` operationId).
 	HeartbeatDaemonWithResponse(ctx context.Context, daemonID DaemonRef, body HeartbeatDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*HeartbeatDaemonResponse, error)
+
+	// ReportStoreWithBodyWithResponse Report the disk that a daemon offers for copies of volumes
+	//
+	// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+	// The answer repeats what is to be removed until a report no longer lists it.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+	ReportStoreWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportStoreResponse, error)
+
+	// ReportStoreWithResponse Report the disk that a daemon offers for copies of volumes
+	//
+	// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+	// The answer repeats what is to be removed until a report no longer lists it.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+	ReportStoreWithResponse(ctx context.Context, daemonID DaemonRef, body ReportStoreJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportStoreResponse, error)
+
+	// RemoveStoredCopyWithResponse Have a daemon remove a copy of a volume that no volume lists
+	//
+	// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
+	// are never removed unasked. The daemon removes the copy after its next report.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/store/copies/{copy_id} (the `RemoveStoredCopy` operationId).
+	RemoveStoredCopyWithResponse(ctx context.Context, daemonID DaemonRef, copyID UUID, reqEditors ...RequestEditorFn) (*RemoveStoredCopyResponse, error)
 
 	// UndrainDaemonWithResponse Stop draining a daemon and place replicas on it again
 	//
@@ -4405,12 +5651,20 @@ type ClientWithResponsesInterface interface {
 
 	// CreateVolumeWithBodyWithResponse Create a volume and its log
 	//
+	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both.
+	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
 	CreateVolumeWithBodyWithResponse(ctx context.Context, params *CreateVolumeParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateVolumeResponse, error)
 
 	// CreateVolumeWithResponse Create a volume and its log
+	//
+	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -4421,7 +5675,11 @@ type ClientWithResponsesInterface interface {
 	//
 	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-	// with `emptied=true`, which deletes the volume and its log.
+	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+	//
+	// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
+	// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+	// which the same holds.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -4434,6 +5692,92 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/volumes/{volume} (the `GetVolume` operationId).
 	GetVolumeWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeResponse, error)
+
+	// VolumeArrivedWithBodyWithResponse Say that a volume has arrived in the store to which it moves
+	//
+	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+	// sends it again when that one has been emptied.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+	VolumeArrivedWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*VolumeArrivedResponse, error)
+
+	// VolumeArrivedWithResponse Say that a volume has arrived in the store to which it moves
+	//
+	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+	// sends it again when that one has been emptied.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+	VolumeArrivedWithResponse(ctx context.Context, volume VolumeRef, body VolumeArrivedJSONRequestBody, reqEditors ...RequestEditorFn) (*VolumeArrivedResponse, error)
+
+	// ChangeCopiesWithBodyWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
+	//
+	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+	ChangeCopiesWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeCopiesResponse, error)
+
+	// ChangeCopiesWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
+	//
+	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+	ChangeCopiesWithResponse(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeCopiesResponse, error)
+
+	// ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
+	//
+	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+	ReplaceVolumeLogWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReplaceVolumeLogResponse, error)
+
+	// ReplaceVolumeLogWithResponse Give a volume a new, empty log
+	//
+	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+	ReplaceVolumeLogWithResponse(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody, reqEditors ...RequestEditorFn) (*ReplaceVolumeLogResponse, error)
+
+	// MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
+	//
+	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+	// move back. A volume that was cloned, or has clones, can't be moved.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+	MoveVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MoveVolumeResponse, error)
+
+	// MoveVolumeWithResponse Move a volume to another store while it is used
+	//
+	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+	// move back. A volume that was cloned, or has clones, can't be moved.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+	MoveVolumeWithResponse(ctx context.Context, volume VolumeRef, body MoveVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveVolumeResponse, error)
 
 	// ReportVolumeWithBodyWithResponse Report how full a volume is and what is wrong with its store
 	//
@@ -4453,10 +5797,104 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/report (the `ReportVolume` operationId).
 	ReportVolumeWithResponse(ctx context.Context, volume VolumeRef, body ReportVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportVolumeResponse, error)
 
+	// ResizeVolumeWithBodyWithResponse Make a served volume larger
+	//
+	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// and use `graven volume resize --shrink`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+	ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
+
+	// ResizeVolumeWithResponse Make a served volume larger
+	//
+	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// and use `graven volume resize --shrink`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+	ResizeVolumeWithResponse(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
+
+	// RetireVolumeWithResponse Delete a volume whose clones stay
+	//
+	// Its name, its log and its snapshots are deleted at once. Its objects stay in the store for the clones, which say so in
+	// `cloned_from.retired`; the client may remove those that no clone needs. The deletion of the last clone removes the rest. The request
+	// may be repeated with the volume's ID.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/retire (the `RetireVolume` operationId).
+	RetireVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RetireVolumeParams, reqEditors ...RequestEditorFn) (*RetireVolumeResponse, error)
+
+	// NextSnapshotTaskWithBodyWithResponse Report a volume's snapshots, and wait for the next task
+	//
+	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+	NextSnapshotTaskWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*NextSnapshotTaskResponse, error)
+
+	// NextSnapshotTaskWithResponse Report a volume's snapshots, and wait for the next task
+	//
+	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+	NextSnapshotTaskWithResponse(ctx context.Context, volume VolumeRef, body NextSnapshotTaskJSONRequestBody, reqEditors ...RequestEditorFn) (*NextSnapshotTaskResponse, error)
+
+	// ListSnapshotsWithResponse List the snapshots of a volume, the oldest first
+	//
+	// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/snapshots (the `ListSnapshots` operationId).
+	ListSnapshotsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*ListSnapshotsResponse, error)
+
+	// CreateSnapshotWithBodyWithResponse Take a snapshot of a volume
+	//
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+	CreateSnapshotWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateSnapshotResponse, error)
+
+	// CreateSnapshotWithResponse Take a snapshot of a volume
+	//
+	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+	CreateSnapshotWithResponse(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, body CreateSnapshotJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateSnapshotResponse, error)
+
+	// DeleteSnapshotWithResponse Delete a snapshot of a volume
+	//
+	// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
+	DeleteSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*DeleteSnapshotResponse, error)
+
 	// MoveVolumeStoreWithBodyWithResponse Record where a volume's store is now
 	//
 	// For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-	// the marker there. A gateway uses the new URL from its next start on.
+	// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+	// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -4466,7 +5904,8 @@ type ClientWithResponsesInterface interface {
 	// MoveVolumeStoreWithResponse Record where a volume's store is now
 	//
 	// For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-	// the marker there. A gateway uses the new URL from its next start on.
+	// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+	// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -5049,6 +6488,172 @@ func (r HeartbeatDaemonResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r HeartbeatDaemonResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ReportStoreResponse503Headers the declared response headers of an HTTP 503 response for ReportStore
+type ReportStoreResponse503Headers struct {
+	RetryAfter int
+}
+
+type ReportStoreResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *StoreTasks
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *Problem
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON410 the response for an HTTP 410 `application/problem+json` response
+	ApplicationProblemJSON410 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ReportStoreResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ReportStoreResponse) GetJSON200() *StoreTasks {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ReportStoreResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ReportStoreResponse) GetApplicationProblemJSON404() *Problem {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ReportStoreResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON410 returns the response for an HTTP 410 `application/problem+json` response
+func (r ReportStoreResponse) GetApplicationProblemJSON410() *Problem {
+	return r.ApplicationProblemJSON410
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ReportStoreResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ReportStoreResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ReportStoreResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReportStoreResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReportStoreResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReportStoreResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// RemoveStoredCopyResponse503Headers the declared response headers of an HTTP 503 response for RemoveStoredCopy
+type RemoveStoredCopyResponse503Headers struct {
+	RetryAfter int
+}
+
+type RemoveStoredCopyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *RemoveStoredCopyResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r RemoveStoredCopyResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r RemoveStoredCopyResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r RemoveStoredCopyResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r RemoveStoredCopyResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r RemoveStoredCopyResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r RemoveStoredCopyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RemoveStoredCopyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RemoveStoredCopyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RemoveStoredCopyResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -7499,6 +9104,345 @@ func (r GetVolumeResponse) ContentType() string {
 	return ""
 }
 
+// VolumeArrivedResponse503Headers the declared response headers of an HTTP 503 response for VolumeArrived
+type VolumeArrivedResponse503Headers struct {
+	RetryAfter int
+}
+
+type VolumeArrivedResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *Problem
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *VolumeArrivedResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r VolumeArrivedResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r VolumeArrivedResponse) GetApplicationProblemJSON404() *Problem {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r VolumeArrivedResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r VolumeArrivedResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r VolumeArrivedResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r VolumeArrivedResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r VolumeArrivedResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r VolumeArrivedResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r VolumeArrivedResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ChangeCopiesResponse503Headers the declared response headers of an HTTP 503 response for ChangeCopies
+type ChangeCopiesResponse503Headers struct {
+	RetryAfter int
+}
+
+type ChangeCopiesResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *CopySet
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *Problem
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ChangeCopiesResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ChangeCopiesResponse) GetJSON200() *CopySet {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ChangeCopiesResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ChangeCopiesResponse) GetApplicationProblemJSON404() *Problem {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ChangeCopiesResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ChangeCopiesResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ChangeCopiesResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ChangeCopiesResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ChangeCopiesResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ChangeCopiesResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ChangeCopiesResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ReplaceVolumeLogResponse201Headers the declared response headers of an HTTP 201 response for ReplaceVolumeLog
+type ReplaceVolumeLogResponse201Headers struct {
+	ETag string
+}
+
+// ReplaceVolumeLogResponse503Headers the declared response headers of an HTTP 503 response for ReplaceVolumeLog
+type ReplaceVolumeLogResponse503Headers struct {
+	RetryAfter int
+}
+
+type ReplaceVolumeLogResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON201 the response for an HTTP 201 `application/json` response
+	JSON201 *Volume
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *Problem
+	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
+	ApplicationProblemJSON422 *IdempotencyMismatch
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers201 the parsed response headers for an HTTP 201 response
+	Headers201 *ReplaceVolumeLogResponse201Headers
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ReplaceVolumeLogResponse503Headers
+}
+
+// GetJSON201 returns the response for an HTTP 201 `application/json` response
+func (r ReplaceVolumeLogResponse) GetJSON201() *Volume {
+	return r.JSON201
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON412() *Problem {
+	return r.ApplicationProblemJSON412
+}
+
+// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
+func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
+	return r.ApplicationProblemJSON422
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ReplaceVolumeLogResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ReplaceVolumeLogResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ReplaceVolumeLogResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReplaceVolumeLogResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReplaceVolumeLogResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReplaceVolumeLogResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// MoveVolumeResponse503Headers the declared response headers of an HTTP 503 response for MoveVolume
+type MoveVolumeResponse503Headers struct {
+	RetryAfter int
+}
+
+type MoveVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *MoveVolumeResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r MoveVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r MoveVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r MoveVolumeResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r MoveVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r MoveVolumeResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r MoveVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r MoveVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r MoveVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r MoveVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ReportVolumeResponse503Headers the declared response headers of an HTTP 503 response for ReportVolume
 type ReportVolumeResponse503Headers struct {
 	RetryAfter int
@@ -7569,6 +9513,490 @@ func (r ReportVolumeResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r ReportVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ResizeVolumeResponse503Headers the declared response headers of an HTTP 503 response for ResizeVolume
+type ResizeVolumeResponse503Headers struct {
+	RetryAfter int
+}
+
+type ResizeVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ResizeVolumeResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ResizeVolumeResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ResizeVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ResizeVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ResizeVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ResizeVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// RetireVolumeResponse503Headers the declared response headers of an HTTP 503 response for RetireVolume
+type RetireVolumeResponse503Headers struct {
+	RetryAfter int
+}
+
+type RetireVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *RetiredVolume
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON412 the response for an HTTP 412 `application/problem+json` response
+	ApplicationProblemJSON412 *PreconditionFailed
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *RetireVolumeResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r RetireVolumeResponse) GetJSON200() *RetiredVolume {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r RetireVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r RetireVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r RetireVolumeResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON412 returns the response for an HTTP 412 `application/problem+json` response
+func (r RetireVolumeResponse) GetApplicationProblemJSON412() *PreconditionFailed {
+	return r.ApplicationProblemJSON412
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r RetireVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r RetireVolumeResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r RetireVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RetireVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RetireVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RetireVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// NextSnapshotTaskResponse503Headers the declared response headers of an HTTP 503 response for NextSnapshotTask
+type NextSnapshotTaskResponse503Headers struct {
+	RetryAfter int
+}
+
+type NextSnapshotTaskResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *NextSnapshotTask
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *Problem
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *NextSnapshotTaskResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r NextSnapshotTaskResponse) GetJSON200() *NextSnapshotTask {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r NextSnapshotTaskResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r NextSnapshotTaskResponse) GetApplicationProblemJSON404() *Problem {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r NextSnapshotTaskResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r NextSnapshotTaskResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r NextSnapshotTaskResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r NextSnapshotTaskResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r NextSnapshotTaskResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r NextSnapshotTaskResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r NextSnapshotTaskResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ListSnapshotsResponse200Headers the declared response headers of an HTTP 200 response for ListSnapshots
+type ListSnapshotsResponse200Headers struct {
+	GravenRevision int64
+}
+
+type ListSnapshotsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *SnapshotList
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers200 the parsed response headers for an HTTP 200 response
+	Headers200 *ListSnapshotsResponse200Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListSnapshotsResponse) GetJSON200() *SnapshotList {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ListSnapshotsResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ListSnapshotsResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListSnapshotsResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListSnapshotsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListSnapshotsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListSnapshotsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListSnapshotsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// CreateSnapshotResponse503Headers the declared response headers of an HTTP 503 response for CreateSnapshot
+type CreateSnapshotResponse503Headers struct {
+	RetryAfter int
+}
+
+type CreateSnapshotResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON201 the response for an HTTP 201 `application/json` response
+	JSON201 *Snapshot
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON422 the response for an HTTP 422 `application/problem+json` response
+	ApplicationProblemJSON422 *IdempotencyMismatch
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *CreateSnapshotResponse503Headers
+}
+
+// GetJSON201 returns the response for an HTTP 201 `application/json` response
+func (r CreateSnapshotResponse) GetJSON201() *Snapshot {
+	return r.JSON201
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON422 returns the response for an HTTP 422 `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSON422() *IdempotencyMismatch {
+	return r.ApplicationProblemJSON422
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r CreateSnapshotResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r CreateSnapshotResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r CreateSnapshotResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r CreateSnapshotResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r CreateSnapshotResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// DeleteSnapshotResponse503Headers the declared response headers of an HTTP 503 response for DeleteSnapshot
+type DeleteSnapshotResponse503Headers struct {
+	RetryAfter int
+}
+
+type DeleteSnapshotResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *DeleteSnapshotResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DeleteSnapshotResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DeleteSnapshotResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DeleteSnapshotResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DeleteSnapshotResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DeleteSnapshotResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -7763,8 +10191,9 @@ func (c *ClientWithResponses) RegisterDaemonWithResponse(ctx context.Context, da
 
 // DrainDaemonWithResponse Drain a daemon, which moves its replicas away and places no new ones on it
 //
-// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits; the
-// daemon is empty when its `reserved_bytes` is 0. Draining a draining daemon changes nothing.
+// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
+// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+// changes nothing.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -7807,6 +10236,54 @@ func (c *ClientWithResponses) HeartbeatDaemonWithResponse(ctx context.Context, d
 		return nil, err
 	}
 	return ParseHeartbeatDaemonResponse(rsp)
+}
+
+// ReportStoreWithBodyWithResponse Report the disk that a daemon offers for copies of volumes
+//
+// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+// The answer repeats what is to be removed until a report no longer lists it.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+func (c *ClientWithResponses) ReportStoreWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportStoreResponse, error) {
+	rsp, err := c.ReportStoreWithBody(ctx, daemonID, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportStoreResponse(rsp)
+}
+
+// ReportStoreWithResponse Report the disk that a daemon offers for copies of volumes
+//
+// A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+// The answer repeats what is to be removed until a report no longer lists it.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/store (the `ReportStore` operationId).
+func (c *ClientWithResponses) ReportStoreWithResponse(ctx context.Context, daemonID DaemonRef, body ReportStoreJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportStoreResponse, error) {
+	rsp, err := c.ReportStore(ctx, daemonID, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportStoreResponse(rsp)
+}
+
+// RemoveStoredCopyWithResponse Have a daemon remove a copy of a volume that no volume lists
+//
+// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
+// are never removed unasked. The daemon removes the copy after its next report.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/store/copies/{copy_id} (the `RemoveStoredCopy` operationId).
+func (c *ClientWithResponses) RemoveStoredCopyWithResponse(ctx context.Context, daemonID DaemonRef, copyID UUID, reqEditors ...RequestEditorFn) (*RemoveStoredCopyResponse, error) {
+	rsp, err := c.RemoveStoredCopy(ctx, daemonID, copyID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRemoveStoredCopyResponse(rsp)
 }
 
 // UndrainDaemonWithResponse Stop draining a daemon and place replicas on it again
@@ -8421,6 +10898,10 @@ func (c *ClientWithResponses) ListVolumesWithResponse(ctx context.Context, param
 
 // CreateVolumeWithBodyWithResponse Create a volume and its log
 //
+// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both.
+//
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
 // Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
@@ -8433,6 +10914,10 @@ func (c *ClientWithResponses) CreateVolumeWithBodyWithResponse(ctx context.Conte
 }
 
 // CreateVolumeWithResponse Create a volume and its log
+//
+// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -8449,7 +10934,11 @@ func (c *ClientWithResponses) CreateVolumeWithResponse(ctx context.Context, para
 //
 // The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 // volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-// with `emptied=true`, which deletes the volume and its log.
+// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+//
+// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
+// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+// which the same holds.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -8473,6 +10962,140 @@ func (c *ClientWithResponses) GetVolumeWithResponse(ctx context.Context, volume 
 		return nil, err
 	}
 	return ParseGetVolumeResponse(rsp)
+}
+
+// VolumeArrivedWithBodyWithResponse Say that a volume has arrived in the store to which it moves
+//
+// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+// sends it again when that one has been emptied.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+func (c *ClientWithResponses) VolumeArrivedWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*VolumeArrivedResponse, error) {
+	rsp, err := c.VolumeArrivedWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseVolumeArrivedResponse(rsp)
+}
+
+// VolumeArrivedWithResponse Say that a volume has arrived in the store to which it moves
+//
+// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+// sends it again when that one has been emptied.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
+func (c *ClientWithResponses) VolumeArrivedWithResponse(ctx context.Context, volume VolumeRef, body VolumeArrivedJSONRequestBody, reqEditors ...RequestEditorFn) (*VolumeArrivedResponse, error) {
+	rsp, err := c.VolumeArrived(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseVolumeArrivedResponse(rsp)
+}
+
+// ChangeCopiesWithBodyWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
+//
+// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+func (c *ClientWithResponses) ChangeCopiesWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeCopiesResponse, error) {
+	rsp, err := c.ChangeCopiesWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeCopiesResponse(rsp)
+}
+
+// ChangeCopiesWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
+//
+// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
+func (c *ClientWithResponses) ChangeCopiesWithResponse(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeCopiesResponse, error) {
+	rsp, err := c.ChangeCopies(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeCopiesResponse(rsp)
+}
+
+// ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
+//
+// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+func (c *ClientWithResponses) ReplaceVolumeLogWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReplaceVolumeLogResponse, error) {
+	rsp, err := c.ReplaceVolumeLogWithBody(ctx, volume, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReplaceVolumeLogResponse(rsp)
+}
+
+// ReplaceVolumeLogWithResponse Give a volume a new, empty log
+//
+// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/log (the `ReplaceVolumeLog` operationId).
+func (c *ClientWithResponses) ReplaceVolumeLogWithResponse(ctx context.Context, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody, reqEditors ...RequestEditorFn) (*ReplaceVolumeLogResponse, error) {
+	rsp, err := c.ReplaceVolumeLog(ctx, volume, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReplaceVolumeLogResponse(rsp)
+}
+
+// MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
+//
+// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+// move back. A volume that was cloned, or has clones, can't be moved.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+func (c *ClientWithResponses) MoveVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MoveVolumeResponse, error) {
+	rsp, err := c.MoveVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMoveVolumeResponse(rsp)
+}
+
+// MoveVolumeWithResponse Move a volume to another store while it is used
+//
+// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+// move back. A volume that was cloned, or has clones, can't be moved.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
+func (c *ClientWithResponses) MoveVolumeWithResponse(ctx context.Context, volume VolumeRef, body MoveVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveVolumeResponse, error) {
+	rsp, err := c.MoveVolume(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMoveVolumeResponse(rsp)
 }
 
 // ReportVolumeWithBodyWithResponse Report how full a volume is and what is wrong with its store
@@ -8505,10 +11128,158 @@ func (c *ClientWithResponses) ReportVolumeWithResponse(ctx context.Context, volu
 	return ParseReportVolumeResponse(rsp)
 }
 
+// ResizeVolumeWithBodyWithResponse Make a served volume larger
+//
+// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// and use `graven volume resize --shrink`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error) {
+	rsp, err := c.ResizeVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseResizeVolumeResponse(rsp)
+}
+
+// ResizeVolumeWithResponse Make a served volume larger
+//
+// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// and use `graven volume resize --shrink`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
+func (c *ClientWithResponses) ResizeVolumeWithResponse(ctx context.Context, volume VolumeRef, body ResizeVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error) {
+	rsp, err := c.ResizeVolume(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseResizeVolumeResponse(rsp)
+}
+
+// RetireVolumeWithResponse Delete a volume whose clones stay
+//
+// Its name, its log and its snapshots are deleted at once. Its objects stay in the store for the clones, which say so in
+// `cloned_from.retired`; the client may remove those that no clone needs. The deletion of the last clone removes the rest. The request
+// may be repeated with the volume's ID.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/retire (the `RetireVolume` operationId).
+func (c *ClientWithResponses) RetireVolumeWithResponse(ctx context.Context, volume VolumeRef, params *RetireVolumeParams, reqEditors ...RequestEditorFn) (*RetireVolumeResponse, error) {
+	rsp, err := c.RetireVolume(ctx, volume, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRetireVolumeResponse(rsp)
+}
+
+// NextSnapshotTaskWithBodyWithResponse Report a volume's snapshots, and wait for the next task
+//
+// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+func (c *ClientWithResponses) NextSnapshotTaskWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*NextSnapshotTaskResponse, error) {
+	rsp, err := c.NextSnapshotTaskWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseNextSnapshotTaskResponse(rsp)
+}
+
+// NextSnapshotTaskWithResponse Report a volume's snapshots, and wait for the next task
+//
+// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshot-tasks (the `NextSnapshotTask` operationId).
+func (c *ClientWithResponses) NextSnapshotTaskWithResponse(ctx context.Context, volume VolumeRef, body NextSnapshotTaskJSONRequestBody, reqEditors ...RequestEditorFn) (*NextSnapshotTaskResponse, error) {
+	rsp, err := c.NextSnapshotTask(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseNextSnapshotTaskResponse(rsp)
+}
+
+// ListSnapshotsWithResponse List the snapshots of a volume, the oldest first
+//
+// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/snapshots (the `ListSnapshots` operationId).
+func (c *ClientWithResponses) ListSnapshotsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*ListSnapshotsResponse, error) {
+	rsp, err := c.ListSnapshots(ctx, volume, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListSnapshotsResponse(rsp)
+}
+
+// CreateSnapshotWithBodyWithResponse Take a snapshot of a volume
+//
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+func (c *ClientWithResponses) CreateSnapshotWithBodyWithResponse(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*CreateSnapshotResponse, error) {
+	rsp, err := c.CreateSnapshotWithBody(ctx, volume, params, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCreateSnapshotResponse(rsp)
+}
+
+// CreateSnapshotWithResponse Take a snapshot of a volume
+//
+// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/snapshots (the `CreateSnapshot` operationId).
+func (c *ClientWithResponses) CreateSnapshotWithResponse(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, body CreateSnapshotJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateSnapshotResponse, error) {
+	rsp, err := c.CreateSnapshot(ctx, volume, params, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseCreateSnapshotResponse(rsp)
+}
+
+// DeleteSnapshotWithResponse Delete a snapshot of a volume
+//
+// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/volumes/{volume}/snapshots/{snapshot} (the `DeleteSnapshot` operationId).
+func (c *ClientWithResponses) DeleteSnapshotWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, reqEditors ...RequestEditorFn) (*DeleteSnapshotResponse, error) {
+	rsp, err := c.DeleteSnapshot(ctx, volume, snapshot, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDeleteSnapshotResponse(rsp)
+}
+
 // MoveVolumeStoreWithBodyWithResponse Record where a volume's store is now
 //
 // For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-// the marker there. A gateway uses the new URL from its next start on.
+// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -8524,7 +11295,8 @@ func (c *ClientWithResponses) MoveVolumeStoreWithBodyWithResponse(ctx context.Co
 // MoveVolumeStoreWithResponse Record where a volume's store is now
 //
 // For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-// the marker there. A gateway uses the new URL from its next start on.
+// the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+// before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -9039,6 +11811,157 @@ func ParseHeartbeatDaemonResponse(rsp *http.Response) (*HeartbeatDaemonResponse,
 	switch {
 	case rsp.StatusCode == 503:
 		var headers HeartbeatDaemonResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseReportStoreResponse parses an HTTP response from a ReportStoreWithResponse call
+func ParseReportStoreResponse(rsp *http.Response) (*ReportStoreResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReportStoreResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest StoreTasks
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 410:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON410 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ReportStoreResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseRemoveStoredCopyResponse parses an HTTP response from a RemoveStoredCopyWithResponse call
+func ParseRemoveStoredCopyResponse(rsp *http.Response) (*RemoveStoredCopyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &RemoveStoredCopyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers RemoveStoredCopyResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
 			var value int
 			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
@@ -11274,6 +14197,318 @@ func ParseGetVolumeResponse(rsp *http.Response) (*GetVolumeResponse, error) {
 	return response, nil
 }
 
+// ParseVolumeArrivedResponse parses an HTTP response from a VolumeArrivedWithResponse call
+func ParseVolumeArrivedResponse(rsp *http.Response) (*VolumeArrivedResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &VolumeArrivedResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers VolumeArrivedResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseChangeCopiesResponse parses an HTTP response from a ChangeCopiesWithResponse call
+func ParseChangeCopiesResponse(rsp *http.Response) (*ChangeCopiesResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ChangeCopiesResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest CopySet
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ChangeCopiesResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseReplaceVolumeLogResponse parses an HTTP response from a ReplaceVolumeLogWithResponse call
+func ParseReplaceVolumeLogResponse(rsp *http.Response) (*ReplaceVolumeLogResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReplaceVolumeLogResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 201:
+		var dest Volume
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON201 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
+		var dest IdempotencyMismatch
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON422 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 201:
+		var headers ReplaceVolumeLogResponse201Headers
+		if values := rsp.Header.Values("ETag"); len(values) > 0 {
+			var value string
+			if err := runtime.BindStyledParameterWithOptions("simple", "ETag", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "string", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.ETag = value
+		}
+		response.Headers201 = &headers
+	case rsp.StatusCode == 503:
+		var headers ReplaceVolumeLogResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseMoveVolumeResponse parses an HTTP response from a MoveVolumeWithResponse call
+func ParseMoveVolumeResponse(rsp *http.Response) (*MoveVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &MoveVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers MoveVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseReportVolumeResponse parses an HTTP response from a ReportVolumeWithResponse call
 func ParseReportVolumeResponse(rsp *http.Response) (*ReportVolumeResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -11331,6 +14566,442 @@ func ParseReportVolumeResponse(rsp *http.Response) (*ReportVolumeResponse, error
 	switch {
 	case rsp.StatusCode == 503:
 		var headers ReportVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseResizeVolumeResponse parses an HTTP response from a ResizeVolumeWithResponse call
+func ParseResizeVolumeResponse(rsp *http.Response) (*ResizeVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ResizeVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ResizeVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseRetireVolumeResponse parses an HTTP response from a RetireVolumeWithResponse call
+func ParseRetireVolumeResponse(rsp *http.Response) (*RetireVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &RetireVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest RetiredVolume
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 412:
+		var dest PreconditionFailed
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON412 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers RetireVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseNextSnapshotTaskResponse parses an HTTP response from a NextSnapshotTaskWithResponse call
+func ParseNextSnapshotTaskResponse(rsp *http.Response) (*NextSnapshotTaskResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &NextSnapshotTaskResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest NextSnapshotTask
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers NextSnapshotTaskResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseListSnapshotsResponse parses an HTTP response from a ListSnapshotsWithResponse call
+func ParseListSnapshotsResponse(rsp *http.Response) (*ListSnapshotsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListSnapshotsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest SnapshotList
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 200:
+		var headers ListSnapshotsResponse200Headers
+		if values := rsp.Header.Values("Graven-Revision"); len(values) > 0 {
+			var value int64
+			if err := runtime.BindStyledParameterWithOptions("simple", "Graven-Revision", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: "int64"}); err != nil {
+				return nil, err
+			}
+			headers.GravenRevision = value
+		}
+		response.Headers200 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseCreateSnapshotResponse parses an HTTP response from a CreateSnapshotWithResponse call
+func ParseCreateSnapshotResponse(rsp *http.Response) (*CreateSnapshotResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &CreateSnapshotResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 201:
+		var dest Snapshot
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON201 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 422:
+		var dest IdempotencyMismatch
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON422 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers CreateSnapshotResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseDeleteSnapshotResponse parses an HTTP response from a DeleteSnapshotWithResponse call
+func ParseDeleteSnapshotResponse(rsp *http.Response) (*DeleteSnapshotResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DeleteSnapshotResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers DeleteSnapshotResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
 			var value int
 			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {

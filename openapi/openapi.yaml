@@ -53,11 +53,13 @@ info:
     | `urn:graven:problem:conflict` | 409 | the object was changed at the same time, or its state forbids this request; read it again |
     | `urn:graven:problem:daemon-in-use` | 409 | the daemon is live, or holds replicas or bytes not yet freed |
     | `urn:graven:problem:set-behind` | 409 | etcd was rolled back: the replicas name a newer replica set than etcd, and some of its members have not been found; start their daemons |
-    | `urn:graven:problem:last-copies` | 409 | without this daemon a log would have too few complete replicas to be opened; recover or delete such logs first |
+    | `urn:graven:problem:last-copies` | 409 | without this daemon a log would have too few complete replicas to be opened, or a volume no complete copy; recover or delete these first |
     | `urn:graven:problem:key-in-use` | 409 | the control plane signs grants with this key, or is about to; rotate the keys first |
     | `urn:graven:problem:log-in-use` | 409 | another writer has the log open; `writer` names it; wait, or open with `takeover` |
     | `urn:graven:problem:log-of-volume` | 409 | the log belongs to a volume, and can be opened only by its gateway and deleted only with the volume |
     | `urn:graven:problem:name-taken` | 409 | another log or volume has this name |
+    | `urn:graven:problem:not-served` | 409 | no gateway serves the volume, and only a gateway can do this; `graven volume snapshot` then opens the volume itself |
+    | `urn:graven:problem:gateway-silent` | 409 | the volume's gateway has not answered in time: it is of an older release, has crashed, or its log is not available; the change may still be made |
     | `urn:graven:problem:no-placement` | 409 | too few daemons meet the placement rules; `placement` names the rule and has the counts |
     | `urn:graven:problem:incarnation-ahead` | 409 | the incarnation is implausibly far above the recorded one |
     | `urn:graven:problem:pool-cloned` | 409 | a daemon with the same pool and incarnation is live at another address: stop this one |
@@ -205,7 +207,7 @@ paths:
           description: |
             Delete the daemon although it holds replicas, because its host will never return. The daemon must still be
             down. Its replicas are given up, and their logs are degraded until each has a new replica. The request is
-            refused if a log could not be opened without this daemon. If the daemon does return with this pool, it is
+            refused if a log or a volume could not be opened without this daemon. If the daemon does return with this pool, it is
             refused with `daemon-gone`, and the pool keeps its data.
           schema: {type: boolean, default: false}
         - $ref: '#/components/parameters/IfMatch'
@@ -215,7 +217,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: The daemon is live, has reserved or condemned replicas, or a log could not be opened without it.
+          description: The daemon is live, has reserved or condemned replicas, or a log or a volume could not be opened without it.
           x-problem-types: [daemon-in-use, last-copies, conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -270,8 +272,9 @@ paths:
       summary: Drain a daemon, which moves its replicas away and places no new ones on it
       x-roles: [admin]
       description: |
-        The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits; the
-        daemon is empty when its `reserved_bytes` is 0. Draining a draining daemon changes nothing.
+        The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
+        volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+        changes nothing.
       parameters:
         - $ref: '#/components/parameters/IfMatch'
       responses: &drained
@@ -304,6 +307,73 @@ paths:
       parameters:
         - $ref: '#/components/parameters/IfMatch'
       responses: *drained
+  /v1/daemons/{daemon_id}/store:
+    parameters:
+      - $ref: '#/components/parameters/DaemonRef'
+    put:
+      operationId: reportStore
+      x-ignores-unknown: true
+      x-audit: refusals
+      x-roles: [daemon]
+      tags: [daemons]
+      summary: Report the disk that a daemon offers for copies of volumes
+      description: |
+        A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+        The answer repeats what is to be removed until a report no longer lists it.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReportStoreRequest'}
+      responses:
+        '200':
+          description: Recorded.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/StoreTasks'}
+              examples: {StoreTasks: {$ref: '#/components/examples/StoreTasks'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404':
+          description: The daemon has no lease (register first), or never registered.
+          x-problem-types: [lease-expired, not-found]
+          content: *problem
+        '409':
+          description: A newer process of this daemon has registered, or another daemon has the disk.
+          x-problem-types: [stale-incarnation, conflict]
+          content: *problem
+        '410':
+          description: The daemon was deleted.
+          x-problem-types: [daemon-gone]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/daemons/{daemon_id}/store/copies/{copy_id}:
+    parameters:
+      - $ref: '#/components/parameters/DaemonRef'
+      - name: copy_id
+        in: path
+        required: true
+        description: The copy.
+        schema: {$ref: '#/components/schemas/UUID'}
+    delete:
+      operationId: removeStoredCopy
+      x-roles: [admin]
+      tags: [daemons]
+      summary: Have a daemon remove a copy of a volume that no volume lists
+      description: |
+        Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
+        are never removed unasked. The daemon removes the copy after its next report.
+      responses:
+        '204':
+          description: The daemon has to remove it.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: A volume lists the copy, or may need it since etcd was restored.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/placements:
     get:
       operationId: getPlacement
@@ -791,6 +861,10 @@ paths:
       x-roles: [client]
       tags: [volumes]
       summary: Create a volume and its log
+      description: |
+        With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+        to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+        let `graven volume serve` open both.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
@@ -812,7 +886,9 @@ paths:
               examples: {Volume: {$ref: '#/components/examples/Volume'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '409':
-          description: The name is taken, or too few daemons meet the placement rules.
+          description: |
+            The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
+            deleted or an API server is of an older release.
           x-problem-types: [name-taken, no-placement, conflict]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
@@ -847,20 +923,65 @@ paths:
       description: |
         The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
         volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-        with `emptied=true`, which deletes the volume and its log.
+        with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+
+        A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
+        those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+        which the same holds.
       parameters:
         - $ref: '#/components/parameters/IfMatch'
         - name: emptied
           in: query
           description: The volume's objects have been removed from its store, or are to stay there.
           schema: {type: boolean, default: false}
+        - name: emptied_origin
+          in: query
+          description: |
+            The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. It has to be
+            `deleting`, and stays so. Not together with `emptied`.
+          x-go-type-skip-optional-pointer: false
+          schema: {$ref: '#/components/schemas/UUID'}
       responses:
         '204':
           description: The volume is `deleting`, or, with `emptied=true`, deleted.
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: A gateway serves the volume, it was changed at the same time, or it is not `deleting` yet.
+          description: |
+            A gateway serves the volume, it has clones, it was changed at the same time, it is not `deleting` yet, or objects of a retired
+            volume have to be removed first.
+          x-problem-types: [log-in-use, conflict]
+          content: *problem
+        '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/retire:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: retireVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Delete a volume whose clones stay
+      description: |
+        Its name, its log and its snapshots are deleted at once. Its objects stay in the store for the clones, which say so in
+        `cloned_from.retired`; the client may remove those that no clone needs. The deletion of the last clone removes the rest. The request
+        may be repeated with the volume's ID.
+      parameters:
+        - $ref: '#/components/parameters/IfMatch'
+      responses:
+        '200':
+          description: The volume is deleted, and its objects are kept.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RetiredVolume'}
+              examples: {RetiredVolume: {$ref: '#/components/examples/RetiredVolume'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: |
+            A gateway serves the volume, it has no clones, no gateway keeps the snapshot for one of them yet, it was changed at the same time, or
+            an API server is of an older release.
           x-problem-types: [log-in-use, conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -876,7 +997,8 @@ paths:
       summary: Record where a volume's store is now
       description: |
         For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-        the marker there. A gateway uses the new URL from its next start on.
+        the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+        before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
       parameters:
         - $ref: '#/components/parameters/IfMatch'
       requestBody:
@@ -888,15 +1010,58 @@ paths:
         '204':
           description: Recorded.
         '400':
-          description: The request is invalid, or the volume has no store with this ID.
+          description: The request is invalid, or the volume is being moved and has no store with this ID.
           x-problem-types: [invalid-request]
           content: *problem
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: The volume was changed at the same time, or is being deleted.
+          description: The volume was changed at the same time.
           x-problem-types: [conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/log:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: replaceVolumeLog
+      x-roles: [client]
+      tags: [volumes]
+      summary: Give a volume a new, empty log
+      description: |
+        For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+        The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+        that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+      parameters:
+        - $ref: '#/components/parameters/IdempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReplaceVolumeLogRequest'}
+      responses:
+        '201':
+          description: The volume with its new log, whose space is reserved on every daemon.
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Volume'}
+              examples: {Volume: {$ref: '#/components/examples/Volume'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: |
+            A writer has the old log open, too few daemons meet the placement rules, or the volume is being deleted, was changed at the
+            same time, or an API server is of an older release (conflict).
+          x-problem-types: [log-in-use, no-placement, set-behind, conflict]
+          content: *problem
+        '412':
+          description: The volume has another log than `log_id`, for example because that one has been replaced.
+          x-problem-types: [precondition-failed]
+          content: *problem
+        '422': {$ref: '#/components/responses/IdempotencyMismatch'}
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/report:
@@ -906,7 +1071,7 @@ paths:
       operationId: reportVolume
       x-ignores-unknown: true
       x-audit: refusals
-      x-roles: [client]
+      x-roles: [client, daemon]
       tags: [volumes]
       summary: Report how full a volume is and what is wrong with its store
       description: The volume's gateway sends a report when one of these values has changed, at most every few seconds.
@@ -918,6 +1083,249 @@ paths:
       responses:
         '204':
           description: Recorded.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404':
+          description: The volume was deleted (not-found), or this gateway has closed its log (lease-expired).
+          x-problem-types: [not-found, lease-expired]
+          content: *problem
+        '409':
+          description: |
+            Another gateway has opened the volume since (superseded), or the epoch is above the one in etcd, so etcd was rolled
+            back (conflict).
+          x-problem-types: [superseded, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/copies:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: changeCopies
+      x-ignores-unknown: true
+      x-audit: refusals
+      x-roles: [client, daemon]
+      tags: [volumes]
+      summary: Get access to a volume's copies on the cluster's own disks, and change their list
+      description: |
+        The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+        log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+        delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ChangeCopiesRequest'}
+      responses:
+        '200':
+          description: The list as it is now, after the change.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CopySet'}
+              examples: {CopySet: {$ref: '#/components/examples/CopySet'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404':
+          description: There is no such volume, its store is elsewhere (not-found), or this gateway has closed its log (lease-expired).
+          x-problem-types: [not-found, lease-expired]
+          content: *problem
+        '409':
+          description: |
+            Another gateway has opened the volume since (superseded), or the list has another number than the request names, or does not
+            allow the change (conflict).
+          x-problem-types: [superseded, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/move:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: moveVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Move a volume to another store while it is used
+      description: |
+        From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+        waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+        move back. A volume that was cloned, or has clones, can't be moved.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NewVolumeStore'}
+      responses:
+        '204':
+          description: The volume is on its way, or there.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: |
+            The volume can't be moved now, its gateway can't reach the store, or API servers of an older release are running (conflict); its
+            gateway did not answer (gateway-silent); or there is no place for its copies on the daemons' disks (no-placement).
+          x-problem-types: [conflict, gateway-silent, no-placement]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/arrived:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: volumeArrived
+      x-ignores-unknown: true
+      x-audit: refusals
+      x-roles: [client, daemon]
+      tags: [volumes]
+      summary: Say that a volume has arrived in the store to which it moves
+      description: |
+        The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+        sends it again when that one has been emptied.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/VolumeArrivedRequest'}
+      responses:
+        '204':
+          description: Recorded.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404':
+          description: The volume was deleted (not-found), or this gateway has closed its log (lease-expired).
+          x-problem-types: [not-found, lease-expired]
+          content: *problem
+        '409':
+          description: Another gateway has opened the volume since (superseded), or it shall be in another store by now (conflict).
+          x-problem-types: [superseded, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/resize:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: resizeVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Make a served volume larger
+      description: |
+        The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+        new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+        and use `graven volume resize --shrink`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ResizeVolumeRequest'}
+      responses:
+        '204':
+          description: The disk has the size.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger.
+          x-problem-types: [not-served, gateway-silent, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/snapshots:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    get:
+      operationId: listSnapshots
+      x-roles: [viewer, client, daemon]
+      tags: [volumes]
+      summary: List the snapshots of a volume, the oldest first
+      description: As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+      responses:
+        '200':
+          description: The snapshots.
+          headers:
+            Graven-Revision: {$ref: '#/components/headers/Revision'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/SnapshotList'}
+              examples: {SnapshotList: {$ref: '#/components/examples/SnapshotList'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Other'}
+    post:
+      operationId: createSnapshot
+      x-roles: [client]
+      tags: [volumes]
+      summary: Take a snapshot of a volume
+      description: |
+        The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+        the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+      parameters:
+        - $ref: '#/components/parameters/IdempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CreateSnapshotRequest'}
+      responses:
+        '201':
+          description: The snapshot is in the volume's log.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Snapshot'}
+              examples: {Snapshot: {$ref: '#/components/examples/Snapshot'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: |
+            Another snapshot of the volume has the name, no gateway serves the volume, its gateway did not answer, or it can't take a
+            snapshot (conflict), for example because the volume has 1024 or is of an old format.
+          x-problem-types: [name-taken, not-served, gateway-silent, conflict]
+          content: *problem
+        '422': {$ref: '#/components/responses/IdempotencyMismatch'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/snapshots/{snapshot}:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+      - $ref: '#/components/parameters/SnapshotRef'
+    delete:
+      operationId: deleteSnapshot
+      x-roles: [client]
+      tags: [volumes]
+      summary: Delete a snapshot of a volume
+      description: The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+      responses:
+        '204':
+          description: Deleted.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: No gateway serves the volume, its gateway did not answer, or it can't delete the snapshot (conflict).
+          x-problem-types: [not-served, gateway-silent, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/snapshot-tasks:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: nextSnapshotTask
+      x-ignores-unknown: true
+      x-audit: refusals
+      x-roles: [client, daemon]
+      tags: [volumes]
+      summary: Report a volume's snapshots, and wait for the next task
+      description: |
+        The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+        deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+        request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NextSnapshotTaskRequest'}
+      responses:
+        '200':
+          description: The oldest task, if there is one.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/NextSnapshotTask'}
+              examples: {NextSnapshotTask: {$ref: '#/components/examples/NextSnapshotTask'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '404':
           description: The volume was deleted (not-found), or this gateway has closed its log (lease-expired).
@@ -1442,6 +1850,13 @@ components:
       description: A volume's `volume_id` or its name.
       schema: {$ref: '#/components/schemas/ID'}
       example: v1
+    SnapshotRef:
+      name: snapshot
+      in: path
+      required: true
+      description: A snapshot's `snapshot_id` or its name.
+      schema: {$ref: '#/components/schemas/SnapshotName'}
+      example: monday
     Limit:
       name: limit
       in: query
@@ -1554,6 +1969,10 @@ components:
         last_seen: '2026-05-04T09:30:00Z'
         down_since: null
     DaemonList: {value: {items: [*daemon]}}
+    RetiredVolume:
+      value:
+        checkpoint: 0000000000000012-0000000000000003-9f1c3a5b7d2e4f60
+        clones: [5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11]
     Registration:
       value:
         lease_ttl_seconds: 10
@@ -1576,6 +1995,7 @@ components:
             kind: remove-replica
             replica_id: 4de23b58-0f31-417d-a633-39783aee02a7
             log_id: e451c037-4f1f-43ad-8a2f-d2c1936aaad5
+    StoreTasks: {value: {remove: [], tend: [], report_every_seconds: 30}}
     Placement:
       value:
         daemons:
@@ -1696,6 +2116,35 @@ components:
         report: {at: '2026-05-04T09:30:00Z', used_bytes: 3221225472, stored_bytes: 2147483648, freeing_bytes: 16777216, unstored_bytes: 0, format_version: 2}
         created_at: '2026-05-04T08:30:00Z'
     VolumeList: {value: {items: [*volume], default_store: 'file:///var/lib/graven/volumes'}}
+    CopySet:
+      value:
+        number: 3
+        min_copies: 1
+        copies:
+          - copy_id: 1c1f3d0c-3b7a-4c53-9b1c-6d0f27b7a001
+            volume_id: 65301523-2bd1-489b-8f9c-ce50d83878e2
+            daemon_id: d1
+            disk_id: 8d3f3f6e-0f2e-4f6b-9d8e-2f4f5a6b7c01
+            complete: true
+            state: ok
+            address: 10.0.0.1:7072
+            dir: /var/lib/graven/store
+        grant: eyJhbGciOiJFZERTQSJ9.eyJlcG9jaCI6MX0.c2lnbmF0dXJl
+    Snapshot:
+      value: &snapshot
+        snapshot_id: 0d5bd2a7-6c1c-4b0e-8f5f-6a4f2b6f0c11
+        name: monday
+        created_at: '2026-03-02T06:00:00Z'
+        size_bytes: 10737418240
+        alone_bytes: 1048576
+    SnapshotList: {value: {items: [*snapshot]}}
+    NextSnapshotTask:
+      value:
+        task:
+          task_id: 0d5bd2a7-6c1c-4b0e-8f5f-6a4f2b6f0c11
+          kind: create
+          snapshot_id: 0d5bd2a7-6c1c-4b0e-8f5f-6a4f2b6f0c11
+          name: monday
     OperatorStatus:
       value: &task
         operator_id: drain-4de23b58-0f31-417d-a633-39783aee02a7
@@ -2569,6 +3018,185 @@ components:
           nullable: true
           x-go-type-skip-optional-pointer: false
           description: Since when the daemon is down; null while it has a valid lease.
+        store: {$ref: '#/components/schemas/DaemonStore'}
+    DaemonStore:
+      type: object
+      description: The disk that a daemon offers for copies of volumes, as last reported.
+      x-go-type-skip-optional-pointer: false
+      required: [disk_id, size_bytes, used_bytes, free_bytes, copy_count, damaged_count, reported_at]
+      properties:
+        disk_id: {$ref: '#/components/schemas/UUID'}
+        address: &storeAddress
+          type: string
+          description: Host and port at which gateways reach it.
+          maxLength: 300
+          example: 10.0.0.1:7072
+        dir: &storeDir
+          type: string
+          description: Its folder on the daemon's host. A gateway there reads from the folder.
+          maxLength: 4096
+        place: &storePlace
+          type: string
+          description: What kind of file system it is on.
+          maxLength: 256
+        volatile: &storeVolatile
+          type: boolean
+          description: Whether it is lost when the host restarts.
+        size_bytes: &storeSize
+          type: integer
+          format: int64
+          description: What copies may take in all.
+          minimum: 0
+        used_bytes: &storeUsed
+          type: integer
+          format: int64
+          description: What they take.
+          minimum: 0
+        free_bytes: &storeFree
+          type: integer
+          format: int64
+          description: What can still be stored.
+          minimum: 0
+        error: &storeDiskError
+          type: string
+          description: Why nothing can be stored there at present; absent if it can.
+          maxLength: 512
+        unreachable:
+          type: string
+          description: Which other daemons can't connect to the address, and why; absent if they can. If none can, volumes get no more copies there.
+        copy_count:
+          type: integer
+          format: int32
+          description: How many copies are on the disk, also those that are no longer needed.
+          minimum: 0
+        volume_count:
+          type: integer
+          format: int32
+          description: How many volumes have a copy there on record. Before the daemon can be removed, they get other copies.
+          minimum: 0
+        unlisted_count:
+          type: integer
+          format: int32
+          description: How many copies no volume lists. They stay until an operator has them removed.
+          minimum: 0
+        unlisted_bytes:
+          type: integer
+          format: int64
+          description: What these copies take.
+          minimum: 0
+        unlisted:
+          type: array
+          description: Up to 100 of these copies.
+          items: {$ref: '#/components/schemas/UnlistedCopy'}
+        damaged_count:
+          type: integer
+          format: int32
+          description: How many objects are damaged. The gateways of their volumes replace them.
+          minimum: 0
+        reported_at:
+          type: string
+          format: date-time
+          description: When the daemon has first reported this.
+    ReportStoreRequest:
+      type: object
+      required: [incarnation, disk_id, address, size_bytes, used_bytes, free_bytes, copies]
+      additionalProperties: false
+      properties:
+        incarnation: {$ref: '#/components/schemas/Incarnation'}
+        disk_id: {$ref: '#/components/schemas/UUID'}
+        address: *storeAddress
+        dir: *storeDir
+        place: *storePlace
+        volatile: *storeVolatile
+        size_bytes: *storeSize
+        used_bytes: *storeUsed
+        free_bytes: *storeFree
+        error: *storeDiskError
+        untested:
+          type: boolean
+          description: Other daemons shall not test whether they can connect to the address, such as when only clients can.
+        copies:
+          type: array
+          description: All copies on the disk.
+          maxItems: 4096
+          items: {$ref: '#/components/schemas/StoredCopy'}
+        unreachable:
+          type: array
+          description: The disks that the daemon was asked to test, and to which it can't connect.
+          maxItems: 16
+          items: {$ref: '#/components/schemas/UnreachableStore'}
+    StoreAddress:
+      type: object
+      description: Where a daemon's disk can be reached.
+      required: [daemon_id, disk_id, address]
+      properties:
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        disk_id: {$ref: '#/components/schemas/UUID'}
+        address: *storeAddress
+    UnreachableStore:
+      type: object
+      required: [daemon_id, address, error]
+      additionalProperties: false
+      properties:
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        address: *storeAddress
+        error:
+          type: string
+          maxLength: 512
+          example: 'dial tcp 10.0.0.2:7073: i/o timeout'
+    StoredCopy:
+      type: object
+      required: [copy_id, volume_id, bytes]
+      additionalProperties: false
+      properties:
+        copy_id: {$ref: '#/components/schemas/UUID'}
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        bytes:
+          type: integer
+          format: int64
+          description: What its objects take.
+          minimum: 0
+        damaged:
+          type: integer
+          format: int32
+          description: How many of its objects are damaged.
+          minimum: 0
+    UnlistedCopy:
+      type: object
+      description: A copy on a daemon's disk that no volume lists.
+      required: [copy_id, volume_id, bytes]
+      properties:
+        copy_id: {$ref: '#/components/schemas/UUID'}
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        bytes:
+          type: integer
+          format: int64
+          description: What its objects take.
+          minimum: 0
+    StoreTasks:
+      type: object
+      required: [remove, tend, report_every_seconds]
+      properties:
+        remove:
+          type: array
+          description: Copies that are no longer needed. The daemon removes them with all their objects.
+          items: {$ref: '#/components/schemas/UUID'}
+        tend:
+          type: array
+          description: |
+            Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
+            any client.
+          items: {$ref: '#/components/schemas/UUID'}
+        test:
+          type: array
+          description: |
+            Disks of other daemons. The daemon connects to each, to find out whether other hosts can, and its next reports name those that it
+            can't reach.
+          items: {$ref: '#/components/schemas/StoreAddress'}
+        report_every_seconds:
+          type: number
+          format: double
+          minimum: 0
     DaemonList:
       type: object
       required: [items]
@@ -2650,6 +3278,7 @@ components:
         labels: {$ref: '#/components/schemas/Labels'}
         exclude:
           type: array
+          description: Daemons that are not chosen now. They may be later, when a replica or a copy has to be replaced.
           maxItems: 64
           items: {$ref: '#/components/schemas/ID'}
     Log:
@@ -2781,10 +3410,19 @@ components:
         url:
           type: string
           description: |
-            `file:///FOLDER` on the gateway's host, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`, without keys.
+            `file:///FOLDER` on the gateway's host, `s3://BUCKET/PREFIX?endpoint=URL&region=REGION` without keys, or `cluster://` for the
+            disks of the cluster's own daemons.
           minLength: 1
           maxLength: 2048
           example: s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
+    FormerStore:
+      type: object
+      required: [store_id, url, emptied]
+      properties:
+        <<: *volumeStore
+        emptied:
+          type: boolean
+          description: Nothing of the volume is left there. Otherwise its gateway removes that.
     NewVolumeStore:
       type: object
       x-go-type: VolumeStore
@@ -2802,14 +3440,18 @@ components:
       example: 10737418240
     CreateVolumeRequest:
       type: object
-      required: [name, size_bytes, stores]
+      required: [name]
       additionalProperties: false
       properties:
         name: {$ref: '#/components/schemas/ID'}
-        size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+        from: {$ref: '#/components/schemas/SnapshotOf'}
+        size_bytes:
+          description: Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized.
+          allOf:
+            - $ref: '#/components/schemas/VolumeSize'
         stores:
           type: array
-          description: One store; later versions may take more.
+          description: One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's.
           minItems: 1
           maxItems: 1
           items: {$ref: '#/components/schemas/NewVolumeStore'}
@@ -2836,6 +3478,104 @@ components:
           maximum: 1099511627776
           multipleOf: 4096
         placement: {$ref: '#/components/schemas/PlacementRules'}
+        min_copies:
+          type: integer
+          format: int32
+          description: |
+            With the store `cluster://`: how many copies must have a write before the log forgets it, while no other host has room for a second one. 1,
+            the default, goes on with an alarm; 2 lets writes wait.
+          minimum: 1
+          maximum: 2
+    ReplaceVolumeLogRequest:
+      type: object
+      description: What is absent is as in the old log.
+      required: [log_id]
+      additionalProperties: false
+      properties:
+        log_id:
+          description: The log that is to be replaced, so that a new one never is by mistake.
+          allOf:
+            - $ref: '#/components/schemas/UUID'
+        replicas:
+          type: integer
+          format: int32
+          description: Number of replicas, each on another daemon.
+          minimum: 1
+          maximum: 7
+        ack_quorum:
+          type: integer
+          format: int32
+          description: |
+            How many replicas must persist a write before it is acknowledged: at least a majority, at most all. If it is absent, but
+            `replicas` is not, it is a majority.
+          minimum: 1
+          maximum: 7
+        log_capacity_bytes:
+          type: integer
+          format: int64
+          description: Size of the log's ring.
+          minimum: 67108864
+          maximum: 1099511627776
+          multipleOf: 4096
+        placement:
+          x-go-type-skip-optional-pointer: false
+          allOf:
+            - $ref: '#/components/schemas/PlacementRules'
+    SnapshotOf:
+      type: object
+      description: A snapshot of a volume, each by its ID or name.
+      x-go-type-skip-optional-pointer: false
+      required: [volume, snapshot]
+      additionalProperties: false
+      properties:
+        volume: {$ref: '#/components/schemas/ID'}
+        snapshot: {$ref: '#/components/schemas/SnapshotName'}
+    ClonedFrom:
+      type: object
+      description: The snapshot as which a clone began.
+      x-go-type-skip-optional-pointer: false
+      required: [volume_id, snapshot_id, volume, snapshot, held]
+      properties:
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        volume:
+          type: string
+          description: The volume's name.
+        snapshot:
+          type: string
+          description: The snapshot's name. It may have been deleted; the store keeps what clones need of it.
+        held:
+          type: boolean
+          description: Whether the volume's gateway keeps the snapshot for the clone. The first gateway of the clone waits for that.
+        error:
+          type: string
+          description: Why it can't. A clone that no gateway has opened has to be deleted then.
+        retired: {$ref: '#/components/schemas/RetiredVolume'}
+    RetiredVolume:
+      type: object
+      description: What is left of a volume that was deleted before its clones. Absent while the volume exists.
+      x-go-type-skip-optional-pointer: false
+      required: [checkpoint, clones]
+      properties:
+        checkpoint:
+          type: string
+          description: The name of its last checkpoint, which says what the clones need.
+        clones:
+          type: array
+          description: The IDs of the clones that are left.
+          items: {$ref: '#/components/schemas/UUID'}
+    Clone:
+      type: object
+      required: [volume_id, name, snapshot_id, held]
+      properties:
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        name:
+          type: string
+          description: The clone's name, or the one that it had, if it was deleted before its own clones.
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        held:
+          type: boolean
+          description: Whether the volume's gateway keeps the snapshot for it.
     Volume:
       type: object
       required: [volume_id, name, state, size_bytes, stores, log, report, created_at]
@@ -2846,7 +3586,14 @@ components:
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
         stores:
           type: array
+          description: One store; two while the volume is being moved from the first to the second.
           items: {$ref: '#/components/schemas/VolumeStore'}
+        former_stores:
+          type: array
+          description: |
+            Folders and buckets that the volume has left, or gave up on its way there. It can't be moved to them again, because a gateway that was
+            stopped while it removed the volume's objects there may go on later.
+          items: {$ref: '#/components/schemas/FormerStore'}
         log:
           description: The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's.
           allOf:
@@ -2866,7 +3613,134 @@ components:
           anyOf:
             - $ref: '#/components/schemas/VolumeReport'
             - {type: object, nullable: true, enum: [null]}
+        snapshot_count:
+          type: integer
+          format: int32
+          description: How many snapshots the volume has; absent if it has none, and from servers of older releases.
+          minimum: 0
+        cloned_from: {$ref: '#/components/schemas/ClonedFrom'}
+        clone_count:
+          type: integer
+          format: int32
+          description: How many volumes were cloned from this one, and need its objects. Absent if there are none.
+          minimum: 0
+        clones:
+          type: array
+          description: These volumes, by name. Only in the answer of `getVolume`.
+          items: {$ref: '#/components/schemas/Clone'}
+        copies:
+          type: array
+          description: Its copies on the cluster's own disks; absent if the volume's store is elsewhere.
+          items: {$ref: '#/components/schemas/VolumeCopy'}
         created_at: {type: string, format: date-time}
+    VolumeCopyState:
+      type: string
+      description: |
+        `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
+        its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
+      enum: [ok, draining, down, failed, lost]
+      x-enum-varnames: [CopyOK, CopyDraining, CopyDown, CopyFailed, CopyLost]
+    VolumeCopy:
+      type: object
+      description: A copy of a volume's objects on a daemon's disk.
+      required: [copy_id, volume_id, daemon_id, disk_id, complete, state]
+      properties:
+        copy_id: {$ref: '#/components/schemas/UUID'}
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        disk_id: {$ref: '#/components/schemas/UUID'}
+        complete:
+          type: boolean
+          description: Whether it has everything that the volume needs.
+        state: {x-go-type: VolumeCopyState, anyOf: [{$ref: '#/components/schemas/VolumeCopyState'}, {type: string}]}
+        away_seconds:
+          type: number
+          format: double
+          description: For how long the daemon has been down, or its disk has failed; absent while both work.
+          minimum: 0
+        bytes:
+          type: integer
+          format: int64
+          description: What the copy takes, as the daemon has last reported.
+          minimum: 0
+        damaged:
+          type: integer
+          format: int32
+          description: How many of its objects are damaged.
+          minimum: 0
+        address: *storeAddress
+        dir: *storeDir
+    ChangeCopiesRequest:
+      type: object
+      description: Without a change, only the list and the grant are wanted.
+      additionalProperties: false
+      properties:
+        writer_id:
+          description: The writer of the volume's log, with its epoch and nonce; required for a change.
+          allOf:
+            - $ref: '#/components/schemas/WriterID'
+        epoch: {$ref: '#/components/schemas/Epoch'}
+        nonce: {$ref: '#/components/schemas/Nonce'}
+        client_key: {$ref: '#/components/schemas/ClientKey'}
+        number:
+          type: integer
+          format: int64
+          description: The number of the list that the change is for.
+          minimum: 0
+        incomplete:
+          type: array
+          description: |
+            Copies that lack something from now on. Each such change gives the list another number, also if they are incomplete already: then an
+            earlier request to call one complete can't take effect any more.
+          maxItems: 3
+          items: {$ref: '#/components/schemas/UUID'}
+        complete:
+          type: array
+          description: Copies that lack nothing.
+          maxItems: 3
+          items: {$ref: '#/components/schemas/UUID'}
+        remove:
+          type: array
+          description: Copies that are no longer needed. The last complete one is never removed.
+          maxItems: 3
+          items: {$ref: '#/components/schemas/UUID'}
+        adopt:
+          type: array
+          description: |
+            Copies that the volume's log names, and that are not in the list, since etcd was restored to an earlier state. Those that a daemon
+            has reported are added as incomplete.
+          maxItems: 3
+          items: {$ref: '#/components/schemas/UUID'}
+        add:
+          type: boolean
+          description: Another copy is wanted, on a host that has none. It is incomplete.
+    CopySet:
+      type: object
+      required: [number, min_copies, copies, grant]
+      properties:
+        number:
+          type: integer
+          format: int64
+          description: Each change of the list gives it another one.
+          minimum: 0
+        min_copies:
+          type: integer
+          format: int32
+          description: How many copies must have a write before the log forgets it, also while no other host has room.
+          minimum: 1
+        copies:
+          type: array
+          items: {$ref: '#/components/schemas/VolumeCopy'}
+        origins:
+          type: array
+          description: Copies of the volumes from which this one was cloned, and whose objects it reads.
+          items: {$ref: '#/components/schemas/VolumeCopy'}
+        no_disk:
+          type: string
+          description: Why no copy was added although one is wanted.
+        grant:
+          type: string
+          description: JSON Web Token, signed with Ed25519, that the client presents to the daemons.
     VolumeReport:
       type: object
       required: [at, used_bytes, stored_bytes, unstored_bytes]
@@ -2922,6 +3796,22 @@ components:
             The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
             which nothing is needed are deleted; `graven volume upgrade` changes that.
           minimum: 0
+        uncopied_bytes: &uncopied
+          type: integer
+          format: int64
+          description: |
+            While the volume is being moved: what its new store still lacks. Otherwise, with the store `cluster://`: what the copy that is being
+            filled still lacks. 0 if nothing is being copied, or while the gateway finds out what is missing.
+          minimum: 0
+        uncopied_seconds: &uncopiedTime
+          type: integer
+          format: int64
+          description: How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
+          minimum: 0
+        copy_error: &copyError
+          type: string
+          description: Why the move of the volume does not go on; absent if it does. The gateway tries again.
+          maxLength: 512
     ReportVolumeRequest:
       type: object
       required: [writer_id, epoch, nonce, used_bytes, stored_bytes, unstored_bytes]
@@ -2944,6 +3834,167 @@ components:
         damage: *damage
         checkpoint: *checkpoint
         format_version: *formatVersion
+        uncopied_bytes: *uncopied
+        uncopied_seconds: *uncopiedTime
+        copy_error: *copyError
+    VolumeArrivedRequest:
+      type: object
+      required: [writer_id, epoch, nonce, store_id]
+      additionalProperties: false
+      properties:
+        writer_id: {$ref: '#/components/schemas/WriterID'}
+        epoch: {$ref: '#/components/schemas/Epoch'}
+        nonce: {$ref: '#/components/schemas/Nonce'}
+        store_id:
+          description: The ID of the last one of `stores`, or, with `emptied`, of a former one.
+          allOf:
+            - $ref: '#/components/schemas/UUID'
+        emptied:
+          type: boolean
+          description: The store has nothing of the volume any more.
+    ResizeVolumeRequest:
+      type: object
+      required: [size_bytes]
+      additionalProperties: false
+      properties:
+        size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+    SnapshotName:
+      type: string
+      description: Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+      pattern: '^[A-Za-z0-9][A-Za-z0-9._:+-]{0,62}$'
+      example: monday
+    Snapshot:
+      type: object
+      description: What a volume's disk was at one moment.
+      required: [snapshot_id, name, created_at, size_bytes, alone_bytes]
+      properties:
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        name: {$ref: '#/components/schemas/SnapshotName'}
+        created_at: {type: string, format: date-time}
+        size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+        alone_bytes: &alone
+          type: integer
+          format: int64
+          description: What the store keeps for this snapshot alone; deleting it frees that.
+          minimum: 0
+    SnapshotList:
+      type: object
+      required: [items]
+      properties:
+        items:
+          type: array
+          items: {$ref: '#/components/schemas/Snapshot'}
+    CreateSnapshotRequest:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties:
+        name: {$ref: '#/components/schemas/SnapshotName'}
+    ReportedSnapshot:
+      type: object
+      description: A snapshot as the gateway knows it.
+      required: [snapshot_id, name, age_seconds, size_bytes, alone_bytes]
+      additionalProperties: false
+      properties:
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        name: {$ref: '#/components/schemas/SnapshotName'}
+        age_seconds:
+          type: integer
+          format: int64
+          description: How long ago it was taken. Of a snapshot that is on record already, the server keeps the time.
+          minimum: 0
+          maximum: 4294967295
+        size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+        alone_bytes: *alone
+    NextSnapshotTaskRequest:
+      type: object
+      required: [writer_id, epoch, nonce]
+      additionalProperties: false
+      properties:
+        writer_id: {$ref: '#/components/schemas/WriterID'}
+        epoch: {$ref: '#/components/schemas/Epoch'}
+        nonce: {$ref: '#/components/schemas/Nonce'}
+        wait_seconds:
+          type: integer
+          format: int32
+          description: How long to wait for a task if there is none; 0 to get the answer at once.
+          minimum: 0
+          maximum: 30
+        snapshots:
+          type: array
+          x-go-type-skip-optional-pointer: false
+          description: All snapshots of the volume, the oldest first; absent if they are as last reported.
+          maxItems: 1024
+          items: {$ref: '#/components/schemas/ReportedSnapshot'}
+        size_bytes:
+          description: Size of the disk; counts only with `snapshots`.
+          allOf:
+            - $ref: '#/components/schemas/VolumeSize'
+        list_number:
+          type: integer
+          format: int64
+          description: |
+            Counts the different lists and sizes that this gateway has reported. Those with a lower number than the recorded one were
+            delayed on their way, and are ignored.
+          minimum: 0
+        rolled_back_to:
+          type: string
+          description: Name of the snapshot to which the disk was rolled back just now; for the journal.
+          maxLength: 63
+        no_releases:
+          type: boolean
+          description: Hand out no task of the kind `release`. The last one has failed, and others should not wait for it.
+        result:
+          x-go-type-skip-optional-pointer: false
+          description: What became of the task that the gateway got last; absent if it got none.
+          allOf:
+            - $ref: '#/components/schemas/SnapshotTaskResult'
+    SnapshotTaskResult:
+      type: object
+      description: What became of the task that the gateway got last.
+      required: [task_id]
+      additionalProperties: false
+      properties:
+        task_id: {$ref: '#/components/schemas/UUID'}
+        kind:
+          description: The task's kind. A clone's tasks `hold` and `release` have the same ID.
+          x-go-type: SnapshotTaskKind
+          anyOf: [{$ref: '#/components/schemas/SnapshotTaskKind'}, {type: string}]
+        name_taken:
+          type: boolean
+          description: Another snapshot has the name.
+        error:
+          type: string
+          description: Why the gateway could not carry out the task; absent if it did.
+          maxLength: 512
+    SnapshotTaskKind:
+      type: string
+      description: |
+        `create` and `delete` a snapshot, `resize` the disk, `move` the volume as `stores` on record say; `hold` a snapshot for a clone, of which `task_id` is the volume ID, and
+        `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
+      enum: [create, delete, resize, move, hold, release]
+      x-enum-varnames: [SnapshotTaskCreate, SnapshotTaskDelete, SnapshotTaskResize, SnapshotTaskMove, SnapshotTaskHold, SnapshotTaskRelease]
+    SnapshotTask:
+      type: object
+      description: What a client wants the gateway to do.
+      required: [task_id, kind]
+      properties:
+        task_id: {$ref: '#/components/schemas/UUID'}
+        kind: {x-go-type: SnapshotTaskKind, anyOf: [{$ref: '#/components/schemas/SnapshotTaskKind'}, {type: string}]}
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        name: {$ref: '#/components/schemas/SnapshotName'}
+        size_bytes:
+          description: The new size of the disk; only for `resize`.
+          allOf:
+            - $ref: '#/components/schemas/VolumeSize'
+    NextSnapshotTask:
+      type: object
+      properties:
+        task:
+          x-go-type-skip-optional-pointer: false
+          description: Absent if no client wants anything.
+          allOf:
+            - $ref: '#/components/schemas/SnapshotTask'
     VolumeList:
       type: object
       required: [items]
@@ -3174,6 +4225,11 @@ components:
         | `log-created`, `log-deleted` | a log was created or deleted |
         | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
         | `volume-store-moved` | a volume's store has another address or path |
+        | `volume-log-replaced` | a volume got a new, empty log; what only the old one had is lost |
+        | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
+        | `volume-resized` | a volume's disk has another size; `detail` has both |
+        | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+        | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
         | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
         | `log-opened` | a writer opened a log, in the next epoch |
         | `log-taken-over` | a writer opened a log that another writer had open; the replicas refuse the old writer |
@@ -3189,8 +4245,8 @@ components:
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored]
       example: log-taken-over
     JournalEntry:
       type: object
@@ -3310,7 +4366,7 @@ components:
           type: array
           description: |
             API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: one from
-            before volumes lets commands for logs destroy them.
+            before volumes lets commands for logs destroy them, and one from before clones keeps volumes from being cloned.
           items: {type: string}
         ready:
           type: boolean
@@ -3402,8 +4458,8 @@ components:
         volume_id: {type: string}
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-store, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeStore, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.
@@ -3472,6 +4528,8 @@ components:
         - urn:graven:problem:log-in-use
         - urn:graven:problem:log-of-volume
         - urn:graven:problem:name-taken
+        - urn:graven:problem:not-served
+        - urn:graven:problem:gateway-silent
         - urn:graven:problem:no-placement
         - urn:graven:problem:incarnation-ahead
         - urn:graven:problem:pool-cloned
@@ -3491,7 +4549,7 @@ components:
         - urn:graven:problem:rate-limited
         - urn:graven:problem:etcd-no-space
         - urn:graven:problem:unavailable
-      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable]
+      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable]
     Problem:
       type: object
       description: An error (RFC 9457).

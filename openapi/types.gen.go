@@ -25,9 +25,12 @@ const (
 	AlarmReplacement       AlarmKind = "replacement"
 	AlarmReplicaMissing    AlarmKind = "replica-missing"
 	AlarmReplicaSuspect    AlarmKind = "replica-suspect"
+	AlarmStoreDisk         AlarmKind = "store-disk"
 	AlarmVolatileMedia     AlarmKind = "volatile-media"
+	AlarmVolumeCopies      AlarmKind = "volume-copies"
 	AlarmVolumeDamaged     AlarmKind = "volume-damaged"
 	AlarmVolumeStore       AlarmKind = "volume-store"
+	AlarmVolumeUnavailable AlarmKind = "volume-unavailable"
 )
 
 // Valid indicates whether the value is a known member of the AlarmKind enum.
@@ -65,11 +68,17 @@ func (e AlarmKind) Valid() bool {
 		return true
 	case AlarmReplicaSuspect:
 		return true
+	case AlarmStoreDisk:
+		return true
 	case AlarmVolatileMedia:
+		return true
+	case AlarmVolumeCopies:
 		return true
 	case AlarmVolumeDamaged:
 		return true
 	case AlarmVolumeStore:
+		return true
+	case AlarmVolumeUnavailable:
 		return true
 	default:
 		return false
@@ -237,34 +246,40 @@ func (e HealthState) Valid() bool {
 
 // Defines values for JournalKind.
 const (
-	JournalDaemonDeleted        JournalKind = "daemon-deleted"
-	JournalDaemonDraining       JournalKind = "daemon-draining"
-	JournalDaemonLost           JournalKind = "daemon-lost"
-	JournalDaemonRefused        JournalKind = "daemon-refused"
-	JournalDaemonRegistered     JournalKind = "daemon-registered"
-	JournalDaemonUndrained      JournalKind = "daemon-undrained"
-	JournalDataLossAccepted     JournalKind = "data-loss-accepted"
-	JournalEtcdRestored         JournalKind = "etcd-restored"
-	JournalGrantKeyRotated      JournalKind = "grant-key-rotated"
-	JournalLogCreated           JournalKind = "log-created"
-	JournalLogDeleted           JournalKind = "log-deleted"
-	JournalLogOpened            JournalKind = "log-opened"
-	JournalLogOwnerChanged      JournalKind = "log-owner-changed"
-	JournalLogRecovered         JournalKind = "log-recovered"
-	JournalLogRecovering        JournalKind = "log-recovering"
-	JournalLogTakenOver         JournalKind = "log-taken-over"
-	JournalOperatorCancelled    JournalKind = "operator-cancelled"
-	JournalOperatorLimits       JournalKind = "operator-limits"
-	JournalOperatorsPaused      JournalKind = "operators-paused"
-	JournalOperatorsResumed     JournalKind = "operators-resumed"
-	JournalReplacementAbandoned JournalKind = "replacement-abandoned"
-	JournalReplacementDone      JournalKind = "replacement-done"
-	JournalReplacementStarted   JournalKind = "replacement-started"
-	JournalSetAdopted           JournalKind = "set-adopted"
-	JournalVolumeCreated        JournalKind = "volume-created"
-	JournalVolumeDeleted        JournalKind = "volume-deleted"
-	JournalVolumeDeleting       JournalKind = "volume-deleting"
-	JournalVolumeStoreMoved     JournalKind = "volume-store-moved"
+	JournalDaemonDeleted         JournalKind = "daemon-deleted"
+	JournalDaemonDraining        JournalKind = "daemon-draining"
+	JournalDaemonLost            JournalKind = "daemon-lost"
+	JournalDaemonRefused         JournalKind = "daemon-refused"
+	JournalDaemonRegistered      JournalKind = "daemon-registered"
+	JournalDaemonUndrained       JournalKind = "daemon-undrained"
+	JournalDataLossAccepted      JournalKind = "data-loss-accepted"
+	JournalEtcdRestored          JournalKind = "etcd-restored"
+	JournalGrantKeyRotated       JournalKind = "grant-key-rotated"
+	JournalLogCreated            JournalKind = "log-created"
+	JournalLogDeleted            JournalKind = "log-deleted"
+	JournalLogOpened             JournalKind = "log-opened"
+	JournalLogOwnerChanged       JournalKind = "log-owner-changed"
+	JournalLogRecovered          JournalKind = "log-recovered"
+	JournalLogRecovering         JournalKind = "log-recovering"
+	JournalLogTakenOver          JournalKind = "log-taken-over"
+	JournalOperatorCancelled     JournalKind = "operator-cancelled"
+	JournalOperatorLimits        JournalKind = "operator-limits"
+	JournalOperatorsPaused       JournalKind = "operators-paused"
+	JournalOperatorsResumed      JournalKind = "operators-resumed"
+	JournalReplacementAbandoned  JournalKind = "replacement-abandoned"
+	JournalReplacementDone       JournalKind = "replacement-done"
+	JournalReplacementStarted    JournalKind = "replacement-started"
+	JournalSetAdopted            JournalKind = "set-adopted"
+	JournalVolumeCopies          JournalKind = "volume-copies-changed"
+	JournalVolumeCreated         JournalKind = "volume-created"
+	JournalVolumeDeleted         JournalKind = "volume-deleted"
+	JournalVolumeDeleting        JournalKind = "volume-deleting"
+	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
+	JournalVolumeResized         JournalKind = "volume-resized"
+	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
+	JournalVolumeSnapshotCreated JournalKind = "volume-snapshot-created"
+	JournalVolumeSnapshotDeleted JournalKind = "volume-snapshot-deleted"
+	JournalVolumeStoreMoved      JournalKind = "volume-store-moved"
 )
 
 // Valid indicates whether the value is a known member of the JournalKind enum.
@@ -318,11 +333,23 @@ func (e JournalKind) Valid() bool {
 		return true
 	case JournalSetAdopted:
 		return true
+	case JournalVolumeCopies:
+		return true
 	case JournalVolumeCreated:
 		return true
 	case JournalVolumeDeleted:
 		return true
 	case JournalVolumeDeleting:
+		return true
+	case JournalVolumeLogReplaced:
+		return true
+	case JournalVolumeResized:
+		return true
+	case JournalVolumeRolledBack:
+		return true
+	case JournalVolumeSnapshotCreated:
+		return true
+	case JournalVolumeSnapshotDeleted:
 		return true
 	case JournalVolumeStoreMoved:
 		return true
@@ -518,6 +545,7 @@ const (
 	ProblemForbiddenOrigin       ProblemType = "urn:graven:problem:forbidden-origin"
 	ProblemForeignDaemon         ProblemType = "urn:graven:problem:foreign-daemon"
 	ProblemForeignLog            ProblemType = "urn:graven:problem:foreign-log"
+	ProblemGatewaySilent         ProblemType = "urn:graven:problem:gateway-silent"
 	ProblemIdempotencyMismatch   ProblemType = "urn:graven:problem:idempotency-mismatch"
 	ProblemIncarnationAhead      ProblemType = "urn:graven:problem:incarnation-ahead"
 	ProblemInvalidRequest        ProblemType = "urn:graven:problem:invalid-request"
@@ -530,6 +558,7 @@ const (
 	ProblemNameTaken             ProblemType = "urn:graven:problem:name-taken"
 	ProblemNoPlacement           ProblemType = "urn:graven:problem:no-placement"
 	ProblemNotFound              ProblemType = "urn:graven:problem:not-found"
+	ProblemNotServed             ProblemType = "urn:graven:problem:not-served"
 	ProblemPoolCloned            ProblemType = "urn:graven:problem:pool-cloned"
 	ProblemPoolMismatch          ProblemType = "urn:graven:problem:pool-mismatch"
 	ProblemPoolRolledBack        ProblemType = "urn:graven:problem:pool-rolled-back"
@@ -575,6 +604,8 @@ func (e ProblemType) Valid() bool {
 		return true
 	case ProblemForeignLog:
 		return true
+	case ProblemGatewaySilent:
+		return true
 	case ProblemIdempotencyMismatch:
 		return true
 	case ProblemIncarnationAhead:
@@ -598,6 +629,8 @@ func (e ProblemType) Valid() bool {
 	case ProblemNoPlacement:
 		return true
 	case ProblemNotFound:
+		return true
+	case ProblemNotServed:
 		return true
 	case ProblemPoolCloned:
 		return true
@@ -730,6 +763,36 @@ func (e ReplicaVerdictAction) Valid() bool {
 	}
 }
 
+// Defines values for SnapshotTaskKind.
+const (
+	SnapshotTaskCreate  SnapshotTaskKind = "create"
+	SnapshotTaskDelete  SnapshotTaskKind = "delete"
+	SnapshotTaskHold    SnapshotTaskKind = "hold"
+	SnapshotTaskMove    SnapshotTaskKind = "move"
+	SnapshotTaskRelease SnapshotTaskKind = "release"
+	SnapshotTaskResize  SnapshotTaskKind = "resize"
+)
+
+// Valid indicates whether the value is a known member of the SnapshotTaskKind enum.
+func (e SnapshotTaskKind) Valid() bool {
+	switch e {
+	case SnapshotTaskCreate:
+		return true
+	case SnapshotTaskDelete:
+		return true
+	case SnapshotTaskHold:
+		return true
+	case SnapshotTaskMove:
+		return true
+	case SnapshotTaskRelease:
+		return true
+	case SnapshotTaskResize:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for Transport.
 const (
 	TransportTCP   Transport = "tcp"
@@ -742,6 +805,33 @@ func (e Transport) Valid() bool {
 	case TransportTCP:
 		return true
 	case TransportVerbs:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for VolumeCopyState.
+const (
+	CopyDown     VolumeCopyState = "down"
+	CopyDraining VolumeCopyState = "draining"
+	CopyFailed   VolumeCopyState = "failed"
+	CopyLost     VolumeCopyState = "lost"
+	CopyOK       VolumeCopyState = "ok"
+)
+
+// Valid indicates whether the value is a known member of the VolumeCopyState enum.
+func (e VolumeCopyState) Valid() bool {
+	switch e {
+	case CopyDown:
+		return true
+	case CopyDraining:
+		return true
+	case CopyFailed:
+		return true
+	case CopyLost:
+		return true
+	case CopyOK:
 		return true
 	default:
 		return false
@@ -786,6 +876,48 @@ type AlarmKind string
 // Example: 4294967296
 type Bytes = int64
 
+// ChangeCopiesRequest Without a change, only the list and the grant are wanted.
+type ChangeCopiesRequest struct {
+	// Add Another copy is wanted, on a host that has none. It is incomplete.
+	Add bool `json:"add,omitempty,omitzero"`
+
+	// Adopt Copies that the volume's log names, and that are not in the list, since etcd was restored to an earlier state. Those that a daemon
+	// has reported are added as incomplete.
+	Adopt []UUID `json:"adopt,omitempty,omitzero"`
+
+	// ClientKey The key of the TLS certificate with which the client will connect to the daemons: the SHA-256 of its
+	// SubjectPublicKeyInfo (DER), in hexadecimal. It may differ from the key of the certificate for this API. If absent, the
+	// grant names the key of the certificate with which the client has connected to this API. If there is no such
+	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
+	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
+
+	// Complete Copies that lack nothing.
+	Complete []UUID `json:"complete,omitempty,omitzero"`
+
+	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
+	//
+	// Example: 3
+	Epoch Epoch `json:"epoch,omitempty,omitzero"`
+
+	// Incomplete Copies that lack something from now on. Each such change gives the list another number, also if they are incomplete already: then an
+	// earlier request to call one complete can't take effect any more.
+	Incomplete []UUID `json:"incomplete,omitempty,omitzero"`
+
+	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
+	//
+	// Example: 9f86d081884c7d65
+	Nonce Nonce `json:"nonce,omitempty,omitzero"`
+
+	// Number The number of the list that the change is for.
+	Number int64 `json:"number,omitempty,omitzero"`
+
+	// Remove Copies that are no longer needed. The last complete one is never removed.
+	Remove []UUID `json:"remove,omitempty,omitzero"`
+
+	// WriterID The writer of the volume's log, with its epoch and nonce; required for a change.
+	WriterID WriterID `json:"writer_id,omitempty,omitzero"`
+}
+
 // ChangeReplicasRequest defines model for ChangeReplicasRequest.
 type ChangeReplicasRequest struct {
 	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
@@ -823,6 +955,73 @@ type ReplicaChange struct {
 // certificate, the grant names no key, and only daemons that serve without TLS accept it.
 type ClientKey = string
 
+// Clone defines model for Clone.
+type Clone struct {
+	// Held Whether the volume's gateway keeps the snapshot for it.
+	Held bool `json:"held"`
+
+	// Name The clone's name, or the one that it had, if it was deleted before its own clones.
+	Name string `json:"name"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID `json:"snapshot_id"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
+// ClonedFrom The snapshot as which a clone began.
+type ClonedFrom struct {
+	// Error Why it can't. A clone that no gateway has opened has to be deleted then.
+	Error string `json:"error,omitempty,omitzero"`
+
+	// Held Whether the volume's gateway keeps the snapshot for the clone. The first gateway of the clone waits for that.
+	Held bool `json:"held"`
+
+	// Retired What is left of a volume that was deleted before its clones. Absent while the volume exists.
+	Retired *RetiredVolume `json:"retired,omitempty"`
+
+	// Snapshot The snapshot's name. It may have been deleted; the store keeps what clones need of it.
+	Snapshot string `json:"snapshot"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID `json:"snapshot_id"`
+
+	// Volume The volume's name.
+	Volume string `json:"volume"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
+// CopySet defines model for CopySet.
+type CopySet struct {
+	Copies []VolumeCopy `json:"copies"`
+
+	// Grant JSON Web Token, signed with Ed25519, that the client presents to the daemons.
+	Grant string `json:"grant"`
+
+	// MinCopies How many copies must have a write before the log forgets it, also while no other host has room.
+	MinCopies int32 `json:"min_copies"`
+
+	// NoDisk Why no copy was added although one is wanted.
+	NoDisk string `json:"no_disk,omitempty,omitzero"`
+
+	// Number Each change of the list gives it another one.
+	Number int64 `json:"number"`
+
+	// Origins Copies of the volumes from which this one was cloned, and whose objects it reads.
+	Origins []VolumeCopy `json:"origins,omitempty,omitzero"`
+}
+
 // CreateLogRequest Example: {"ack_quorum":2,"capacity_bytes":268435456,"name":"l1","replicas":3}
 type CreateLogRequest struct {
 	// AckQuorum How many replicas must persist a record before it is acknowledged: at least a majority (the default), at most all.
@@ -843,14 +1042,29 @@ type CreateLogRequest struct {
 	Replicas int32 `json:"replicas,omitempty,omitzero"`
 }
 
+// CreateSnapshotRequest defines model for CreateSnapshotRequest.
+type CreateSnapshotRequest struct {
+	// Name Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Name SnapshotName `json:"name"`
+}
+
 // CreateVolumeRequest defines model for CreateVolumeRequest.
 type CreateVolumeRequest struct {
 	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
 	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
 
+	// From A snapshot of a volume, each by its ID or name.
+	From *SnapshotOf `json:"from,omitempty"`
+
 	// LogCapacityBytes Size of the log's ring, which holds the newest writes until the store has them. The gateway keeps a copy in memory.
 	// If absent, it is 268435456 (256 MiB).
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
+
+	// MinCopies With the store `cluster://`: how many copies must have a write before the log forgets it, while no other host has room for a second one. 1,
+	// the default, goes on with an alarm; 2 lets writes wait.
+	MinCopies int32 `json:"min_copies,omitempty,omitzero"`
 
 	// Name An ID or name.
 	//
@@ -861,13 +1075,11 @@ type CreateVolumeRequest struct {
 	// Replicas Number of replicas of the volume's log, each on another daemon; 3 if absent.
 	Replicas int32 `json:"replicas,omitempty,omitzero"`
 
-	// SizeBytes Size of the disk in bytes.
-	//
-	// Example: 10737418240
-	SizeBytes VolumeSize `json:"size_bytes"`
+	// SizeBytes Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized.
+	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
 
-	// Stores One store; later versions may take more.
-	Stores []NewVolumeStore `json:"stores"`
+	// Stores One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's.
+	Stores []NewVolumeStore `json:"stores,omitempty,omitzero"`
 }
 
 // Daemon defines model for Daemon.
@@ -944,6 +1156,9 @@ type Daemon struct {
 	RNICPort RNICPort    `json:"rnic_port,omitempty,omitzero"`
 	State    DaemonState `json:"state"`
 
+	// Store The disk that a daemon offers for copies of volumes, as last reported.
+	Store *DaemonStore `json:"store,omitempty"`
+
 	// TCPAddr An IP address or host name.
 	//
 	// Example: 127.0.0.1
@@ -965,6 +1180,64 @@ type DaemonList struct {
 // DaemonState `up`: the daemon has a valid lease. `draining`: it has one, but its replicas are being moved away and it gets no new
 // ones. `down`: it has no lease.
 type DaemonState string
+
+// DaemonStore The disk that a daemon offers for copies of volumes, as last reported.
+type DaemonStore struct {
+	// Address Host and port at which gateways reach it.
+	//
+	// Example: 10.0.0.1:7072
+	Address string `json:"address,omitempty,omitzero"`
+
+	// CopyCount How many copies are on the disk, also those that are no longer needed.
+	CopyCount int32 `json:"copy_count"`
+
+	// DamagedCount How many objects are damaged. The gateways of their volumes replace them.
+	DamagedCount int32 `json:"damaged_count"`
+
+	// Dir Its folder on the daemon's host. A gateway there reads from the folder.
+	Dir string `json:"dir,omitempty,omitzero"`
+
+	// DiskID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	DiskID UUID `json:"disk_id"`
+
+	// Error Why nothing can be stored there at present; absent if it can.
+	Error string `json:"error,omitempty,omitzero"`
+
+	// FreeBytes What can still be stored.
+	FreeBytes int64 `json:"free_bytes"`
+
+	// Place What kind of file system it is on.
+	Place string `json:"place,omitempty,omitzero"`
+
+	// ReportedAt When the daemon has first reported this.
+	ReportedAt time.Time `json:"reported_at"`
+
+	// SizeBytes What copies may take in all.
+	SizeBytes int64 `json:"size_bytes"`
+
+	// Unlisted Up to 100 of these copies.
+	Unlisted []UnlistedCopy `json:"unlisted,omitempty,omitzero"`
+
+	// UnlistedBytes What these copies take.
+	UnlistedBytes int64 `json:"unlisted_bytes,omitempty,omitzero"`
+
+	// UnlistedCount How many copies no volume lists. They stay until an operator has them removed.
+	UnlistedCount int32 `json:"unlisted_count,omitempty,omitzero"`
+
+	// Unreachable Which other daemons can't connect to the address, and why; absent if they can. If none can, volumes get no more copies there.
+	Unreachable string `json:"unreachable,omitempty,omitzero"`
+
+	// UsedBytes What they take.
+	UsedBytes int64 `json:"used_bytes"`
+
+	// Volatile Whether it is lost when the host restarts.
+	Volatile bool `json:"volatile,omitempty,omitzero"`
+
+	// VolumeCount How many volumes have a copy there on record. Before the daemon can be removed, they get other copies.
+	VolumeCount int32 `json:"volume_count,omitempty,omitzero"`
+}
 
 // Endpoint A replica and where to reach it.
 type Endpoint struct {
@@ -1055,6 +1328,22 @@ type FieldProblem struct {
 
 // FlushMode How a daemon makes remotely written data persistent (see the documentation of `rdmaio`).
 type FlushMode string
+
+// FormerStore defines model for FormerStore.
+type FormerStore struct {
+	// Emptied Nothing of the volume is left there. Otherwise its gateway removes that.
+	Emptied bool `json:"emptied"`
+
+	// StoreID The UUID in the store's marker `graven-store`, by which a gateway recognizes the store.
+	StoreID UUID `json:"store_id"`
+
+	// URL `file:///FOLDER` on the gateway's host, `s3://BUCKET/PREFIX?endpoint=URL&region=REGION` without keys, or `cluster://` for the
+	// disks of the cluster's own daemons.
+	//
+	//
+	// Example: s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
+	URL string `json:"url"`
+}
 
 // GivenUpReplica defines model for GivenUpReplica.
 type GivenUpReplica struct {
@@ -1295,6 +1584,11 @@ type JournalEntry struct {
 // | `log-created`, `log-deleted` | a log was created or deleted |
 // | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
 // | `volume-store-moved` | a volume's store has another address or path |
+// | `volume-log-replaced` | a volume got a new, empty log; what only the old one had is lost |
+// | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
+// | `volume-resized` | a volume's disk has another size; `detail` has both |
+// | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+// | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
 // | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
 // | `log-opened` | a writer opened a log, in the next epoch |
 // | `log-taken-over` | a writer opened a log that another writer had open; the replicas refuse the old writer |
@@ -1455,6 +1749,52 @@ type NewReplica struct {
 
 // NewVolumeStore A `VolumeStore` in a request, which takes no other members.
 type NewVolumeStore = VolumeStore
+
+// NextSnapshotTask defines model for NextSnapshotTask.
+type NextSnapshotTask struct {
+	// Task Absent if no client wants anything.
+	Task *SnapshotTask `json:"task,omitempty"`
+}
+
+// NextSnapshotTaskRequest defines model for NextSnapshotTaskRequest.
+type NextSnapshotTaskRequest struct {
+	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
+	//
+	// Example: 3
+	Epoch Epoch `json:"epoch"`
+
+	// ListNumber Counts the different lists and sizes that this gateway has reported. Those with a lower number than the recorded one were
+	// delayed on their way, and are ignored.
+	ListNumber int64 `json:"list_number,omitempty,omitzero"`
+
+	// NoReleases Hand out no task of the kind `release`. The last one has failed, and others should not wait for it.
+	NoReleases bool `json:"no_releases,omitempty,omitzero"`
+
+	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
+	//
+	// Example: 9f86d081884c7d65
+	Nonce Nonce `json:"nonce"`
+
+	// Result What became of the task that the gateway got last; absent if it got none.
+	Result *SnapshotTaskResult `json:"result,omitempty"`
+
+	// RolledBackTo Name of the snapshot to which the disk was rolled back just now; for the journal.
+	RolledBackTo string `json:"rolled_back_to,omitempty,omitzero"`
+
+	// SizeBytes Size of the disk; counts only with `snapshots`.
+	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
+
+	// Snapshots All snapshots of the volume, the oldest first; absent if they are as last reported.
+	Snapshots *[]ReportedSnapshot `json:"snapshots,omitempty"`
+
+	// WaitSeconds How long to wait for a task if there is none; 0 to get the answer at once.
+	WaitSeconds int32 `json:"wait_seconds,omitempty,omitzero"`
+
+	// WriterID ID that the server gives a writer when it opens the log.
+	//
+	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
+	WriterID WriterID `json:"writer_id"`
+}
 
 // Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
 //
@@ -1742,6 +2082,7 @@ type PlacementProblem struct {
 
 // PlacementRules defines model for PlacementRules.
 type PlacementRules struct {
+	// Exclude Daemons that are not chosen now. They may be later, when a replica or a copy has to be replaced.
 	Exclude []ID `json:"exclude,omitempty,omitzero"`
 
 	// FailureDomain The unit that may fail as a whole; each replica of a log is placed in another one. `daemon` allows several replicas
@@ -1992,6 +2333,23 @@ type RenewedLog struct {
 	SetVersion        int64      `json:"set_version"`
 }
 
+// ReplaceVolumeLogRequest What is absent is as in the old log.
+type ReplaceVolumeLogRequest struct {
+	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority, at most all. If it is absent, but
+	// `replicas` is not, it is a majority.
+	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+
+	// LogCapacityBytes Size of the log's ring.
+	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
+
+	// LogID The log that is to be replaced, so that a new one never is by mistake.
+	LogID     UUID            `json:"log_id"`
+	Placement *PlacementRules `json:"placement,omitempty"`
+
+	// Replicas Number of replicas, each on another daemon.
+	Replicas int32 `json:"replicas,omitempty,omitzero"`
+}
+
 // Replica defines model for Replica.
 type Replica struct {
 	// DaemonID An ID or name.
@@ -2135,11 +2493,62 @@ type ReplicaVerdict struct {
 // ReplicaVerdictAction `quarantine`: keep the replica and count its space, but serve it to no client, until an operator removes it.
 type ReplicaVerdictAction string
 
+// ReportStoreRequest defines model for ReportStoreRequest.
+type ReportStoreRequest struct {
+	// Address Host and port at which gateways reach it.
+	//
+	// Example: 10.0.0.1:7072
+	Address string `json:"address"`
+
+	// Copies All copies on the disk.
+	Copies []StoredCopy `json:"copies"`
+
+	// Dir Its folder on the daemon's host. A gateway there reads from the folder.
+	Dir string `json:"dir,omitempty,omitzero"`
+
+	// DiskID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	DiskID UUID `json:"disk_id"`
+
+	// Error Why nothing can be stored there at present; absent if it can.
+	Error string `json:"error,omitempty,omitzero"`
+
+	// FreeBytes What can still be stored.
+	FreeBytes int64 `json:"free_bytes"`
+
+	// Incarnation Counts how often a daemon was started with its pool.
+	//
+	// Example: 1
+	Incarnation Incarnation `json:"incarnation"`
+
+	// Place What kind of file system it is on.
+	Place string `json:"place,omitempty,omitzero"`
+
+	// SizeBytes What copies may take in all.
+	SizeBytes int64 `json:"size_bytes"`
+
+	// Unreachable The disks that the daemon was asked to test, and to which it can't connect.
+	Unreachable []UnreachableStore `json:"unreachable,omitempty,omitzero"`
+
+	// Untested Other daemons shall not test whether they can connect to the address, such as when only clients can.
+	Untested bool `json:"untested,omitempty,omitzero"`
+
+	// UsedBytes What they take.
+	UsedBytes int64 `json:"used_bytes"`
+
+	// Volatile Whether it is lost when the host restarts.
+	Volatile bool `json:"volatile,omitempty,omitzero"`
+}
+
 // ReportVolumeRequest defines model for ReportVolumeRequest.
 type ReportVolumeRequest struct {
 	// Checkpoint Names the newest checkpoint in the store. If the volume's log is lost, this is what the disk can be recovered from, so
 	// the gateway deletes nothing that it needs until a newer one is on record.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
+
+	// CopyError Why the move of the volume does not go on; absent if it does. The gateway tries again.
+	CopyError string `json:"copy_error,omitempty,omitzero"`
 
 	// Damage What is damaged or missing in the store; absent if nothing was found. Either the first such object, whose blocks can't
 	// be read, or why the volume can't be opened.
@@ -2168,6 +2577,13 @@ type ReportVolumeRequest struct {
 	// StoredBytes What the volume's objects take in the store; 0 while the gateway still counts them.
 	StoredBytes int64 `json:"stored_bytes"`
 
+	// UncopiedBytes While the volume is being moved: what its new store still lacks. Otherwise, with the store `cluster://`: what the copy that is being
+	// filled still lacks. 0 if nothing is being copied, or while the gateway finds out what is missing.
+	UncopiedBytes int64 `json:"uncopied_bytes,omitempty,omitzero"`
+
+	// UncopiedSeconds How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
+	UncopiedSeconds int64 `json:"uncopied_seconds,omitempty,omitzero"`
+
 	// UnstoredBytes The part of the log that the store does not have yet.
 	UnstoredBytes int64 `json:"unstored_bytes"`
 
@@ -2192,6 +2608,47 @@ type ReportedGivenUpReplica = GivenUpReplica
 // ReportedReplica A `ReplicaSummary` in a request, which takes no other members.
 type ReportedReplica = ReplicaSummary
 
+// ReportedSnapshot A snapshot as the gateway knows it.
+type ReportedSnapshot struct {
+	// AgeSeconds How long ago it was taken. Of a snapshot that is on record already, the server keeps the time.
+	AgeSeconds int64 `json:"age_seconds"`
+
+	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that.
+	AloneBytes int64 `json:"alone_bytes"`
+
+	// Name Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Name SnapshotName `json:"name"`
+
+	// SizeBytes Size of the disk in bytes.
+	//
+	// Example: 10737418240
+	SizeBytes VolumeSize `json:"size_bytes"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID `json:"snapshot_id"`
+}
+
+// ResizeVolumeRequest defines model for ResizeVolumeRequest.
+type ResizeVolumeRequest struct {
+	// SizeBytes Size of the disk in bytes.
+	//
+	// Example: 10737418240
+	SizeBytes VolumeSize `json:"size_bytes"`
+}
+
+// RetiredVolume What is left of a volume that was deleted before its clones. Absent while the volume exists.
+type RetiredVolume struct {
+	// Checkpoint The name of its last checkpoint, which says what the clones need.
+	Checkpoint string `json:"checkpoint"`
+
+	// Clones The IDs of the clones that are left.
+	Clones []UUID `json:"clones"`
+}
+
 // SetLogOwnerRequest What is absent stays as it is.
 //
 // Example: {"groups":["gateways"],"owner":"vm-h2"}
@@ -2201,6 +2658,95 @@ type SetLogOwnerRequest struct {
 
 	// Owner Name in the certificate or token of the new owner.
 	Owner string `json:"owner,omitempty,omitzero"`
+}
+
+// Snapshot What a volume's disk was at one moment.
+type Snapshot struct {
+	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that.
+	AloneBytes int64     `json:"alone_bytes"`
+	CreatedAt  time.Time `json:"created_at"`
+
+	// Name Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Name SnapshotName `json:"name"`
+
+	// SizeBytes Size of the disk in bytes.
+	//
+	// Example: 10737418240
+	SizeBytes VolumeSize `json:"size_bytes"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID `json:"snapshot_id"`
+}
+
+// SnapshotList defines model for SnapshotList.
+type SnapshotList struct {
+	Items []Snapshot `json:"items"`
+}
+
+// SnapshotName Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+//
+// Example: monday
+type SnapshotName = string
+
+// SnapshotOf A snapshot of a volume, each by its ID or name.
+type SnapshotOf struct {
+	// Snapshot Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Snapshot SnapshotName `json:"snapshot"`
+
+	// Volume An ID or name.
+	//
+	// Example: d1
+	Volume ID `json:"volume"`
+}
+
+// SnapshotTask What a client wants the gateway to do.
+type SnapshotTask struct {
+	Kind SnapshotTaskKind `json:"kind"`
+
+	// Name Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Name SnapshotName `json:"name,omitempty,omitzero"`
+
+	// SizeBytes The new size of the disk; only for `resize`.
+	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID `json:"snapshot_id,omitempty,omitzero"`
+
+	// TaskID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	TaskID UUID `json:"task_id"`
+}
+
+// SnapshotTaskKind `create` and `delete` a snapshot, `resize` the disk, `move` the volume as `stores` on record say; `hold` a snapshot for a clone, of which `task_id` is the volume ID, and
+// `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
+type SnapshotTaskKind string
+
+// SnapshotTaskResult What became of the task that the gateway got last.
+type SnapshotTaskResult struct {
+	// Error Why the gateway could not carry out the task; absent if it did.
+	Error string `json:"error,omitempty,omitzero"`
+
+	// Kind The task's kind. A clone's tasks `hold` and `release` have the same ID.
+	Kind SnapshotTaskKind `json:"kind,omitempty,omitzero"`
+
+	// NameTaken Another snapshot has the name.
+	NameTaken bool `json:"name_taken,omitempty,omitzero"`
+
+	// TaskID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	TaskID UUID `json:"task_id"`
 }
 
 // StartReplacementRequest Example: {"replica":"d2","to":"d5"}
@@ -2233,7 +2779,7 @@ type Status struct {
 	Logs      LogCounts    `json:"logs"`
 
 	// OlderServers API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: one from
-	// before volumes lets commands for logs destroy them.
+	// before volumes lets commands for logs destroy them, and one from before clones keeps volumes from being cloned.
 	OlderServers []string       `json:"older_servers,omitempty,omitzero"`
 	Operators    OperatorCounts `json:"operators"`
 
@@ -2298,6 +2844,58 @@ type ViewStatus struct {
 	Revision   int64   `json:"revision"`
 }
 
+// StoreAddress Where a daemon's disk can be reached.
+type StoreAddress struct {
+	// Address Host and port at which gateways reach it.
+	//
+	// Example: 10.0.0.1:7072
+	Address string `json:"address"`
+
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id"`
+
+	// DiskID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	DiskID UUID `json:"disk_id"`
+}
+
+// StoreTasks defines model for StoreTasks.
+type StoreTasks struct {
+	// Remove Copies that are no longer needed. The daemon removes them with all their objects.
+	Remove             []UUID  `json:"remove"`
+	ReportEverySeconds float64 `json:"report_every_seconds"`
+
+	// Tend Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
+	// any client.
+	Tend []UUID `json:"tend"`
+
+	// Test Disks of other daemons. The daemon connects to each, to find out whether other hosts can, and its next reports name those that it
+	// can't reach.
+	Test []StoreAddress `json:"test,omitempty,omitzero"`
+}
+
+// StoredCopy defines model for StoredCopy.
+type StoredCopy struct {
+	// Bytes What its objects take.
+	Bytes int64 `json:"bytes"`
+
+	// CopyID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	CopyID UUID `json:"copy_id"`
+
+	// Damaged How many of its objects are damaged.
+	Damaged int32 `json:"damaged,omitempty,omitzero"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
 // Transport The network protocol by which writers and readers reach a daemon's pool.
 type Transport string
 
@@ -2305,6 +2903,38 @@ type Transport string
 //
 // Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 type UUID = string
+
+// UnlistedCopy A copy on a daemon's disk that no volume lists.
+type UnlistedCopy struct {
+	// Bytes What its objects take.
+	Bytes int64 `json:"bytes"`
+
+	// CopyID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	CopyID UUID `json:"copy_id"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
+// UnreachableStore defines model for UnreachableStore.
+type UnreachableStore struct {
+	// Address Host and port at which gateways reach it.
+	//
+	// Example: 10.0.0.1:7072
+	Address string `json:"address"`
+
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id"`
+
+	// Error Example: dial tcp 10.0.0.2:7073: i/o timeout
+	Error string `json:"error"`
+}
 
 // UntriedDaemon A daemon that can't dial its own address.
 type UntriedDaemon struct {
@@ -2324,7 +2954,22 @@ type UntriedDaemon struct {
 
 // Volume defines model for Volume.
 type Volume struct {
-	CreatedAt time.Time `json:"created_at"`
+	// CloneCount How many volumes were cloned from this one, and need its objects. Absent if there are none.
+	CloneCount int32 `json:"clone_count,omitempty,omitzero"`
+
+	// ClonedFrom The snapshot as which a clone began.
+	ClonedFrom *ClonedFrom `json:"cloned_from,omitempty"`
+
+	// Clones These volumes, by name. Only in the answer of `getVolume`.
+	Clones []Clone `json:"clones,omitempty,omitzero"`
+
+	// Copies Its copies on the cluster's own disks; absent if the volume's store is elsewhere.
+	Copies    []VolumeCopy `json:"copies,omitempty,omitzero"`
+	CreatedAt time.Time    `json:"created_at"`
+
+	// FormerStores Folders and buckets that the volume has left, or gave up on its way there. It can't be moved to them again, because a gateway that was
+	// stopped while it removed the volume's objects there may go on later.
+	FormerStores []FormerStore `json:"former_stores,omitempty,omitzero"`
 
 	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
 	// from servers of older releases, for 1.
@@ -2344,15 +2989,92 @@ type Volume struct {
 	// SizeBytes Size of the disk in bytes.
 	//
 	// Example: 10737418240
-	SizeBytes VolumeSize    `json:"size_bytes"`
-	State     VolumeState   `json:"state"`
-	Stores    []VolumeStore `json:"stores"`
+	SizeBytes VolumeSize `json:"size_bytes"`
+
+	// SnapshotCount How many snapshots the volume has; absent if it has none, and from servers of older releases.
+	SnapshotCount int32       `json:"snapshot_count,omitempty,omitzero"`
+	State         VolumeState `json:"state"`
+
+	// Stores One store; two while the volume is being moved from the first to the second.
+	Stores []VolumeStore `json:"stores"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	VolumeID UUID `json:"volume_id"`
 }
+
+// VolumeArrivedRequest defines model for VolumeArrivedRequest.
+type VolumeArrivedRequest struct {
+	// Emptied The store has nothing of the volume any more.
+	Emptied bool `json:"emptied,omitempty,omitzero"`
+
+	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
+	//
+	// Example: 3
+	Epoch Epoch `json:"epoch"`
+
+	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
+	//
+	// Example: 9f86d081884c7d65
+	Nonce Nonce `json:"nonce"`
+
+	// StoreID The ID of the last one of `stores`, or, with `emptied`, of a former one.
+	StoreID UUID `json:"store_id"`
+
+	// WriterID ID that the server gives a writer when it opens the log.
+	//
+	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
+	WriterID WriterID `json:"writer_id"`
+}
+
+// VolumeCopy A copy of a volume's objects on a daemon's disk.
+type VolumeCopy struct {
+	// Address Host and port at which gateways reach it.
+	//
+	// Example: 10.0.0.1:7072
+	Address string `json:"address,omitempty,omitzero"`
+
+	// AwaySeconds For how long the daemon has been down, or its disk has failed; absent while both work.
+	AwaySeconds float64 `json:"away_seconds,omitempty,omitzero"`
+
+	// Bytes What the copy takes, as the daemon has last reported.
+	Bytes int64 `json:"bytes,omitempty,omitzero"`
+
+	// Complete Whether it has everything that the volume needs.
+	Complete bool `json:"complete"`
+
+	// CopyID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	CopyID UUID `json:"copy_id"`
+
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id"`
+
+	// Damaged How many of its objects are damaged.
+	Damaged int32 `json:"damaged,omitempty,omitzero"`
+
+	// Dir Its folder on the daemon's host. A gateway there reads from the folder.
+	Dir string `json:"dir,omitempty,omitzero"`
+
+	// DiskID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	DiskID UUID            `json:"disk_id"`
+	State  VolumeCopyState `json:"state"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
+// VolumeCopyState `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
+// its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
+type VolumeCopyState string
 
 // VolumeList defines model for VolumeList.
 type VolumeList struct {
@@ -2373,6 +3095,9 @@ type VolumeReport struct {
 	// the gateway deletes nothing that it needs until a newer one is on record.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
 
+	// CopyError Why the move of the volume does not go on; absent if it does. The gateway tries again.
+	CopyError string `json:"copy_error,omitempty,omitzero"`
+
 	// Damage What is damaged or missing in the store; absent if nothing was found. Either the first such object, whose blocks can't
 	// be read, or why the volume can't be opened.
 	Damage string `json:"damage,omitempty,omitzero"`
@@ -2389,6 +3114,13 @@ type VolumeReport struct {
 
 	// StoredBytes What the volume's objects take in the store; 0 while the gateway still counts them.
 	StoredBytes int64 `json:"stored_bytes"`
+
+	// UncopiedBytes While the volume is being moved: what its new store still lacks. Otherwise, with the store `cluster://`: what the copy that is being
+	// filled still lacks. 0 if nothing is being copied, or while the gateway finds out what is missing.
+	UncopiedBytes int64 `json:"uncopied_bytes,omitempty,omitzero"`
+
+	// UncopiedSeconds How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
+	UncopiedSeconds int64 `json:"uncopied_seconds,omitempty,omitzero"`
 
 	// UnstoredBytes The part of the log that the store does not have yet.
 	UnstoredBytes int64 `json:"unstored_bytes"`
@@ -2414,7 +3146,8 @@ type VolumeStore struct {
 	// StoreID The UUID in the store's marker `graven-store`, by which a gateway recognizes the store.
 	StoreID UUID `json:"store_id"`
 
-	// URL `file:///FOLDER` on the gateway's host, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`, without keys.
+	// URL `file:///FOLDER` on the gateway's host, `s3://BUCKET/PREFIX?endpoint=URL&region=REGION` without keys, or `cluster://` for the
+	// disks of the cluster's own daemons.
 	//
 	//
 	// Example: s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
@@ -2524,6 +3257,11 @@ type LogRef = ID
 // system in memory, is `volatile`, too.
 type MediaFilter = Media
 
+// SnapshotRef Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+//
+// Example: monday
+type SnapshotRef = SnapshotName
+
 // TransportFilter The network protocol by which writers and readers reach a daemon's pool.
 type TransportFilter = Transport
 
@@ -2588,7 +3326,7 @@ type ListDaemonsParams struct {
 type DeleteDaemonParams struct {
 	// Lost Delete the daemon although it holds replicas, because its host will never return. The daemon must still be
 	// down. Its replicas are given up, and their logs are degraded until each has a new replica. The request is
-	// refused if a log could not be opened without this daemon. If the daemon does return with this pool, it is
+	// refused if a log or a volume could not be opened without this daemon. If the daemon does return with this pool, it is
 	// refused with `daemon-gone`, and the pool keeps its data.
 	Lost *bool `form:"lost,omitempty" json:"lost,omitempty"`
 
@@ -2782,9 +3520,34 @@ type DeleteVolumeParams struct {
 	// Emptied The volume's objects have been removed from its store, or are to stay there.
 	Emptied bool `form:"emptied,omitempty" json:"emptied,omitempty,omitzero"`
 
+	// EmptiedOrigin The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. It has to be
+	// `deleting`, and stays so. Not together with `emptied`.
+	EmptiedOrigin *UUID `form:"emptied_origin,omitempty" json:"emptied_origin,omitempty"`
+
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
 	// every version; a weak tag (`W/"42"`) matches none.
 	IfMatch *IfMatch `json:"If-Match,omitempty"`
+}
+
+// ReplaceVolumeLogParams defines parameters for ReplaceVolumeLog.
+type ReplaceVolumeLogParams struct {
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
+}
+
+// RetireVolumeParams defines parameters for RetireVolume.
+type RetireVolumeParams struct {
+	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+	// every version; a weak tag (`W/"42"`) matches none.
+	IfMatch *IfMatch `json:"If-Match,omitempty"`
+}
+
+// CreateSnapshotParams defines parameters for CreateSnapshot.
+type CreateSnapshotParams struct {
+	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+	// the first answer again; another request with the same key is refused.
+	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
 // MoveVolumeStoreParams defines parameters for MoveVolumeStore.
@@ -2799,6 +3562,9 @@ type RegisterDaemonJSONRequestBody = RegisterRequest
 
 // HeartbeatDaemonJSONRequestBody defines body for HeartbeatDaemon for application/json ContentType.
 type HeartbeatDaemonJSONRequestBody = HeartbeatRequest
+
+// ReportStoreJSONRequestBody defines body for ReportStore for application/json ContentType.
+type ReportStoreJSONRequestBody = ReportStoreRequest
 
 // CreateLogJSONRequestBody defines body for CreateLog for application/json ContentType.
 type CreateLogJSONRequestBody = CreateLogRequest
@@ -2833,8 +3599,29 @@ type SetOperatorLimitsJSONRequestBody = NewOperatorLimits
 // CreateVolumeJSONRequestBody defines body for CreateVolume for application/json ContentType.
 type CreateVolumeJSONRequestBody = CreateVolumeRequest
 
+// VolumeArrivedJSONRequestBody defines body for VolumeArrived for application/json ContentType.
+type VolumeArrivedJSONRequestBody = VolumeArrivedRequest
+
+// ChangeCopiesJSONRequestBody defines body for ChangeCopies for application/json ContentType.
+type ChangeCopiesJSONRequestBody = ChangeCopiesRequest
+
+// ReplaceVolumeLogJSONRequestBody defines body for ReplaceVolumeLog for application/json ContentType.
+type ReplaceVolumeLogJSONRequestBody = ReplaceVolumeLogRequest
+
+// MoveVolumeJSONRequestBody defines body for MoveVolume for application/json ContentType.
+type MoveVolumeJSONRequestBody = NewVolumeStore
+
 // ReportVolumeJSONRequestBody defines body for ReportVolume for application/json ContentType.
 type ReportVolumeJSONRequestBody = ReportVolumeRequest
+
+// ResizeVolumeJSONRequestBody defines body for ResizeVolume for application/json ContentType.
+type ResizeVolumeJSONRequestBody = ResizeVolumeRequest
+
+// NextSnapshotTaskJSONRequestBody defines body for NextSnapshotTask for application/json ContentType.
+type NextSnapshotTaskJSONRequestBody = NextSnapshotTaskRequest
+
+// CreateSnapshotJSONRequestBody defines body for CreateSnapshot for application/json ContentType.
+type CreateSnapshotJSONRequestBody = CreateSnapshotRequest
 
 // MoveVolumeStoreJSONRequestBody defines body for MoveVolumeStore for application/json ContentType.
 type MoveVolumeStoreJSONRequestBody = NewVolumeStore

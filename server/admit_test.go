@@ -163,17 +163,20 @@ func plain(t *testing.T, method, url, token string) (int, openapi.Problem, http.
 func TestRolesAreThoseOfTheContract(t *testing.T) {
 	t.Parallel()
 	p := newPassport(t)
-	c := bare(t, server.Options{Identities: p.who, Logger: slog.New(slog.DiscardHandler)})
 	tokens := map[string]string{"": ""}
 	for _, r := range identity.Roles() {
 		tokens[string(r)] = p.give("is-"+string(r), time.Time{}, r)
+	}
+	servers := map[string]*cluster{} // one for each role: a server refuses an address only so many requests
+	for role := range tokens {
+		servers[role] = bare(t, server.Options{Identities: p.who, Logger: slog.New(slog.DiscardHandler)})
 	}
 	fill := strings.NewReplacer("{daemon_id}", "d1", "{log}", "l1", "{file}", "x")
 	for path, item := range contractDocument(t).Paths.Map() {
 		for method, op := range item.Operations() {
 			list, _ := op.Extensions["x-roles"].([]any)
 			for role, token := range tokens {
-				status, problem, h := plain(t, method, c.url+fill.Replace(path), token)
+				status, problem, h := plain(t, method, servers[role].url+fill.Replace(path), token)
 				may := slices.Contains(list, "anybody") || slices.Contains(list, any(role)) || role == "admin"
 				refused := status == http.StatusUnauthorized || status == http.StatusForbidden
 				if refused == may {

@@ -149,6 +149,14 @@ func auditAttrs(request any) []slog.Attr {
 	switch q := request.(type) {
 	case openapi.CreateLogRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name), slog.Int("replicas", int(q.Body.Replicas)), slog.Int64("capacity_bytes", q.Body.CapacityBytes)}
+	case openapi.CreateSnapshotRequestObject:
+		return []slog.Attr{slog.String("name", q.Body.Name)}
+	case openapi.ReplaceVolumeLogRequestObject:
+		return []slog.Attr{slog.String("log_id", q.Body.LogID)}
+	case openapi.ResizeVolumeRequestObject:
+		return []slog.Attr{slog.Int64("size_bytes", q.Body.SizeBytes)}
+	case openapi.MoveVolumeRequestObject:
+		return []slog.Attr{slog.String("store", q.Body.URL)}
 	case openapi.OpenLogRequestObject:
 		return []slog.Attr{slog.Bool("takeover", q.Body.Takeover), slog.Bool("recovering", q.Body.Recovering), slog.Int64("min_epoch", q.Body.MinEpoch)}
 	case openapi.DeleteDaemonRequestObject:

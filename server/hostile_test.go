@@ -93,6 +93,12 @@ func (o *operation) takes(header string) bool {
 	})
 }
 
+// takesAnyMember says whether a body of unknown members alone is a good one: they are ignored, and none is required.
+func (o *operation) takesAnyMember() bool {
+	body := o.RequestBody.Value.Content.Get("application/json").Schema.Value
+	return o.Extensions["x-ignores-unknown"] == true && len(body.Required) == 0
+}
+
 // TestEveryOperationRefusesBadInput sends to each operation of the contract what
 // none of them takes. Each refusal has its type, and nothing is changed.
 func TestEveryOperationRefusesBadInput(t *testing.T) {
@@ -119,6 +125,9 @@ func TestEveryOperationRefusesBadInput(t *testing.T) {
 				"half a body": `{`, "a list": `[]`, "null": `null`, "a text": `"x"`, "a number of 400 digits": strings.Repeat("9", 400),
 				"an unknown member": `{"no_such_member":1}`, "two bodies": `{}{}`, "a member twice over in another case": `{"Incarnation":1}`,
 			} {
+				if strings.Contains(what, " member") && op.takesAnyMember() {
+					continue
+				}
 				refused(what, http.StatusBadRequest, openapi.ProblemInvalidRequest, body)
 			}
 			refused("a form", http.StatusUnsupportedMediaType, openapi.ProblemUnsupportedMediaType, `a=b`, "Content-Type", "application/x-www-form-urlencoded")
@@ -207,8 +216,9 @@ func TestReplayedKeyWithAnotherBody(t *testing.T) {
 			c.unchanged(before)
 		}
 	}
+	elsewhere := []string{"createSnapshot", "replaceVolumeLog"} // TestSnapshots and TestReplaceVolumeLog have what these need
 	for _, op := range operations(t) {
-		if _, ok := bodies[op.id]; !ok && op.takes("Idempotency-Key") {
+		if _, ok := bodies[op.id]; !ok && op.takes("Idempotency-Key") && !slices.Contains(elsewhere, op.id) {
 			t.Errorf("%s takes an Idempotency-Key: give replayed its bodies", op.id)
 		}
 	}

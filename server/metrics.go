@@ -33,7 +33,7 @@ func newMetrics(reg *prometheus.Registry, st *store.Store, p *snapshots) (*metri
 		}, []string{"route", "method", "status"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "graven_http_request_seconds",
-			Help:    "Time to answer a request, without event streams.",
+			Help:    "Time to answer a request, without event streams and gateways that wait for tasks.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 15),
 		}, []string{"route", "method"}),
 		streams: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -88,7 +88,7 @@ func (m *metrics) observe(method, route string, status int, took time.Duration) 
 		route = "none"
 	}
 	m.requests.WithLabelValues(route, method, strconv.Itoa(status)).Inc()
-	if route != eventsPath {
+	if route != eventsPath && route != snapshotTasksPath {
 		m.seconds.WithLabelValues(route, method).Observe(took.Seconds())
 	}
 }
@@ -100,6 +100,7 @@ type viewCollector struct {
 	lag, revision, daemons, logs *prometheus.Desc
 	operators, paused, braked    *prometheus.Desc
 	journal, coalesced, trimmed  *prometheus.Desc
+	copies, disks, damaged       *prometheus.Desc
 }
 
 func newViewCollector(st *store.Store, p *snapshots) *viewCollector {
@@ -119,6 +120,10 @@ func newViewCollector(st *store.Store, p *snapshots) *viewCollector {
 			"Refusals that this server added to the count of an existing journal entry.", nil, nil),
 		trimmed: prometheus.NewDesc("graven_journal_trimmed_total",
 			"Journal entries that this server removed because there were too many of their kind.", nil, nil),
+
+		copies:  prometheus.NewDesc("graven_volume_copies", "Copies of volumes on daemons' disks, by state and whether they are complete.", []string{"state", "complete"}, nil),
+		disks:   prometheus.NewDesc("graven_volume_disk_bytes", "Space for copies of volumes on the daemons' disks that can be used now: size, used and free.", []string{"kind"}, nil),
+		damaged: prometheus.NewDesc("graven_volume_damaged_objects", "Damaged objects on the daemons' disks, as last reported.", nil, nil),
 	}
 }
 
@@ -134,6 +139,9 @@ func (c *viewCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- c.journal
 	out <- c.coalesced
 	out <- c.trimmed
+	out <- c.copies
+	out <- c.disks
+	out <- c.damaged
 }
 
 // Collect implements prometheus.Collector.
@@ -166,6 +174,14 @@ func (c *viewCollector) Collect(out chan<- prometheus.Metric) {
 	for kind, n := range view.JournalCounts() {
 		gauge(c.journal, float64(n), string(kind))
 	}
+	volumes := view.CountDisks()
+	for sort, n := range volumes.Copies {
+		gauge(c.copies, float64(n), string(sort.State), strconv.FormatBool(sort.Complete))
+	}
+	for kind, n := range map[string]int64{"size": volumes.SizeBytes, "used": volumes.UsedBytes, "free": volumes.FreeBytes} {
+		gauge(c.disks, float64(n), kind)
+	}
+	gauge(c.damaged, float64(volumes.Damaged))
 	stats := c.store.JournalStats()
 	out <- prometheus.MustNewConstMetric(c.coalesced, prometheus.CounterValue, float64(stats.Coalesced))
 	out <- prometheus.MustNewConstMetric(c.trimmed, prometheus.CounterValue, float64(stats.Trimmed))

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+	"github.com/google/uuid"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )
@@ -129,6 +131,42 @@ func TestPage(t *testing.T) {
 		t.Fatalf("create a volume: %d %s", a.status, a.body)
 	}
 	look(ctx, t, "volume", shows(`[data-volume=disk]`, "idle"), shows(`[data-volume=disk]`, "file:///srv/volumes"), shows(`#log-body`, "volume disk"))
+
+	serve := func(volume string) {
+		t.Helper()
+		a := c.do(http.MethodPost, "/v1/logs/"+get[openapi.Volume](c, "/v1/volumes/"+volume).Log.LogID+"/open", `{"writer":{"host":"h","pid":1},"volume":true}`)
+		if err := json.Unmarshal(a.body, &o); err != nil || a.status != http.StatusOK {
+			t.Fatalf("open volume %s: %d %s", volume, a.status, a.body)
+		}
+	}
+	serve("disk")
+	list := `,"list_number":1,"snapshots":[{"snapshot_id":"` + storeID + `","name":"monday","age_seconds":0,"size_bytes":4096,"alone_bytes":0}]}`
+	if a := c.do(http.MethodPost, "/v1/volumes/disk/snapshot-tasks", strings.TrimSuffix(writerRef(o), "}")+list); a.status != http.StatusOK {
+		t.Fatalf("report a snapshot: %d %s", a.status, a.body)
+	}
+	look(ctx, t, "snapshot", shows(`[data-volume=disk]`, "1 snapshot"))
+	if a := c.do(http.MethodPost, "/v1/volumes", cloneBody("copy", "disk")); a.status != http.StatusCreated {
+		t.Fatalf("clone it: %d %s", a.status, a.body)
+	}
+	look(ctx, t, "clone", shows(`[data-volume=copy]`, "clone of disk@monday"), shows(`[data-volume=disk]`, "1 snapshot, 1 clone"))
+
+	for _, id := range []string{"d1", "d2"} {
+		if a := c.do(http.MethodPut, "/v1/daemons/"+id+"/store", storeReport(uuid.NewString(), "")); a.status != http.StatusOK {
+			t.Fatalf("report a disk: %d %s", a.status, a.body)
+		}
+	}
+	if a := c.do(http.MethodPost, "/v1/volumes", strings.Replace(volumeBody("mirrored", "4096"), "file:///srv/volumes", "cluster://", 1)); a.status != http.StatusCreated {
+		t.Fatalf("create a volume on the disks: %d %s", a.status, a.body)
+	}
+	look(ctx, t, "copies", shows(`[data-daemon=d1]`, "volumes: 976 KiB of 976 KiB free, 0 copies"),
+		shows(`[data-volume=mirrored]`, "d1"), holds(`!document.querySelector('[data-volume=mirrored]').textContent.includes('incomplete')`))
+	serve("mirrored")
+	report := `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0,"uncopied_bytes":4096,"uncopied_seconds":150}`
+	if a := c.do(http.MethodPost, "/v1/volumes/mirrored/report", strings.TrimSuffix(writerRef(o), "}")+report); a.status != http.StatusNoContent {
+		t.Fatalf("report what is copied: %d %s", a.status, a.body)
+	}
+	look(ctx, t, "copying", shows(`[data-volume=mirrored] li`, "d1 incomplete"), shows(`[data-volume=mirrored] li`, "d2 incomplete"),
+		shows(`[data-volume=mirrored]`, "4 KiB left to copy, for about 3 min more"))
 
 	look(ctx, t, "dark", dark, shows("#link", "live"),
 		holds(`document.querySelector('[data-log=l1] ul').offsetWidth > 250`)) // the table scrolls; its lines don't break at each word

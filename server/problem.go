@@ -97,7 +97,7 @@ func kindOf(t openapi.ProblemType) kind {
 	case openapi.ProblemSetBehind:
 		return kind{http.StatusConflict, "The replicas name a newer replica set than etcd"}
 	case openapi.ProblemLastCopies:
-		return kind{http.StatusConflict, "A log could not be opened without this daemon"}
+		return kind{http.StatusConflict, "A log or a volume could not be opened without this daemon"}
 	case openapi.ProblemKeyInUse:
 		return kind{http.StatusConflict, "The key is in use"}
 	case openapi.ProblemLogInUse:
@@ -106,6 +106,10 @@ func kindOf(t openapi.ProblemType) kind {
 		return kind{http.StatusConflict, "The log belongs to a volume"}
 	case openapi.ProblemNameTaken:
 		return kind{http.StatusConflict, "The name is taken"}
+	case openapi.ProblemNotServed:
+		return kind{http.StatusConflict, "No gateway serves the volume"}
+	case openapi.ProblemGatewaySilent:
+		return kind{http.StatusConflict, "The volume's gateway does not answer"}
 	case openapi.ProblemNoPlacement:
 		return kind{http.StatusConflict, "Too few daemons meet the placement rules"}
 	case openapi.ProblemIncarnationAhead:
@@ -184,6 +188,9 @@ func typeOf(err error) openapi.ProblemType {
 		{store.ErrKeyInUse, openapi.ProblemKeyInUse},
 		{store.ErrLogInUse, openapi.ProblemLogInUse},
 		{store.ErrVolumeLog, openapi.ProblemLogOfVolume},
+		{store.ErrOlderServers, openapi.ProblemConflict},
+		{store.ErrNotServed, openapi.ProblemNotServed},
+		{store.ErrGatewaySilent, openapi.ProblemGatewaySilent},
 		{store.ErrSuperseded, openapi.ProblemSuperseded},
 		{store.ErrEpochAhead, openapi.ProblemConflict},
 		{store.ErrReplacing, openapi.ProblemReplacementInProgress},

@@ -24,6 +24,8 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/daemons/{daemon_id}/heartbeat", api.HeartbeatDaemon)
 	r.Post("/v1/daemons/{daemon_id}/drain", api.DrainDaemon)
 	r.Post("/v1/daemons/{daemon_id}/undrain", api.UndrainDaemon)
+	r.Put("/v1/daemons/{daemon_id}/store", api.ReportStore)
+	r.Delete("/v1/daemons/{daemon_id}/store/copies/{copy_id}", api.RemoveStoredCopy)
 
 	r.Get("/v1/placements", api.GetPlacement)
 
@@ -46,7 +48,17 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Delete("/v1/volumes/{volume}", api.DeleteVolume)
 	r.Put("/v1/logs/{log}/owner", api.SetLogOwner)
 	r.Put("/v1/volumes/{volume}/store", api.MoveVolumeStore)
+	r.Post("/v1/volumes/{volume}/log", api.ReplaceVolumeLog)
+	r.Post("/v1/volumes/{volume}/retire", api.RetireVolume)
 	r.Post("/v1/volumes/{volume}/report", api.ReportVolume)
+	r.Post("/v1/volumes/{volume}/copies", api.ChangeCopies)
+	r.Post("/v1/volumes/{volume}/move", api.MoveVolume)
+	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)
+	r.Post("/v1/volumes/{volume}/resize", api.ResizeVolume)
+	r.Get("/v1/volumes/{volume}/snapshots", api.ListSnapshots)
+	r.Post("/v1/volumes/{volume}/snapshots", api.CreateSnapshot)
+	r.Delete("/v1/volumes/{volume}/snapshots/{snapshot}", api.DeleteSnapshot)
+	r.Post(snapshotTasksPath, api.NextSnapshotTask)
 
 	r.Get("/v1/operators", api.ListOperators)
 	r.Post("/v1/operators/pause", api.PauseOperators)

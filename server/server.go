@@ -73,6 +73,8 @@ type Options struct {
 	Registry *prometheus.Registry
 	// ShutdownTimeout is how long Run waits for running requests when it ends; 10 s if zero.
 	ShutdownTimeout time.Duration
+	// GatewayTimeout is how long a client's request waits for a volume's gateway; 8 s if zero. Clients wait for 10 s.
+	GatewayTimeout time.Duration
 	// KeepAlive is the time between comments on an idle event stream; 15 s if
 	// zero.
 	KeepAlive time.Duration
@@ -94,6 +96,7 @@ func (o Options) withDefaults() Options {
 		}
 	}
 	def(&o.ShutdownTimeout, 10*time.Second)
+	def(&o.GatewayTimeout, 8*time.Second)
 	def(&o.KeepAlive, 15*time.Second)
 	def(&o.HeaderTimeout, 10*time.Second)
 	def(&o.BodyTimeout, 30*time.Second)
@@ -107,6 +110,7 @@ func (o Options) validate() error {
 		v    time.Duration
 	}{
 		{"ShutdownTimeout", o.ShutdownTimeout},
+		{"GatewayTimeout", o.GatewayTimeout},
 		{"KeepAlive", o.KeepAlive},
 		{"HeaderTimeout", o.HeaderTimeout},
 		{"BodyTimeout", o.BodyTimeout},
@@ -140,7 +144,7 @@ type Server struct {
 	handler     http.Handler
 
 	stop     sync.Once
-	stopping chan struct{} // closed when event streams must end
+	stopping chan struct{} // closed when event streams, and requests that are held open, must end
 }
 
 // New validates the options and the contract and starts nothing.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/gravenio/graven/openapi"
@@ -42,7 +43,8 @@ func (s *Server) GetStatus(context.Context, openapi.GetStatusRequestObject) (ope
 		Bytes: all.bytes, Operators: countOperators(view, all.removals),
 	}
 	own := append(serverAlarms(ready, s.store.Health()), s.certificateAlarm()...)
-	operators := append(volumeAlarms(view), operatorAlarms(view)...)
+	unavailable, weak := copyAlarms(view)
+	operators := slices.Concat(unavailable, volumeAlarms(view), weak, operatorAlarms(view))
 	body.AlarmCount = len(own) + len(all.alarms) + len(operators)
 	found := append(append(own, all.alarms[:min(len(all.alarms), maxAlarms)]...), operators...)
 	body.Alarms = found[:min(len(found), maxAlarms)]

@@ -26,7 +26,15 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"createVolume":     volumeBody("v9", "4096"),
 		"setLogOwner":      `{"groups":["team"]}`,
 		"moveVolumeStore":  `{"store_id":"00000000-0000-4000-8000-000000000001","url":"file:///new"}`,
+		"moveVolume":       `{"store_id":"00000000-0000-4000-8000-000000000001","url":"file:///new"}`,
+		"volumeArrived":    strings.TrimSuffix(writerRef(w), "}") + `,"store_id":"00000000-0000-4000-8000-000000000001"}`,
 		"reportVolume":     strings.TrimSuffix(writerRef(w), "}") + `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0}`,
+		"changeCopies":     `{}`,
+		"reportStore":      storeReport("00000000-0000-4000-8000-000000000002", ""),
+		"resizeVolume":     `{"size_bytes":8192}`,
+		"replaceVolumeLog": `{"log_id":"00000000-0000-4000-8000-000000000001"}`,
+		"createSnapshot":   `{"name":"monday"}`,
+		"nextSnapshotTask": writerRef(w),
 		"openLog":          `{"writer":{"host":"h","pid":1},"takeover":true}`,
 		"grantRead":        `{}`,
 		"renewLog":         writerRef(w),
@@ -59,7 +67,7 @@ func TestNoOperationIsForUnknownCallers(t *testing.T) {
 	if len(operators.Items) == 0 {
 		t.Fatalf("no operator is under way: %d %s", a.status, a.body)
 	}
-	fill := strings.NewReplacer("{daemon_id}", "d2", "{log}", "l1", "{volume}", "v1",
+	fill := strings.NewReplacer("{daemon_id}", "d2", "{log}", "l1", "{volume}", "v1", "{snapshot}", "monday",
 		"{operator_id}", operators.Items[0].OperatorID, "{key_id}", keys.Items[0].KeyID)
 	before := c.contents()
 	for n, caller := range p.unknown() {

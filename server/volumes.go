@@ -22,7 +22,7 @@ func (s *Server) ListVolumes(_ context.Context, r openapi.ListVolumesRequestObje
 	}
 	items, rev := s.store.View().VolumesAfter(last, n+1)
 	items, next := cut(items, n, func(v *store.Volume) string { return v.Name })
-	body := openapi.VolumeList{Items: make([]openapi.Volume, len(items)), Continue: next, DefaultStore: s.o.VolumeStore}
+	body := openapi.VolumeList{Items: make([]openapi.Volume, len(items)), Continue: next, DefaultStore: s.defaultStore()}
 	for i := range items {
 		body.Items[i] = volume(&items[i])
 	}
@@ -40,8 +40,15 @@ func (s *Server) GetVolume(_ context.Context, r openapi.GetVolumeRequestObject) 
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
+	body := volume(&v)
+	if v.Clones > 0 {
+		clones, _ := view.Clones(v.VolumeID)
+		for _, c := range clones {
+			body.Clones = append(body.Clones, openapi.Clone{VolumeID: c.VolumeID, Name: c.Name, SnapshotID: c.SnapshotID, Held: c.Held})
+		}
+	}
 	return openapi.GetVolume200JSONResponse{
-		Body:    volume(&v),
+		Body:    body,
 		Headers: openapi.GetVolume200ResponseHeaders{ETag: s.etag(v.ModRevision), GravenRevision: s.generation().encode(rev)},
 	}, nil
 }
@@ -49,6 +56,12 @@ func (s *Server) GetVolume(_ context.Context, r openapi.GetVolumeRequestObject) 
 // CreateVolume implements openapi.StrictServerInterface.
 func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequestObject) (openapi.CreateVolumeResponseObject, error) {
 	b := *r.Body
+	switch {
+	case b.From == nil && b.SizeBytes == 0:
+		return nil, invalid("size_bytes", "is required without from")
+	case b.From == nil && len(b.Stores) == 0:
+		return nil, invalid("stores", "is required without from")
+	}
 	b.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog)
 	log, err := newCreate(openapi.CreateLogRequest{
 		Replicas: b.Replicas, AckQuorum: b.AckQuorum, CapacityBytes: b.LogCapacityBytes, Placement: b.Placement,
@@ -62,7 +75,9 @@ func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequest
 	v, err := s.store.CreatedVolume(ctx, log.log.IdempotencyKey, log.log.RequestHash)
 	if err == nil && v == nil {
 		v, err = create(ctx, s, log, func(l store.CreateLogRequest) (*store.Volume, error) {
-			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{Name: b.Name, SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), Log: l})
+			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
+				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
+			})
 		})
 	}
 	if err != nil {
@@ -79,13 +94,40 @@ func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequest
 
 // DeleteVolume implements openapi.StrictServerInterface.
 func (s *Server) DeleteVolume(ctx context.Context, r openapi.DeleteVolumeRequestObject) (openapi.DeleteVolumeResponseObject, error) {
+	origin := deref(r.Params.EmptiedOrigin)
+	if origin != "" && r.Params.Emptied {
+		return nil, invalid("emptied_origin", "must be without emptied: first one, then the other")
+	}
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error {
+		if origin != "" {
+			return s.store.DropOrigin(ctx, r.Volume, origin, written(version))
+		}
 		return s.store.DeleteVolume(ctx, r.Volume, written(version), r.Params.Emptied)
 	})
 	if err != nil {
 		return nil, err
 	}
 	return openapi.DeleteVolume204Response{}, nil
+}
+
+// RetireVolume implements openapi.StrictServerInterface.
+func (s *Server) RetireVolume(ctx context.Context, r openapi.RetireVolumeRequestObject) (openapi.RetireVolumeResponseObject, error) {
+	var left *store.RetiredVolume
+	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) (err error) {
+		left, err = s.store.RetireVolume(ctx, r.Volume, written(version))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return openapi.RetireVolume200JSONResponse(*retired(left)), nil
+}
+
+func retired(r *store.RetiredVolume) *openapi.RetiredVolume {
+	if r == nil {
+		return nil
+	}
+	return &openapi.RetiredVolume{Checkpoint: r.Checkpoint, Clones: append([]string{}, r.Clones...)}
 }
 
 // MoveVolumeStore implements openapi.StrictServerInterface.
@@ -99,6 +141,25 @@ func (s *Server) MoveVolumeStore(ctx context.Context, r openapi.MoveVolumeStoreR
 	return openapi.MoveVolumeStore204Response{}, nil
 }
 
+// MoveVolume implements openapi.StrictServerInterface.
+func (s *Server) MoveVolume(ctx context.Context, r openapi.MoveVolumeRequestObject) (openapi.MoveVolumeResponseObject, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
+	defer cancel()
+	if err := s.store.MoveVolume(ctx, r.Volume, storeStores([]openapi.VolumeStore{*r.Body})[0]); err != nil {
+		return nil, err
+	}
+	return openapi.MoveVolume204Response{}, nil
+}
+
+// VolumeArrived implements openapi.StrictServerInterface.
+func (s *Server) VolumeArrived(ctx context.Context, r openapi.VolumeArrivedRequestObject) (openapi.VolumeArrivedResponseObject, error) {
+	b := r.Body
+	if err := s.store.VolumeArrived(ctx, r.Volume, store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}, b.StoreID, b.Emptied); err != nil {
+		return nil, err
+	}
+	return openapi.VolumeArrived204Response{}, nil
+}
+
 // ReportVolume implements openapi.StrictServerInterface.
 func (s *Server) ReportVolume(ctx context.Context, r openapi.ReportVolumeRequestObject) (openapi.ReportVolumeResponseObject, error) {
 	b := r.Body
@@ -109,6 +170,7 @@ func (s *Server) ReportVolume(ctx context.Context, r openapi.ReportVolumeRequest
 	err := s.store.ReportVolume(ctx, r.Volume, store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}, store.VolumeReport{
 		UsedBytes: b.UsedBytes, StoredBytes: b.StoredBytes, UnstoredBytes: b.UnstoredBytes, UnstoredSince: since,
 		StoreError: b.StoreError, Damage: b.Damage, FreeingBytes: b.FreeingBytes, Checkpoint: b.Checkpoint, FormatVersion: int(b.FormatVersion),
+		UncopiedBytes: b.UncopiedBytes, UncopiedSeconds: b.UncopiedSeconds, CopyError: b.CopyError,
 	})
 	if err != nil {
 		return nil, err
@@ -119,19 +181,37 @@ func (s *Server) ReportVolume(ctx context.Context, r openapi.ReportVolumeRequest
 func volume(v *store.Volume) openapi.Volume {
 	out := openapi.Volume{
 		VolumeID: v.VolumeID, Name: v.Name, State: openapi.VolumeState(v.State), SizeBytes: v.SizeBytes, Log: log(&v.Log),
-		Stores: make([]openapi.VolumeStore, len(v.Stores)), CreatedAt: v.CreatedAt.UTC(), InitialFormat: int32(v.InitialFormat),
+		Stores: make([]openapi.VolumeStore, len(v.Stores)), CreatedAt: v.CreatedAt.UTC(), InitialFormat: int32(v.InitialFormat), SnapshotCount: int32(v.Snapshots), CloneCount: int32(v.Clones),
 	}
+	if c := v.ClonedFrom; c != nil {
+		out.ClonedFrom = &openapi.ClonedFrom{
+			VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Volume: c.Volume, Snapshot: c.Snapshot, Held: c.Held, Error: c.Error,
+			Retired: retired(c.Retired),
+		}
+	}
+	out.Copies = volumeCopies(v.Copies)
 	for i, st := range v.Stores {
 		out.Stores[i] = openapi.VolumeStore{StoreID: st.StoreID, URL: st.URL}
+	}
+	for _, f := range v.Former {
+		out.FormerStores = append(out.FormerStores, openapi.FormerStore{StoreID: f.StoreID, URL: f.URL, Emptied: f.Emptied})
 	}
 	if r := v.Report; r != nil {
 		out.Report = &openapi.VolumeReport{
 			At: r.At.UTC(), UsedBytes: r.UsedBytes, StoredBytes: r.StoredBytes, UnstoredBytes: r.UnstoredBytes,
 			UnstoredSince: instant(r.UnstoredSince), StoreError: r.StoreError, Damage: r.Damage,
 			FreeingBytes: r.FreeingBytes, Checkpoint: r.Checkpoint, FormatVersion: int32(r.FormatVersion),
+			UncopiedBytes: r.UncopiedBytes, UncopiedSeconds: r.UncopiedSeconds, CopyError: r.CopyError,
 		}
 	}
 	return out
+}
+
+func snapshotOf(s *openapi.SnapshotOf) *store.SnapshotOf {
+	if s == nil {
+		return nil
+	}
+	return &store.SnapshotOf{Volume: s.Volume, Snapshot: s.Snapshot}
 }
 
 func storeStores(in []openapi.VolumeStore) []store.VolumeStore {
@@ -154,7 +234,11 @@ func volumeAlarms(view *store.View) []openapi.Alarm {
 			return openapi.Alarm{Kind: kind, VolumeID: v.VolumeID, LogID: v.Log.LogID, Detail: fmt.Sprintf("volume %s: ", v.Name) + fmt.Sprintf(format, args...)}
 		}
 		if v.Report.Damage != "" {
-			damaged = append(damaged, alarm(openapi.AlarmVolumeDamaged, "blocks can't be read; repair in the store, or restore from its backup: %s", v.Report.Damage))
+			remedy := "repair in the store, or restore from its backup"
+			if v.Stores[0].URL == store.ClusterStore {
+				remedy = "start the daemons that have its other copies, or write the blocks again"
+			}
+			damaged = append(damaged, alarm(openapi.AlarmVolumeDamaged, "blocks can't be read; %s: %s", remedy, v.Report.Damage))
 		}
 		if v.Report.StoreError != "" && v.State == store.VolumeServed {
 			unstored = append(unstored, alarm(openapi.AlarmVolumeStore, "its gateway's requests to the store fail; writes will slow down, and stop when the log is full%s: %s",

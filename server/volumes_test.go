@@ -63,7 +63,7 @@ func TestVolumes(t *testing.T) {
 	report := func(more string) string {
 		return `{"writer_id":"` + opened.WriterID + `","epoch":1,"nonce":"` + opened.Nonce + `","used_bytes":1,"stored_bytes":2,"unstored_bytes":3,"unstored_seconds":60` + more + `}`
 	}
-	if a := c.do(http.MethodPost, "/v1/volumes/v1/report", report(`,"store_error":"connection refused","damage":"object x","freeing_bytes":1,"checkpoint":"0a-1","format_version":2`)); a.status != http.StatusNoContent {
+	if a := c.do(http.MethodPost, "/v1/volumes/v1/report", report(`,"store_error":"connection refused","damage":"object x","freeing_bytes":1,"checkpoint":"0a-1","format_version":2,"uncopied_bytes":4,"uncopied_seconds":5`)); a.status != http.StatusNoContent {
 		t.Errorf("report: %d %s", a.status, a.body)
 	}
 	alarms := func() string {
@@ -79,7 +79,7 @@ func TestVolumes(t *testing.T) {
 		t.Errorf("alarms: %s", got)
 	}
 	if v := get[openapi.Volume](c, "/v1/volumes/v1"); v.State != openapi.VolumeServed || v.Report.UnstoredBytes != 3 || v.Report.UnstoredSince == nil || v.Report.Damage != "object x" ||
-		v.Report.FreeingBytes != 1 || v.Report.Checkpoint != "0a-1" || v.Report.FormatVersion != 2 {
+		v.Report.FreeingBytes != 1 || v.Report.Checkpoint != "0a-1" || v.Report.FormatVersion != 2 || v.Report.UncopiedBytes != 4 || v.Report.UncopiedSeconds != 5 {
 		t.Errorf("served: %+v", v)
 	}
 	if a := c.do(http.MethodPost, "/v1/volumes/v1/report", report(`,"checkpoint":"`+strings.Repeat("a", 65)+`"`)); a.status != http.StatusBadRequest {
@@ -119,11 +119,12 @@ func TestForeignVolumeIsRefused(t *testing.T) {
 	for _, call := range []struct{ what, method, path, body string }{
 		{"report", http.MethodPost, "/v1/volumes/v1/report", report},
 		{"close", http.MethodPost, "/v1/logs/" + log + "/close", writerRef(w)},
+		{"new log", http.MethodPost, "/v1/volumes/v1/log", `{"log_id":"` + log + `"}`},
 		{"deletion", http.MethodDelete, "/v1/volumes/v1", ""},
 		{"second deletion", http.MethodDelete, "/v1/volumes/v1?emptied=true", ""},
 	} {
 		eve.refusedAs(openapi.ProblemForeignLog, call.what+" by another client", call.method, call.path, call.body)
-		if a := alice.do(call.method, call.path, call.body); a.status != http.StatusNoContent {
+		if a := alice.do(call.method, call.path, call.body); a.status != http.StatusNoContent && a.status != http.StatusCreated {
 			t.Errorf("%s by the owner: %d %s", call.what, a.status, a.body)
 		}
 	}

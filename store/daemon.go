@@ -227,7 +227,7 @@ func (s *Store) DeleteDaemon(ctx context.Context, daemonID string, lost bool, if
 }
 
 func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (bool, error) {
-	es, _, err := s.read(ctx, prefixDaemons+id, prefixLive+id, prefixSpace+id)
+	es, rev, err := s.read(ctx, prefixDaemons+id, prefixLive+id, prefixSpace+id)
 	if err != nil {
 		return false, err
 	}
@@ -251,6 +251,10 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 			return false, busy("%d bytes are reserved on it for replicas or for regions that it has yet to remove", n)
 		}
 	}
+	unused, noDisk, err := s.endDisk(ctx, id, false, rev)
+	if err != nil {
+		return false, err
+	}
 	lease, err := s.idemLease(ctx)
 	if err != nil {
 		return false, err
@@ -261,14 +265,14 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 	}
 	condemned := prefixCondemned + id + "/"
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{
+		append(unused,
 			daemon.unchanged(), live.unchanged(), space.unchanged(),
 			clientv3.Compare(clientv3.CreateRevision(condemned).WithPrefix(), "=", 0),
-		},
-		[]clientv3.Op{
+		),
+		append(noDisk,
 			clientv3.OpDelete(daemon.key), clientv3.OpDelete(space.key),
-			clientv3.OpDelete(prefixPools + rec.PoolID), told,
+			clientv3.OpDelete(prefixPools+rec.PoolID), told,
 			put(prefixGone+id, goneRecord{version: current(), At: time.Now().UTC()}, clientv3.WithLease(lease)),
-		})
+		))
 	return ok, err
 }

@@ -81,7 +81,8 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, ifMatch int64) (bool, 
 	if es[1].exists() {
 		return false, &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
 	}
-	if err := s.view.WaitRevision(ctx, rev); err != nil {
+	unused, noDisk, err := s.endDisk(ctx, id, true, rev)
+	if err != nil {
 		return false, err
 	}
 	logs, last := s.view.without(id)
@@ -97,13 +98,13 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, ifMatch int64) (bool, 
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{es[0].unchanged(), es[1].unchanged()},
-		[]clientv3.Op{
+		append(unused, es[0].unchanged(), es[1].unchanged()),
+		append(noDisk,
 			clientv3.OpDelete(es[0].key), clientv3.OpDelete(es[2].key),
 			clientv3.OpDelete(prefixCondemned+id+"/", clientv3.WithPrefix()),
 			put(prefixGone+id, goneRecord{version: current(), At: time.Now().UTC(), PoolID: rec.PoolID, Lost: true}),
 			entry,
-		})
+		))
 	return ok, err
 }
 

@@ -60,6 +60,20 @@
 //	/graven/volumenames/<name>             volume ID (volumeNameRecord)           as the volume
 //	/graven/volumereports/<volume_id>      its gateway's last report              as the volume
 //	                                       (volumeReportRecord)
+//	/graven/snapshots/<volume_id>          its snapshots, as its gateway has      as the volume
+//	                                       last reported them (snapshotsRecord)
+//	/graven/snapshottasks/<volume>/<task>  a snapshot to take or to delete, or a  until nobody waits for it,
+//	                                       size (snapshotTaskRecord)              or snapshotTaskTTL or longer
+//	/graven/clones/<volume>/<clone>        which snapshot its gateway has to      until the clone is deleted and
+//	                                       keep for a clone (cloneRecord)         the gateway has let go
+//	/graven/retired/<volume_id>            a deleted volume whose objects its     until its last clone is deleted
+//	                                       clones need (retiredRecord)
+//	/graven/stores/<daemon>                its last report about its disk for     as the daemon
+//	                                       copies of volumes (diskRecord)
+//	/graven/copies/<volume_id>             the copies of its objects on the       as the volume, or its retired
+//	                                       daemons' disks (copySetRecord)         record
+//	/graven/unneeded/<daemon>/<copy>       a copy to be removed (unneededRecord)  until the daemon no longer
+//	                                                                              reports it
 //	/graven/condemned/<daemon>/<replica>   bytes still reserved (condemnedRecord) until the daemon confirms
 //	/graven/operators/<id>                 a task                                 until it ends, and
 //	                                       (operatorRecord)                       OperatorTTL or longer
@@ -83,13 +97,16 @@
 //	Heartbeat           most write nothing; a rewrite of live: live unchanged, and each new
 //	                    address unchanged
 //	removal results     condemned and space unchanged
+//	ReportDisk          live unchanged
 //	Leave               live unchanged, then the lease is revoked
 //	mark down           daemon unchanged, live absent; the leader's term
 //	SetDraining         daemon unchanged
-//	DeleteDaemon        daemon and space unchanged, live absent, nothing condemned on it
-//	GiveUpDaemon        daemon unchanged, live absent
+//	DeleteDaemon        daemon and space unchanged, live absent, nothing condemned on it; no list of a volume's
+//	                    copies newer than the view
+//	GiveUpDaemon        daemon unchanged, live absent; no list of copies newer than the view
 //	CreateLog           name absent; per daemon: record, live and space unchanged; the cluster's record
-//	                    unchanged; key absent; with a volume: its name absent
+//	                    unchanged; key absent; with a volume: its name absent; with a clone: its origin's
+//	                    volume unchanged; in place of a volume's log: the volume unchanged, and as DeleteLog
 //	adopt a set         log unchanged; per daemon of a member that comes back: record, live and space
 //	                    unchanged; the daemon of a replica that is condemned not given up; the
 //	                    cluster's record unchanged
@@ -109,9 +126,25 @@
 //	                    a planned one: its operator unchanged and the leader's term
 //	AbandonReplacement  log unchanged; the learner's daemon not given up
 //	RecordLogEvent      log unchanged (and with it the writer); key absent
-//	DeleteLog           log unchanged, writer absent; per daemon: not given up
-//	DeleteVolume        volume unchanged, writer absent; then as DeleteLog
+//	DeleteLog           log unchanged, writer absent; per daemon: not given up; with a clone: its origin
+//	                    not deleted, or the retired record of that unchanged; with a volume that is
+//	                    retired: the volume unchanged, and no clone newer than the view; with a volume that
+//	                    has copies: these unchanged, and their daemons not deleted
+//	DeleteVolume        volume unchanged, writer absent, no clone is newer than the view in which there was
+//	                    none; then as DeleteLog
+//	DropOrigin          volume and the retired record unchanged; then what DeleteLog compares for a clone, and
+//	                    for copies
 //	ReportVolume        log unchanged (and with it the writer)
+//	MoveVolume          volume unchanged, no clone is newer than the view in which there was none; to the daemons'
+//	                    disks: as CreateLog for the copies
+//	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set
+//	                    unchanged, and the daemons of its copies not deleted
+//	ChangeCopies        log unchanged (and with it the writer); the set unchanged; the daemon of a copy that
+//	                    comes or goes not deleted
+//	ReportSnapshots     log unchanged (and with it the writer); the list of snapshots and the task unchanged;
+//	                    if the disk has another size: the volume unchanged; with a clone's task: the clone
+//	                    unchanged
+//	add snapshot task   key absent
 //	CancelOperator      operator unchanged, or as AbandonReplacement
 //	operator result     operator unchanged
 //	SetOperatorLimits   the planner's record unchanged
@@ -158,7 +191,7 @@
 //
 // Events come from etcd's history. When a key of a daemon, log or task changes, subscribers get
 // an event with the object as the view has it when they read the event. The states of a
-// daemon's logs, and the removals that it still has to do, depend on its live record and have
+// daemon's logs and of the volumes with copies on its disk, and the removals that it still has to do, depend on its live record and have
 // no key of their own. Their events follow the daemon's event, with the same revision, and are
 // created one by one when they are read. A subscriber therefore needs memory for at most
 // Options.SubscriberBuffer changes, however many replicas a daemon has.
@@ -176,6 +209,25 @@
 // For a daemon that was given up as lost, no space is accounted: its condemned replicas are
 // dropped, and later ones are not recorded. The logs still list its replicas, as unknown, until
 // others have replaced them.
+//
+// # Snapshots
+//
+// A volume's snapshots are in its log, and only its gateway can change them. etcd has a copy of their list, and
+// the tasks of clients. Any server writes a client's task and waits, and any server hands it to the gateway,
+// whose request it holds open: the view wakes both. The transaction that records the result of a task also
+// records the new list. A client that gives up removes its task, and a lease does so if its server has died; the
+// gateway may still take a snapshot that it was told of just before.
+//
+// The size of a disk takes the same way: its gateway resizes it, and reports the size with the list.
+//
+// Servers of a release without snapshots ignore these keys. If one of them deletes a volume, they are left.
+//
+// # Clones
+//
+// A clone's disk begins with objects of another volume, its origin, whose gateway has to keep the snapshot. The transaction that creates the clone
+// also writes its record by the origin, which makes that impossible to delete. Any server hands it to the origin's gateway as a task, whenever there is
+// one, until it has reported that it holds the snapshot; by then, its checkpoint is on record. The transaction that deletes the clone changes
+// the record, and it goes when the gateway has reported that it has let go. Both tasks can be carried out twice.
 //
 // # Journal
 //

@@ -57,6 +57,12 @@ var (
 	ErrLogInUse = errors.New("store: log is in use")
 	// ErrVolumeLog: the log belongs to a volume; see VolumeLogError.
 	ErrVolumeLog = errors.New("store: log belongs to a volume")
+	// ErrOlderServers: the request needs all API servers to know what this release does; see serverLevel.
+	ErrOlderServers = errors.New("store: this can't be done while API servers of an older release run")
+	// ErrNotServed: no gateway serves the volume.
+	ErrNotServed = errors.New("store: no gateway serves the volume")
+	// ErrGatewaySilent: the volume's gateway has not carried out a task in time. It may still do so.
+	ErrGatewaySilent = errors.New("store: the volume's gateway does not answer")
 	// ErrSuperseded: another writer has opened the log since; see SupersededError.
 	ErrSuperseded = errors.New("store: writer is superseded")
 	// ErrEpochAhead: the caller's epoch is above the recorded one, so etcd was rolled back. Open
@@ -74,8 +80,8 @@ var (
 	// ErrSetBehind: the log's record was rolled back, and its replicas know a newer replica set
 	// that can't be adopted yet.
 	ErrSetBehind = errors.New("store: the log's replicas know a newer replica set than its record")
-	// ErrLastCopies: a log could not be opened without the daemon.
-	ErrLastCopies = errors.New("store: a log could not be opened without this daemon")
+	// ErrLastCopies: a log or a volume could not be opened without the daemon.
+	ErrLastCopies = errors.New("store: a log or a volume could not be opened without this daemon")
 	// ErrKeyInUse: a grant key signs, or is the next to sign; see KeyError.
 	ErrKeyInUse = errors.New("store: grant key is in use")
 	// ErrIdempotencyMismatch: the key was used for another request.

@@ -172,12 +172,15 @@ func written(ch *clientv3.Event) *JournalEntry {
 
 func subjectOf(key string) subject {
 	switch table, id := splitKey(key); table {
-	case tableDaemons, tableLive, tableSpace:
+	case tableDaemons, tableLive, tableSpace, tableStores:
 		return subject{kind: EventDaemon, id: id}
 	case tableLogs, tableWriters:
 		return subject{kind: EventLog, id: id}
-	case tableVolumes, tableVolumeReports:
+	case tableVolumes, tableVolumeReports, tableSnapshots, tableCopies:
 		return subject{kind: EventVolume, id: id}
+	case tableClones:
+		volumeID, _, _ := strings.Cut(id, "/")
+		return subject{kind: EventVolume, id: volumeID}
 	case tableOperators:
 		return subject{kind: EventOperator, id: id}
 	case tableCondemned:

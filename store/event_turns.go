@@ -15,11 +15,17 @@ import (
 type turn struct {
 	all      bool     // the daemon went up or down
 	replicas []string // these became missing or suspect, or no longer are
+	disk     bool     // the copies of volumes on its disk can be used, or no longer
 }
 
 // take adds the effect of a key's change.
 func (t *turn) take(ch *clientv3.Event) {
-	if table, _ := splitKey(string(ch.Kv.Key)); table != tableLive {
+	switch table, _ := splitKey(string(ch.Kv.Key)); table {
+	case tableLive:
+	case tableDaemons, tableStores:
+		t.disk = t.disk || usableIn(ch.PrevKv) != usableIn(ch.Kv)
+		return
+	default:
 		return
 	}
 	before, was := unfitIn(ch.PrevKv)
@@ -29,6 +35,21 @@ func (t *turn) take(ch *clientv3.Event) {
 		return
 	}
 	t.replicas = append(without(before.Missing, now.Missing), without(now.Missing, before.Missing)...)
+}
+
+// usable has the fields of a daemon's record, or of its disk's, that determine the state of the copies on the disk.
+type usable struct {
+	Draining    bool   `json:"draining"`
+	DiskID      string `json:"disk_id"`
+	Error       string `json:"error"`
+	Incarnation uint64 `json:"incarnation"`
+}
+
+func usableIn(kv *mvccpb.KeyValue) (u usable) {
+	if kv != nil {
+		_ = json.Unmarshal(kv.Value, &u) // a deleted key has no value
+	}
+	return u
 }
 
 // fitness has the fields of a live record that determine whether the daemon's replicas are
@@ -62,10 +83,10 @@ func without(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(id string) bool { return slices.Contains(b, id) })
 }
 
-// turned returns the logs whose state may have changed with the daemon, and the removals whose
+// turned returns the logs and volumes whose state may have changed with the daemon, and the removals whose
 // state depends on it. A replica that has left the daemon since has its own event.
 func (v *View) turned(daemonID string, t turn) []subject {
-	if !t.all && len(t.replicas) == 0 {
+	if !t.all && !t.disk && len(t.replicas) == 0 {
 		return nil
 	}
 	v.mu.RLock()
@@ -83,6 +104,13 @@ func (v *View) turned(daemonID string, t turn) []subject {
 	if t.all {
 		for _, id := range slices.Sorted(maps.Keys(d.condemned)) {
 			out = append(out, subject{kind: EventOperator, id: removalID(id), on: daemonID})
+		}
+	}
+	if row := v.t.disks[daemonID]; row != nil && (t.all || t.disk) {
+		for _, id := range slices.Sorted(maps.Keys(v.t.onDisk[row.rec.DiskID])) {
+			if vol := v.t.volumes[id]; vol != nil && vol.rec != nil { // not one that was deleted before its clones
+				out = append(out, subject{kind: EventVolume, id: id})
+			}
 		}
 	}
 	return out

@@ -122,6 +122,20 @@ func (g *granting) sign(c grant.Claims) (string, error) {
 	return token, nil
 }
 
+// store returns a grant to use copies of volumes.
+func (g *granting) store(c grant.StoreClaims) (string, error) {
+	signer, err := g.ring.signer()
+	if err != nil {
+		return "", err
+	}
+	c.Period = g.period
+	token, err := grant.SignStore(signer, c)
+	if err != nil {
+		return "", fmt.Errorf("grant for the copies of volume %s: %w", c.VolumeID, err)
+	}
+	return token, nil
+}
+
 // ReadGrant answers GrantRead.
 type ReadGrant struct {
 	Grant string

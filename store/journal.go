@@ -65,11 +65,16 @@ func (s *Store) note(ctx context.Context, l *logEntries, kind JournalKind, learn
 
 // journal returns the write of an entry about a log.
 func (s *Store) journal(ctx context.Context, l *logEntries, e JournalEntry) (clientv3.Op, error) {
-	e.LogID, e.LogName, e.Epoch = l.id, l.rec.Name, l.rec.Epoch
 	if e.Volume == "" {
 		e.Volume = s.view.volumeNameOf(l.id, l.rec.Name)
 	}
-	return s.entry(ctx, signed(ctx, e))
+	return s.entry(ctx, signed(ctx, l.about(e)))
+}
+
+// about returns the entry with the log as its subject.
+func (l *logEntries) about(e JournalEntry) JournalEntry {
+	e.LogID, e.LogName, e.Epoch = l.id, l.rec.Name, l.rec.Epoch
+	return e
 }
 
 // daemonEntry returns the write of an entry about a daemon.

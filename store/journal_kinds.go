@@ -13,34 +13,40 @@ type JournalKind string
 
 // The kinds of entries; the API's contract describes them.
 const (
-	JournalLogCreated           JournalKind = "log-created"
-	JournalLogDeleted           JournalKind = "log-deleted"
-	JournalVolumeCreated        JournalKind = "volume-created"
-	JournalVolumeDeleting       JournalKind = "volume-deleting"
-	JournalVolumeDeleted        JournalKind = "volume-deleted"
-	JournalVolumeStoreMoved     JournalKind = "volume-store-moved"
-	JournalLogOwnerChanged      JournalKind = "log-owner-changed"
-	JournalLogOpened            JournalKind = "log-opened"
-	JournalLogTakenOver         JournalKind = "log-taken-over"
-	JournalLogRecovering        JournalKind = "log-recovering"
-	JournalLogRecovered         JournalKind = "log-recovered"
-	JournalDataLossAccepted     JournalKind = "data-loss-accepted"
-	JournalReplacementStarted   JournalKind = "replacement-started"
-	JournalReplacementDone      JournalKind = "replacement-done"
-	JournalReplacementAbandoned JournalKind = "replacement-abandoned"
-	JournalDaemonRegistered     JournalKind = "daemon-registered"
-	JournalDaemonRefused        JournalKind = "daemon-refused"
-	JournalDaemonDraining       JournalKind = "daemon-draining"
-	JournalDaemonUndrained      JournalKind = "daemon-undrained"
-	JournalDaemonDeleted        JournalKind = "daemon-deleted"
-	JournalDaemonLost           JournalKind = "daemon-lost"
-	JournalOperatorsPaused      JournalKind = "operators-paused"
-	JournalOperatorsResumed     JournalKind = "operators-resumed"
-	JournalOperatorLimits       JournalKind = "operator-limits"
-	JournalOperatorCancelled    JournalKind = "operator-cancelled"
-	JournalGrantKeyRotated      JournalKind = "grant-key-rotated"
-	JournalSetAdopted           JournalKind = "set-adopted"
-	JournalEtcdRestored         JournalKind = "etcd-restored"
+	JournalLogCreated            JournalKind = "log-created"
+	JournalLogDeleted            JournalKind = "log-deleted"
+	JournalVolumeCreated         JournalKind = "volume-created"
+	JournalVolumeDeleting        JournalKind = "volume-deleting"
+	JournalVolumeDeleted         JournalKind = "volume-deleted"
+	JournalVolumeStoreMoved      JournalKind = "volume-store-moved"
+	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
+	JournalVolumeSnapshotCreated JournalKind = "volume-snapshot-created"
+	JournalVolumeSnapshotDeleted JournalKind = "volume-snapshot-deleted"
+	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
+	JournalVolumeResized         JournalKind = "volume-resized"
+	JournalVolumeCopies          JournalKind = "volume-copies-changed"
+	JournalLogOwnerChanged       JournalKind = "log-owner-changed"
+	JournalLogOpened             JournalKind = "log-opened"
+	JournalLogTakenOver          JournalKind = "log-taken-over"
+	JournalLogRecovering         JournalKind = "log-recovering"
+	JournalLogRecovered          JournalKind = "log-recovered"
+	JournalDataLossAccepted      JournalKind = "data-loss-accepted"
+	JournalReplacementStarted    JournalKind = "replacement-started"
+	JournalReplacementDone       JournalKind = "replacement-done"
+	JournalReplacementAbandoned  JournalKind = "replacement-abandoned"
+	JournalDaemonRegistered      JournalKind = "daemon-registered"
+	JournalDaemonRefused         JournalKind = "daemon-refused"
+	JournalDaemonDraining        JournalKind = "daemon-draining"
+	JournalDaemonUndrained       JournalKind = "daemon-undrained"
+	JournalDaemonDeleted         JournalKind = "daemon-deleted"
+	JournalDaemonLost            JournalKind = "daemon-lost"
+	JournalOperatorsPaused       JournalKind = "operators-paused"
+	JournalOperatorsResumed      JournalKind = "operators-resumed"
+	JournalOperatorLimits        JournalKind = "operator-limits"
+	JournalOperatorCancelled     JournalKind = "operator-cancelled"
+	JournalGrantKeyRotated       JournalKind = "grant-key-rotated"
+	JournalSetAdopted            JournalKind = "set-adopted"
+	JournalEtcdRestored          JournalKind = "etcd-restored"
 )
 
 // journalClass is a class of entries with its own limit, so that frequent entries don't displace
@@ -58,7 +64,7 @@ func (k JournalKind) class() journalClass {
 	switch k {
 	case JournalDaemonRefused:
 		return classRefused
-	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
+	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
 		return classRoutine
 	}
 	return classRare

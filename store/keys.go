@@ -22,6 +22,13 @@ const (
 	tableVolumes       = "volumes"
 	tableVolumeNames   = "volumenames"
 	tableVolumeReports = "volumereports"
+	tableSnapshots     = "snapshots"
+	tableSnapshotTasks = "snapshottasks"
+	tableClones        = "clones"
+	tableRetired       = "retired"
+	tableStores        = "stores"
+	tableCopies        = "copies"
+	tableUnneeded      = "unneeded"
 	tableCondemned     = "condemned"
 	tableIdem          = "idem"
 	tableEvents        = "events"
@@ -50,6 +57,13 @@ const (
 	prefixVolumes       = prefix + tableVolumes + "/"
 	prefixVolumeNames   = prefix + tableVolumeNames + "/"
 	prefixVolumeReports = prefix + tableVolumeReports + "/"
+	prefixSnapshots     = prefix + tableSnapshots + "/"
+	prefixSnapshotTasks = prefix + tableSnapshotTasks + "/"
+	prefixClones        = prefix + tableClones + "/"
+	prefixRetired       = prefix + tableRetired + "/"
+	prefixStores        = prefix + tableStores + "/"
+	prefixCopies        = prefix + tableCopies + "/"
+	prefixUnneeded      = prefix + tableUnneeded + "/"
 	prefixCondemned     = prefix + tableCondemned + "/"
 	prefixIdem          = prefix + tableIdem + "/"
 	prefixEvents        = prefix + tableEvents + "/"
@@ -61,6 +75,10 @@ const (
 
 func condemnedKey(daemonID, replicaID string) string {
 	return prefixCondemned + daemonID + "/" + replicaID
+}
+
+func unneededKey(daemonID, copyID string) string {
+	return prefixUnneeded + daemonID + "/" + copyID
 }
 
 // splitKey returns the key's table and the rest.

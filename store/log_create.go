@@ -20,17 +20,17 @@ import (
 // can no longer take its replica: place the log again and retry; ErrIdempotencyMismatch;
 // ErrUnavailable.
 func (s *Store) CreateLog(ctx context.Context, r CreateLogRequest) (*Log, error) {
-	return s.createLog(ctx, r, nil)
+	return s.createLog(ctx, creation{req: r})
 }
 
-// createLog creates a log, with the volume that it belongs to unless that is nil.
-func (s *Store) createLog(ctx context.Context, r CreateLogRequest, v *volumeCreation) (*Log, error) {
+func (s *Store) createLog(ctx context.Context, c creation) (*Log, error) {
+	r := &c.req
 	if err := r.check(); err != nil {
 		return nil, err
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	c := creation{req: r, hash: r.hash(ctx), id: uuid.NewString(), volume: v}
+	c.hash, c.id = r.hash(ctx), uuid.NewString()
 	var log *Log
 	err := retry(ctx, &UnfitError{DaemonID: r.Daemons[0], Rule: "contention"}, func() (done bool, err error) {
 		log, err = s.tryCreate(ctx, &c)
@@ -101,7 +101,8 @@ type creation struct {
 	id   string
 	life uint64 // the cluster generation
 
-	volume *volumeCreation // nil if the log belongs to none
+	volume   *volumeCreation // that is created with the log, or nil
+	replaces *logReplacement // the volume's log in whose place the new one comes, or nil
 }
 
 func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
@@ -125,29 +126,35 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	if answer, err := replayLog(idem, c.hash); answer != nil || err != nil {
 		return s.unlessDeleted(ctx, answer, err)
 	}
-	if name.exists() {
-		return nil, fmt.Errorf("log %s: %w", c.req.Name, ErrNameTaken)
+	rec, change := c.record(ctx), &setChange{}
+	switch {
+	case c.replaces != nil:
+		change, err = c.replaces.add(ctx, s, c.id, &rec)
+	case name.exists():
+		err = fmt.Errorf("log %s: %w", c.req.Name, ErrNameTaken)
 	}
-	rec := c.record(ctx)
+	if change == nil || err != nil {
+		return nil, err
+	}
 	cmps, ops, err := reserve(c.req.Daemons, es[3:], rec.ReplicaBytes)
 	if err != nil {
 		return nil, err
 	}
+	cmps, ops = append(cmps, change.cmps...), append(ops, change.ops...)
 	answer := publicLog(c.id, &rec)
 	rememberIf, rememberOp, err := s.remember(ctx, c.req.IdempotencyKey, c.hash, answer)
 	if err != nil {
 		return nil, err
 	}
-	entry := JournalEntry{Kind: JournalLogCreated, Detail: rec.describe()}
 	if c.volume != nil {
-		ifs, then, err := c.volume.add(c.id, es[2])
+		c.volume.prefer = c.req.Daemons
+		ifs, then, err := c.volume.add(ctx, s, c.id, c.life, es[2])
 		if err != nil {
 			return nil, err
 		}
 		cmps, ops = append(cmps, ifs...), append(ops, then...)
-		entry = JournalEntry{Kind: JournalVolumeCreated, Volume: c.volume.rec.Name, Detail: c.volume.rec.describe() + "; its log: " + rec.describe()}
 	}
-	told, err := s.journal(ctx, &logEntries{id: c.id, rec: rec}, entry)
+	told, err := s.journal(ctx, &logEntries{id: c.id, rec: rec}, c.entry(&rec))
 	if err != nil {
 		return nil, err
 	}
@@ -163,6 +170,17 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 		return &seen, nil
 	}
 	return &answer, nil
+}
+
+// entry returns what the journal gets.
+func (c *creation) entry(rec *logRecord) JournalEntry {
+	switch {
+	case c.volume != nil:
+		return JournalEntry{Kind: JournalVolumeCreated, Volume: c.volume.rec.Name, Detail: c.volume.rec.describe() + "; its log: " + rec.describe()}
+	case c.replaces != nil:
+		return c.replaces.entry(rec)
+	}
+	return JournalEntry{Kind: JournalLogCreated, Detail: rec.describe()}
 }
 
 func (c *creation) record(ctx context.Context) logRecord {

@@ -31,7 +31,7 @@ func (s *Store) DeleteLog(ctx context.Context, idOrName string, ifMatch int64) e
 }
 
 // tryDeleteLog deletes a log, with the volume that it belongs to unless that is nil.
-func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *volumeEntries) (bool, error) {
+func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *volumeEnd) (bool, error) {
 	l, err := s.readLog(ctx, id)
 	if err != nil {
 		return false, err
@@ -54,35 +54,42 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 	case l.writerRec != nil:
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
-	// All replicas are condemned, including those of a newer set. Replicas that can't be found stay
-	// in their pools, where an operator can remove them.
-	if adopted, err := s.adopt(ctx, l); adopted || err != nil && !errors.Is(err, ErrSetBehind) {
-		return false, again(err)
-	}
-	cmps, ops, err := s.condemn(ctx, l, l.rec.Replicas...)
-	if err != nil {
+	end, err := s.end(ctx, l)
+	if end == nil || err != nil {
 		return false, err
 	}
 	entry := JournalEntry{Kind: JournalLogDeleted, Detail: l.rec.describe()}
 	if v != nil {
-		ops = append(ops, v.deletion()...)
-		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.rec.Name, Detail: v.rec.describe() + "; its log: " + l.rec.describe()}
+		end.cmps, end.ops = append(end.cmps, v.cmps...), append(end.ops, v.ops...)
+		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.rec.Name, Detail: v.rec.describe() + v.detail + "; its log: " + l.rec.describe()}
 	}
 	told, err := s.journal(ctx, l, entry)
 	if err != nil {
 		return false, err
 	}
+	_, ok, err := s.commit(ctx, end.cmps, append(end.ops, told, clientv3.OpDelete(prefixNames+l.rec.Name)))
+	return ok, err
+}
+
+// end returns the change that deletes a log's record and condemns its replicas, or nil if the log has to be read again.
+func (s *Store) end(ctx context.Context, l *logEntries) (*setChange, error) {
+	// All replicas are condemned, including those of a newer set. Replicas that can't be found stay
+	// in their pools, where an operator can remove them.
+	if adopted, err := s.adopt(ctx, l); adopted || err != nil && !errors.Is(err, ErrSetBehind) {
+		return nil, again(err)
+	}
+	cmps, ops, err := s.condemn(ctx, l, l.rec.Replicas...)
+	if err != nil {
+		return nil, err
+	}
 	if learner := l.rec.learner(); learner != nil {
 		settled, err := s.settle(ctx, *learner, outcome{planner.Cancelled, "the log was deleted"})
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		ops = append(ops, settled...)
 	}
-	_, ok, err := s.commit(ctx,
-		append(cmps, l.log.unchanged(), l.writer.unchanged()),
-		append(ops, told, clientv3.OpDelete(l.log.key), clientv3.OpDelete(prefixNames+l.rec.Name)))
-	return ok, err
+	return &setChange{append(cmps, l.log.unchanged(), l.writer.unchanged()), append(ops, clientv3.OpDelete(l.log.key))}, nil
 }
 
 // condemn returns the writes that keep the bytes reserved until each daemon has removed its

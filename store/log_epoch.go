@@ -55,11 +55,14 @@ func (v *View) promises(rec *logRecord, life uint64) promises {
 	return v.t.promises(rec, life)
 }
 
+// lastEpoch returns the highest epoch of the log's writers, and of the log's in whose place it came.
+func (l *logRecord) lastEpoch() uint64 { return max(l.Epoch, l.EpochsFrom) }
+
 // nextEpoch returns the epoch after the record's, in this cluster generation, and at least least.
 func nextEpoch(rec *logRecord, life, least uint64, p *promises) (uint64, error) {
-	from := rec.Epoch
+	from := rec.lastEpoch()
 	if from >= MaxLife<<generationShift && life < MaxLife {
-		back := max(p.epoch, life<<generationShift) + unfencedEpochs
+		back := max(p.epoch, rec.EpochsFrom, life<<generationShift) + unfencedEpochs
 		switch {
 		case back >= from:
 		case len(p.silent) < rec.AckQuorum: // an open needs that many answers

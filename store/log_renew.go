@@ -162,7 +162,7 @@ func (v *View) writerLease(w WriterRef) (clientv3.LeaseID, bool) {
 // checkWriter returns nil if w is the log's newest writer and has not closed.
 func (l *logEntries) checkWriter(w WriterRef) error {
 	switch {
-	case w.Epoch > l.rec.Epoch:
+	case w.Epoch > l.rec.lastEpoch():
 		return fmt.Errorf("log %s is in epoch %d, not %d: %w", l.id, l.rec.Epoch, w.Epoch, ErrEpochAhead)
 	case w.Epoch < l.rec.Epoch, l.rec.Writer == nil, l.rec.Writer.WriterID != w.WriterID,
 		w.Nonce != "" && l.rec.Nonce != w.Nonce:

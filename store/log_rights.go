@@ -55,7 +55,7 @@ func (l *logRecord) ownedBy(p caller.Principal) bool {
 }
 
 // mayWrite returns an error unless the caller may write the log: its owners may, and to recover it,
-// also daemons with a replica.
+// also daemons with a replica, or with a copy of the volume that the log belongs to.
 func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) error {
 	p, ok := caller.In(ctx)
 	if !ok || l.rec.ownedBy(p) {
@@ -70,6 +70,9 @@ func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) er
 	keys := make([]string, len(l.rec.Replicas))
 	for i, r := range l.rec.Replicas {
 		keys[i] = prefixDaemons + r.DaemonID
+	}
+	for _, id := range s.view.copyHolders(l.id, &l.rec) {
+		keys = append(keys, prefixDaemons+id)
 	}
 	es, _, err := s.read(ctx, keys...)
 	if err != nil {
@@ -87,7 +90,7 @@ func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) er
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: no replica of log %s is on a daemon of %s", ErrForeignLog, l.rec.Name, p)
+	return fmt.Errorf("%w: no replica of log %s, and no copy of its volume, is on a daemon of %s", ErrForeignLog, l.rec.Name, p)
 }
 
 // recovering says whether the log's newest writer is an agent that recovers it.
@@ -106,11 +109,13 @@ func (v *View) mayRenew(ctx context.Context, w WriterRef) bool {
 	if l == nil || l.rec == nil {
 		return false
 	}
+	is := func(daemonID string) bool {
+		d := v.t.daemons[daemonID]
+		return d != nil && d.rec != nil && d.rec.isBoundTo(p.Name)
+	}
 	return l.rec.ownedBy(p) || p.Is(caller.RoleDaemon) && l.rec.recovering() &&
-		slices.ContainsFunc(l.rec.Replicas, func(r replicaRecord) bool {
-			d := v.t.daemons[r.DaemonID]
-			return d != nil && d.rec != nil && d.rec.isBoundTo(p.Name)
-		})
+		(slices.ContainsFunc(l.rec.Replicas, func(r replicaRecord) bool { return is(r.DaemonID) }) ||
+			slices.ContainsFunc(v.t.copyHolders(v.t.idOf(w.Log), l.rec), is))
 }
 
 func (d *daemonRecord) isBoundTo(name string) bool { return name != "" && d.Identity == name }

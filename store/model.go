@@ -118,6 +118,8 @@ type Daemon struct {
 	// Missing lists the replicas that are recorded as present here and were missing from the daemon's
 	// last registration.
 	Missing []string `json:"missing,omitempty"`
+	// Disk is what the daemon offers for copies of volumes, or nil.
+	Disk *DaemonDisk `json:"disk,omitempty"`
 	// Identity is the principal that the ID is bound to; "" if the daemon registered without
 	// authentication.
 	Identity string `json:"identity,omitempty"`

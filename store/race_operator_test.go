@@ -14,7 +14,11 @@ import (
 // elected is a leader on the store of the edges, in a term of its own.
 func elected(t *testing.T) *leader {
 	t.Helper()
-	key := keyElection + "/" + uuid.NewString()
+	id := uuid.NewString()
+	key := keyElection + "/" + id
+	if err := byHand(t.Context(), prefixServers+id, serverRecord{current(), serverLevel}); err != nil { // else no test could clone a volume
+		t.Fatal(err)
+	}
 	resp, err := shared.store.client.Put(t.Context(), key, "test")
 	if err != nil {
 		t.Fatal(err)

@@ -109,7 +109,9 @@ type logRecord struct {
 	Replicas      []replicaRecord `json:"replicas"`
 	SetVersion    uint64          `json:"set_version"`
 	Epoch         uint64          `json:"epoch"`
-	Nonce         string          `json:"nonce,omitempty"`
+	// EpochsFrom is not 0 if the log took the place of a volume's lost one: its epochs go on after those of that one.
+	EpochsFrom uint64 `json:"epochs_from,omitempty"`
+	Nonce      string `json:"nonce,omitempty"`
 	// Life is the cluster generation in which the log was created or last opened. If it is an
 	// earlier one, the replicas may have a higher epoch than the record.
 	Life uint64 `json:"life,omitempty"`
@@ -192,6 +194,14 @@ func decode[T interface{ schemaVersion() int }](key string, value []byte) (T, er
 			"use one version of the servers", key, v, schema)
 	}
 	return rec, nil
+}
+
+// decodeIf returns the record of a key, or the zero value if the key does not exist.
+func decodeIf[T interface{ schemaVersion() int }](e entry) (rec T, err error) {
+	if !e.exists() {
+		return rec, nil
+	}
+	return decode[T](e.key, e.value)
 }
 
 // encode cannot fail: records are made of plain types.

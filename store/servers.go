@@ -10,8 +10,9 @@ import (
 )
 
 // serverLevel rises with each release whose servers protect something that older ones don't. An upgrade should not leave those for
-// long: for them, the log of a volume is a log like any other. Releases before level 1 write no serverRecord.
-const serverLevel = 1
+// long: for those before level 1, which write no serverRecord, the log of a volume is a log like any other; those before level 2 delete a volume
+// whose clones need its data, give a volume's new log epochs that the old one has had, and leave the copies of a deleted volume on the daemons' disks.
+const serverLevel = 2
 
 // serverRecord stands beside a server's key in the election.
 type serverRecord struct {
@@ -40,11 +41,19 @@ func (v *View) OlderServers() []string {
 	return slices.Compact(names)
 }
 
+// noOlderServers returns an error that names the API servers of a release before this one's level, if there are any.
+func (v *View) noOlderServers() error {
+	if older := v.OlderServers(); len(older) > 0 {
+		return fmt.Errorf("%w: %s; upgrade them first", ErrOlderServers, strings.Join(older, ", "))
+	}
+	return nil
+}
+
 // warnOfOlderServers logs each set of older servers once.
 func (s *Store) warnOfOlderServers(before string) (now string) {
 	now = strings.Join(s.view.OlderServers(), ", ")
 	if now != "" && now != before {
-		s.log.Warn("API servers of an older release are running: upgrade them soon; one from before volumes lets commands for logs destroy them", "servers", now)
+		s.log.Warn("API servers of an older release are running: upgrade them soon; one from before volumes lets commands for logs destroy them, and while one from before clones runs, no volume can be cloned, or created on the cluster's own disks", "servers", now)
 	}
 	return now
 }

@@ -1,16 +1,18 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// A server of an earlier release is known by its key in the election, beside which it writes nothing.
-func TestOlderServers(t *testing.T) {
-	t.Parallel()
+// A server of an earlier release is known by its key in the election, beside which it writes nothing. It would delete a volume that has clones, so that
+// none can be created meanwhile; other tests, which clone volumes, have to wait.
+func TestOlderServers(t *testing.T) { //nolint:paralleltest // see above
 	s := shared.store
 	eventually(t, "the newest servers have announced themselves", func() bool {
 		return s.View().Leader() != "" && !slices.Contains(s.View().OlderServers(), s.opts.ServerName)
@@ -23,8 +25,17 @@ func TestOlderServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the older server is seen", func() bool { return slices.Contains(s.View().OlderServers(), "h2:4711") })
+	v, _ := withSnapshot(t, s)
+	if _, err := s.CreateVolume(t.Context(), cloneReq(t, s, v)); !errors.Is(err, ErrOlderServers) || !strings.Contains(err.Error(), "h2:4711") {
+		t.Errorf("cloned beside an older server: %v", err)
+	}
+	withDisks(t, s, 2)
+	if _, err := s.CreateVolume(t.Context(), onDisks(t, s)); !errors.Is(err, ErrOlderServers) {
+		t.Errorf("created on disks beside an older server: %v", err)
+	}
 	if _, err := shared.etcd.Client.Revoke(t.Context(), lease.ID); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "it has gone", func() bool { return !slices.Contains(s.View().OlderServers(), "h2:4711") })
+	makeClone(t, s, v)
 }

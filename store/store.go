@@ -26,7 +26,7 @@ type Store struct {
 	keeper *keeper   // renews leases
 	late   *keeper   // renews leases that may have expired
 
-	idem, journalLease, operatorLease sharedLease
+	idem, journalLease, operatorLease, snapshotLease sharedLease
 
 	markOnly       bool                // for tests that share an etcd: as leader, plan nothing
 	planned        func(*planner.Plan) // for tests: called with each plan

@@ -43,6 +43,7 @@ func (t *tables) set(e entry, now time.Time) error {
 			if l := t.logs[id]; l != nil {
 				l.writer = &writerRow{rec: rec, mod: e.mod, lease: e.lease}
 				t.logChanged(id)
+				t.snapshotsChanged(volumeOfLogName(l.rec.Name))
 			}
 		})
 	case tableVolumes:
@@ -52,6 +53,20 @@ func (t *tables) set(e entry, now time.Time) error {
 		})
 	case tableVolumeReports:
 		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport) })
+	case tableSnapshots:
+		return load(e, func(rec *snapshotsRecord) { t.volumeRow(id).snapshots = rec.Snapshots })
+	case tableSnapshotTasks:
+		return load(e, func(rec *snapshotTaskRecord) { t.setSnapshotTask(id, rec, e.made) })
+	case tableClones:
+		return load(e, func(rec *cloneRecord) { t.setClone(id, rec) })
+	case tableRetired:
+		return load(e, func(rec *retiredRecord) { t.retired[id] = rec })
+	case tableStores:
+		return load(e, func(rec *diskRecord) { t.setDisk(id, rec, e.mod) })
+	case tableCopies:
+		return load(e, func(rec *copySetRecord) { t.setCopies(id, rec) })
+	case tableUnneeded:
+		t.setUnneeded(id, e.mod)
 	case tableOperators:
 		return load(e, func(rec *operatorRecord) { t.setOperator(id, rec, e.mod) })
 	case tablePlanner:
@@ -130,9 +145,22 @@ func (t *tables) remove(key string, now time.Time) {
 		if l := t.logs[id]; l != nil {
 			l.writer, l.lost = nil, now
 			t.logChanged(id)
+			t.snapshotsChanged(volumeOfLogName(l.rec.Name))
 		}
 	case tableVolumes:
 		t.removeVolume(id)
+	case tableSnapshotTasks:
+		t.removeSnapshotTask(id)
+	case tableClones:
+		t.removeClone(id)
+	case tableRetired:
+		delete(t.retired, id)
+	case tableStores:
+		t.removeDisk(id)
+	case tableCopies:
+		t.removeCopies(id)
+	case tableUnneeded:
+		t.removeUnneeded(id)
 	case tableOperators:
 		t.removeOperator(id)
 	case tablePlanner:
@@ -176,7 +204,12 @@ func (t *tables) row(id string) *daemonRow {
 // refresh updates the indexes after a change of a daemon's row, and deletes the row if it is empty.
 func (t *tables) refresh(id string) {
 	t.daemonChanged(id)
+	t.testedChanged(id)
+	t.placeDisk(id)
 	d := t.daemons[id]
+	if d == nil {
+		return // only its disk is on record
+	}
 	if d.live == nil && d.rec != nil && d.rec.DownSince.IsZero() {
 		t.unmarked[id] = struct{}{}
 	} else {
@@ -257,6 +290,9 @@ func (t *tables) unlist(id string, rec *logRecord) {
 // inherit copies what only this server knows about the daemons into rebuilt tables.
 func (t *tables) inherit(old *tables) {
 	t.changes = old.changes
+	for id := range old.snapshotWaits {
+		old.snapshotsChanged(id)
+	}
 	for _, c := range t.changes {
 		c.forget(true)
 	}

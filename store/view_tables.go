@@ -31,6 +31,10 @@ type tables struct {
 	volumes         map[string]*volumeRow
 	volumeNames     btree.Map[string, string] // volume name to ID
 	troubledVolumes map[string]struct{}       // whose last report names an error
+	retired         map[string]*retiredRecord // by volume ID
+	snapshotWaits   map[string]chan struct{}  // by volume ID; see awaitSnapshots
+
+	diskTables
 
 	changes []*Changes
 	made    time.Time // leases that expired earlier are not known
@@ -113,6 +117,9 @@ func newTables() *tables {
 
 		volumes:         make(map[string]*volumeRow),
 		troubledVolumes: make(map[string]struct{}),
+		snapshotWaits:   make(map[string]chan struct{}),
+		retired:         make(map[string]*retiredRecord),
+		diskTables:      newDiskTables(),
 
 		condemned:  make(map[string]string),
 		operators:  make(map[string]*operatorRow),
@@ -180,6 +187,7 @@ func (t *tables) daemon(id string, d *daemonRow) Daemon {
 		Identity:    d.rec.Identity,
 		Placed:      len(d.replicas),
 		Condemned:   len(d.condemned),
+		Disk:        t.disk(id),
 		ModRevision: max(d.recMod, d.spaceMod),
 	}
 	for _, c := range d.condemned {

@@ -4,9 +4,12 @@ import "maps"
 
 // volumeRow holds what etcd has about a volume. Either record may be missing for a moment.
 type volumeRow struct {
-	rec    *volumeRecord
-	mod    int64
-	report *VolumeReport
+	rec       *volumeRecord
+	mod       int64
+	report    *VolumeReport
+	snapshots []Snapshot
+	tasks     map[string]*snapshotTaskRow // by ID
+	clones    map[string]*cloneRecord     // by ID
 }
 
 func (t *tables) setVolume(id string, rec *volumeRecord, mod int64) {
@@ -43,6 +46,7 @@ func (t *tables) removeVolume(id string) {
 	}
 	delete(t.volumes, id)
 	delete(t.troubledVolumes, id)
+	t.snapshotsChanged(id)
 }
 
 // volume returns the volume's public form, and false if there is none, or its log is gone.
@@ -56,7 +60,9 @@ func (t *tables) volume(id string) (Volume, bool) {
 		return Volume{}, false
 	}
 	out := publicVolume(id, v.rec, t.log(v.rec.LogID, l))
-	out.ModRevision = v.mod
+	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
+	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
+	out.Copies = t.volumeCopies(id)
 	if v.report != nil {
 		r := *v.report
 		out.Report = &r

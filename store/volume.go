@@ -45,13 +45,20 @@ type Volume struct {
 	Name      string
 	State     VolumeState
 	SizeBytes int64
-	Stores    []VolumeStore
+	// Stores has one, or two while the volume is being moved to the second.
+	Stores []VolumeStore
+	Former []FormerStore
 	// InitialFormat is the format in which the first gateway makes the disk.
 	InitialFormat int
 	// Log is the volume's log. Its writer is the volume's gateway, and its owner the volume's.
 	Log Log
 	// Report is the last gateway's last report, or nil.
-	Report    *VolumeReport
+	Report     *VolumeReport
+	Snapshots  int         // how many it has
+	ClonedFrom *ClonedFrom // nil unless it is a clone
+	Clones     int         // how many it has
+	// Copies are on the cluster's own disks; nil if the volume's store is elsewhere.
+	Copies    []VolumeCopy
 	CreatedAt time.Time
 	// ModRevision is the etcd revision of the volume's record.
 	ModRevision int64
@@ -77,6 +84,11 @@ type VolumeReport struct {
 	Checkpoint string `json:"checkpoint,omitempty"`
 	// FormatVersion is the format of the volume in its store.
 	FormatVersion int `json:"format_version,omitempty"`
+	// UncopiedBytes is what the copy that is being filled still lacks, or the store to which the volume is being moved, and UncopiedSeconds how long that will take; 0 if it is not known.
+	UncopiedBytes   int64 `json:"uncopied_bytes,omitempty"`
+	UncopiedSeconds int64 `json:"uncopied_seconds,omitempty"`
+	// CopyError says why the move of the volume does not go on; "" if it does.
+	CopyError string `json:"copy_error,omitempty"`
 }
 
 // volumeRecord is a volume. What it shares with its log is in the log's record.
@@ -85,10 +97,13 @@ type volumeRecord struct {
 	Name      string        `json:"name"`
 	SizeBytes int64         `json:"size_bytes"`
 	Stores    []VolumeStore `json:"stores"`
+	Former    []FormerStore `json:"former_stores,omitempty"`
 	LogID     string        `json:"log_id"`
 	CreatedAt time.Time     `json:"created_at"`
 	// InitialFormat is missing for volumes that the release before has created, whose gateways may go on serving them.
 	InitialFormat int `json:"initial_format,omitempty"`
+	// Origin is nil unless the volume is a clone.
+	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
 	// DeletingSince is when its deletion began.
 	DeletingSince time.Time `json:"deleting_since,omitzero"`
 }

@@ -11,9 +11,15 @@ import (
 
 // CreateVolumeRequest creates a volume.
 type CreateVolumeRequest struct {
-	Name      string
+	Name string
+	// From is the snapshot as which the disk begins, or nil. With it, the volume has the snapshot's size and its store.
+	From      *SnapshotOf
 	SizeBytes int64
 	Stores    []VolumeStore
+	// MinCopies is how many copies on the cluster's own disks must have a write before the log forgets it; 0 is 1, or what the origin has.
+	MinCopies int
+	// Exclude has the daemons that get no copy at first.
+	Exclude []string
 	// Log describes the volume's log, except for its name. Its idempotency key and its request hash are the
 	// volume's.
 	Log CreateLogRequest
@@ -21,17 +27,19 @@ type CreateVolumeRequest struct {
 
 // CreateVolume creates a volume and its log in one transaction.
 //
-// Errors: those of CreateLog.
+// With the store ClusterStore, its copies are placed in the same transaction.
+//
+// Errors: those of CreateLog; NoDiskError and ErrOlderServers for ClusterStore; for a clone also ErrNotFound, ErrForeignLog, ErrOlderServers, and ErrConflict if its origin is being deleted.
 func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volume, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	v := volumeCreation{id: uuid.NewString(), rec: volumeRecord{
+	v := volumeCreation{id: uuid.NewString(), from: r.From, rec: volumeRecord{
 		version: current(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat,
-	}}
+	}, copies: copySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, wishes: wishes{exclude: r.Exclude}}
 	r.Log.Name = volumeLogPrefix + v.id
-	log, err := s.createLog(ctx, r.Log, &v)
+	log, err := s.createLog(ctx, creation{req: r.Log, volume: &v})
 	if err != nil {
 		return nil, err
 	}
@@ -42,34 +50,73 @@ func (r *CreateVolumeRequest) check() error {
 	if err := checkLogName(r.Name); err != nil {
 		return err
 	}
-	if r.SizeBytes < VolumeBlock || r.SizeBytes > MaxVolumeBytes || r.SizeBytes%VolumeBlock != 0 {
-		return invalid("size_bytes", "must be a multiple of %d up to %d, not %d", VolumeBlock, int64(MaxVolumeBytes), r.SizeBytes)
+	if err := r.Log.checkForVolume(); err != nil {
+		return err
 	}
-	if r.Log.CapacityBytes < MinVolumeLog {
-		return invalid("log_capacity_bytes", "must be at least %d, not %d", MinVolumeLog, r.Log.CapacityBytes)
+	if r.MinCopies < 0 || r.MinCopies > newCopies {
+		return invalid("min_copies", "must be 1 to %d, not %d", newCopies, r.MinCopies)
+	}
+	if r.From != nil {
+		if r.SizeBytes != 0 || len(r.Stores) > 0 {
+			return invalid("from", "must be without size_bytes and stores: a clone has those of the snapshot")
+		}
+		return nil
+	}
+	if err := checkVolumeSize(r.SizeBytes); err != nil {
+		return err
 	}
 	if len(r.Stores) != 1 {
 		return invalid("stores", "must be one store, not %d", len(r.Stores))
 	}
+	if r.MinCopies != 0 && r.Stores[0].URL != ClusterStore {
+		return invalid("min_copies", "is only for volumes with the store %s", ClusterStore)
+	}
 	return r.Stores[0].check("stores.")
+}
+
+func (r *CreateLogRequest) checkForVolume() error {
+	if r.CapacityBytes < MinVolumeLog {
+		return invalid("log_capacity_bytes", "must be at least %d, not %d", MinVolumeLog, r.CapacityBytes)
+	}
+	return nil
+}
+
+func checkVolumeSize(bytes int64) error {
+	if bytes < VolumeBlock || bytes > MaxVolumeBytes || bytes%VolumeBlock != 0 {
+		return invalid("size_bytes", "must be a multiple of %d up to %d, not %d", VolumeBlock, int64(MaxVolumeBytes), bytes)
+	}
+	return nil
 }
 
 // volumeCreation is what a volume adds to the creation of its log.
 type volumeCreation struct {
-	id  string
-	rec volumeRecord
+	id     string
+	from   *SnapshotOf
+	rec    volumeRecord
+	copies copySetRecord // without copies
+	wishes               // for the copies
 }
 
 // add returns the comparisons and writes for the log's transaction. name is the entry of the volume's name.
-func (v *volumeCreation) add(logID string, name entry) ([]clientv3.Cmp, []clientv3.Op, error) {
+func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life uint64, name entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
 	if name.exists() {
 		return nil, nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNameTaken)
 	}
+	if v.from != nil {
+		if cmps, ops, err = s.addClone(ctx, v); err != nil {
+			return nil, nil, err
+		}
+	}
+	if v.rec.onDisks() {
+		ifs, then, err := s.firstCopies(ctx, v, life)
+		if err != nil {
+			return nil, nil, err
+		}
+		cmps, ops = append(cmps, ifs...), append(ops, then)
+	}
 	v.rec.LogID = logID
-	return []clientv3.Cmp{name.unchanged()}, []clientv3.Op{
-		put(prefixVolumes+v.id, v.rec),
-		put(name.key, volumeNameRecord{version: current(), VolumeID: v.id}),
-	}, nil
+	return append(cmps, name.unchanged()),
+		append(ops, put(prefixVolumes+v.id, v.rec), put(name.key, volumeNameRecord{version: current(), VolumeID: v.id})), nil
 }
 
 // CreatedVolume returns the volume that CreateVolume made under this idempotency key and request hash, or nil. See
@@ -91,15 +138,18 @@ func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
 		return nil, err
 	}
 	out := publicVolume(v.id, &v.rec, *log)
-	out.ModRevision = v.volume.mod
+	out.ModRevision, out.Copies = v.volume.mod, s.view.volumeCopies(v.id)
 	return &out, nil
 }
 
 // publicVolume returns the public form of a volume.
 func publicVolume(id string, rec *volumeRecord, log Log) Volume {
 	out := Volume{
-		VolumeID: id, Name: rec.Name, State: VolumeIdle, SizeBytes: rec.SizeBytes, Stores: rec.Stores, Log: log, CreatedAt: rec.CreatedAt,
+		VolumeID: id, Name: rec.Name, State: VolumeIdle, SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
 		InitialFormat: max(1, rec.InitialFormat),
+	}
+	if rec.Origin != nil {
+		out.ClonedFrom = &ClonedFrom{VolumeOrigin: *rec.Origin}
 	}
 	switch {
 	case !rec.DeletingSince.IsZero():

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -12,7 +13,8 @@ import (
 // from the store, call it again with emptied, to delete the volume and its log. ifMatch is the ModRevision that the
 // volume must have, or 0.
 //
-// Errors: those of DeleteLog; ErrConflict for emptied if the deletion has not begun.
+// Errors: those of DeleteLog; ErrConflict if the volume has clones (see [Store.RetireVolume]), and for emptied if the deletion has not begun, or if it is the
+// last clone of a deleted volume, whose objects have to be removed, too (see [Store.DropOrigin]).
 func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64, emptied bool) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
@@ -50,6 +52,10 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 	case !v.rec.DeletingSince.IsZero():
 		return true, nil
 	}
+	noClones, err := s.mayEnd(ctx, v, l)
+	if err != nil {
+		return false, err
+	}
 	next := v.rec
 	next.DeletingSince = time.Now().UTC()
 	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: v.rec.describe()})
@@ -57,7 +63,7 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{v.volume.unchanged(), l.writer.unchanged()},
+		[]clientv3.Cmp{v.volume.unchanged(), l.writer.unchanged(), noClones},
 		[]clientv3.Op{put(v.volume.key, next), told})
 	return ok, err
 }
@@ -66,20 +72,40 @@ func (s *Store) tryDeleteVolume(ctx context.Context, v *volumeEntries) (bool, er
 	if v.rec.DeletingSince.IsZero() {
 		return false, fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w", v.rec.Name, ErrConflict)
 	}
-	return s.tryDeleteLog(ctx, v.rec.LogID, 0, v)
+	cmps, ops, err := s.letGo(ctx, v.volume, v.rec.Origin, v.id, v.rec.Name)
+	if err != nil {
+		return false, notAgain(err)
+	}
+	ifs, discarded, err := s.discardAll(ctx, v.id)
+	if err != nil {
+		return false, err
+	}
+	return s.tryDeleteLog(ctx, v.rec.LogID, 0, &volumeEnd{v, append(cmps, ifs...), slices.Concat(ops, discarded, v.records()), ""})
 }
 
-// deletion returns the writes that delete a volume with its log. The log's comparisons guard them: a volume that is
-// being deleted does not change any more.
-func (v *volumeEntries) deletion() []clientv3.Op {
+// volumeEnd is the change that deletes a volume, except for its log.
+type volumeEnd struct {
+	*volumeEntries
+	cmps   []clientv3.Cmp
+	ops    []clientv3.Op
+	detail string // for the journal
+}
+
+// records returns the writes that delete everything that is on record about a volume.
+func (v *volumeEntries) records() []clientv3.Op {
 	return []clientv3.Op{
 		clientv3.OpDelete(v.volume.key), clientv3.OpDelete(prefixVolumeNames + v.rec.Name), clientv3.OpDelete(prefixVolumeReports + v.id),
+		clientv3.OpDelete(prefixSnapshots + v.id), clientv3.OpDelete(snapshotTaskKey(v.id, ""), clientv3.WithPrefix()),
+		clientv3.OpDelete(cloneKey(v.id, ""), clientv3.WithPrefix()),
 	}
 }
 
 // describe summarizes the volume in one line.
 func (v *volumeRecord) describe() string {
 	text := fmt.Sprintf("%d bytes", v.SizeBytes)
+	if v.Origin != nil {
+		text += fmt.Sprintf(", cloned from %s@%s", v.Origin.Volume, v.Origin.Snapshot)
+	}
 	for _, st := range v.Stores {
 		text += ", store " + st.URL
 	}

@@ -3,12 +3,13 @@ package store
 import (
 	"context"
 	"fmt"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
+	"slices"
+	"strings"
 )
 
-// MoveVolumeStore records where a volume's store is now. The store keeps its ID. ifMatch is the ModRevision that the volume must have,
-// or 0.
+// MoveVolumeStore records where a volume's store is now. It may have another ID if etcd was restored to a state from before a move: the volume's log knows the
+// right one, and no gateway opens the volume with another. While the volume is being deleted, its objects have to be found, too. ifMatch is the ModRevision
+// that the volume must have, or 0.
 func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeStore, ifMatch int64) error {
 	if err := to.check(""); err != nil {
 		return err
@@ -30,32 +31,44 @@ func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeS
 		if ifMatch != 0 && ifMatch != v.volume.mod {
 			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
-		if !v.rec.DeletingSince.IsZero() {
-			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
-		}
 		return s.tryMoveVolumeStore(ctx, v, l, to)
 	})
 }
 
 func (s *Store) tryMoveVolumeStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (bool, error) {
 	next := v.rec
-	next.Stores = append([]VolumeStore(nil), v.rec.Stores...)
-	for i, st := range next.Stores {
-		switch {
-		case st.StoreID != to.StoreID:
-			continue
-		case st.URL == to.URL:
-			return true, nil
-		}
-		next.Stores[i] = to
-		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("from %s to %s", st.URL, to.URL))})
-		if err != nil {
+	next.Stores = slices.Clone(v.rec.Stores)
+	i := slices.IndexFunc(next.Stores, func(st VolumeStore) bool { return st.StoreID == to.StoreID })
+	switch {
+	case i < 0 && v.rec.isMoving():
+		return false, invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s", to.StoreID)
+	case i < 0:
+		i = 0
+	}
+	from := next.Stores[i]
+	switch {
+	case from == to:
+		return true, nil
+	case from.StoreID == to.StoreID && (from.URL == ClusterStore || to.URL == ClusterStore):
+		return false, invalid("url", "must not change from %s to %s: `graven volume move` copies the objects", clip(from.URL), clip(to.URL))
+	case !v.rec.DeletingSince.IsZero() && from.StoreID != to.StoreID:
+		return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	}
+	next.Stores[i] = to
+	change := &storeChange{former: v.rec.Former}
+	if from.StoreID != to.StoreID {
+		var err error
+		if change, err = s.findStore(ctx, v, l, to); err != nil {
 			return false, err
 		}
-		_, ok, err := s.commit(ctx, []clientv3.Cmp{v.volume.unchanged()}, []clientv3.Op{put(v.volume.key, next), told})
-		return ok, err
 	}
-	return false, invalid("store_id", "must be that of the volume's store: volume %s has none with the ID %s", v.rec.Name, to.StoreID)
+	next.Former = change.former
+	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("from %s to %s", from.URL, to.URL))})
+	if err != nil {
+		return false, err
+	}
+	_, ok, err := s.commit(ctx, append(change.cmps, v.volume.unchanged()), append(change.ops, put(v.volume.key, next), told))
+	return ok, err
 }
 
 func (v *VolumeStore) check(in string) error {
@@ -64,6 +77,9 @@ func (v *VolumeStore) check(in string) error {
 	}
 	if v.URL == "" || len(v.URL) > maxStoreURL {
 		return invalid(in+"url", "must have 1 to %d bytes, not %d", maxStoreURL, len(v.URL))
+	}
+	if strings.HasPrefix(v.URL, "cluster:") && v.URL != ClusterStore {
+		return invalid(in+"url", "must be only %s for the cluster's own disks, not %q", ClusterStore, clip(v.URL))
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 		if err != nil {
 			return false, err
 		}
-		if err := l.mayOwn(ctx); err != nil {
+		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
 			return false, err
 		}
 		if err := l.checkWriter(w); err != nil {
@@ -46,12 +46,20 @@ func (r *VolumeReport) check() error {
 	for _, f := range []struct {
 		name string
 		n    int64
-	}{{"used_bytes", r.UsedBytes}, {"stored_bytes", r.StoredBytes}, {"freeing_bytes", r.FreeingBytes}, {"unstored_bytes", r.UnstoredBytes}, {"format_version", int64(r.FormatVersion)}} {
+	}{
+		{"used_bytes", r.UsedBytes},
+		{"stored_bytes", r.StoredBytes},
+		{"freeing_bytes", r.FreeingBytes},
+		{"unstored_bytes", r.UnstoredBytes},
+		{"format_version", int64(r.FormatVersion)},
+		{"uncopied_bytes", r.UncopiedBytes},
+		{"uncopied_seconds", r.UncopiedSeconds},
+	} {
 		if f.n < 0 {
 			return invalid(f.name, "must not be negative")
 		}
 	}
-	for _, f := range []struct{ name, text string }{{"store_error", r.StoreError}, {"damage", r.Damage}} {
+	for _, f := range []struct{ name, text string }{{"store_error", r.StoreError}, {"damage", r.Damage}, {"copy_error", r.CopyError}} {
 		if len(f.text) > maxVolumeDetail {
 			return invalid(f.name, "must have at most %d bytes, not %d", maxVolumeDetail, len(f.text))
 		}

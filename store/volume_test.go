@@ -358,5 +358,12 @@ func tellingsOfVolumes() []telling {
 			to := VolumeStore{StoreID: v.Stores[0].StoreID, URL: "file:///elsewhere"}
 			return func(ctx context.Context) error { return s.MoveVolumeStore(ctx, v.VolumeID, to, 0) }, v.Log.LogID
 		}},
+		{kind: JournalVolumeLogReplaced, stage: func(t *testing.T, s *Store) (acts, string) {
+			v, r := makeVolume(t, s), newLogReq(t, s)
+			return func(ctx context.Context) error {
+				_, err := s.ReplaceVolumeLog(ctx, v.VolumeID, v.Log.LogID, r)
+				return err
+			}, v.Log.Name
+		}},
 	}
 }

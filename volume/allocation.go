@@ -17,10 +17,17 @@ const (
 // Allocation tells which parts of a range hold data: it calls f for one after another, until f returns false. It may end before the range
 // does. Holes read as zeroes. What is damaged counts as data.
 func (v *Volume) Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
-	if err := v.checkRange(off, n); err != nil || n == 0 {
+	return v.allocation(background(ctx), off, n, f)
+}
+
+func (v *Volume) allocation(r *request, off, n uint64, f func(n uint64, hole bool) bool) error {
+	size := v.Size()
+	if r.past != nil {
+		size = r.past.Size
+	}
+	if err := checkRange(size, off, n); err != nil || n == 0 {
 		return err
 	}
-	r := background(ctx)
 	if err := v.log.AwaitQuorum(r); err != nil {
 		return v.stopped(err)
 	}
@@ -47,10 +54,16 @@ type allocation struct {
 }
 
 func (a *allocation) look(r *request, place, blocks uint64) (goOn bool, err error) {
-	a.v.mu.Lock()
-	pieces, top := a.v.layout.Locate(nil, place, blocks)
-	a.v.mu.Unlock()
-	r.top = top
+	pieces, tree := []layout.Piece{{Place: place, Blocks: blocks}}, r.past
+	if tree == nil {
+		a.v.mu.Lock()
+		pieces, tree = a.v.layout.Locate(nil, place, blocks)
+		a.v.mu.Unlock()
+		r.top = tree
+	} else {
+		r.top = a.v.top()
+	}
+	top := r.top
 	for _, p := range pieces {
 		switch p.From {
 		case layout.FromLog:
@@ -58,7 +71,7 @@ func (a *allocation) look(r *request, place, blocks uint64) (goOn bool, err erro
 		case layout.FromStore:
 			goOn = a.visit(p.Place, p.Blocks, p.Ref == format.Hole)
 		case layout.FromMap:
-			goOn, err = a.lookInMap(r, top, p.Place, p.Blocks)
+			goOn, err = a.lookInMap(r, tree, p.Place, p.Blocks)
 		}
 		if errors.Is(err, errMoved) { // nothing of this piece was visited
 			goOn, err = a.look(r, p.Place, p.Blocks)

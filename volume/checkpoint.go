@@ -55,19 +55,23 @@ type merger struct {
 
 func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	m.Start(time.Now().UnixMilli())
+	m.Revert()
 	m.puts.SetLimit(puts)
 	err := m.Changes(mergeStep, func(some []layout.PageChange) error { return m.mergeSome(ctx, some) })
 	if err = m.stored(ctx, err); err == nil {
 		err = m.stored(ctx, m.writeAgain(ctx))
 	}
 	if err == nil {
+		err = m.forgetDeleted(ctx)
+	}
+	if err == nil && !m.IsAwaited() {
 		err = m.collect(ctx)
 	}
 	if err != nil {
 		return format.Number{}, nil, err
 	}
 	m.Finish()
-	name := m.v.name(format.KindCheckpoint, m.Before.Number+1)
+	name := format.Name{Volume: m.v.opts.ID, Kind: format.KindCheckpoint, Number: m.Name()}
 	object := m.Top.Encode(format.Trailer{Name: name, Before: m.Before, End: m.Top.Upto})
 	return name.Number, object, m.v.putObject(ctx, name, object)
 }
@@ -109,7 +113,7 @@ func (m *merger) writeAgain(ctx context.Context) error {
 			refs[i] = m.Top.Pages[n]
 		}
 		one, cancel := context.WithTimeout(ctx, 2*giveUp)
-		pages, err := m.v.pages(inTree(one, m.Top), refs)
+		pages, err := m.v.manyPages(inTree(one, m.Top), refs)
 		cancel()
 		if err != nil {
 			return context.Cause(ctx) // they stay where they are
@@ -127,10 +131,11 @@ func (m *merger) writeAgain(ctx context.Context) error {
 // that. Then what the page mapped is damaged for good. An object that is there, and that the gateway may not read, is waited for without
 // an end: nothing is lost.
 func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error) {
-	pages, err := m.v.pages(r, refs)
+	pages, err := m.v.manyPages(r, refs)
 	if !errors.Is(err, ErrDamaged) {
 		return pages, err
 	}
+	pages = nil
 	for _, ref := range refs {
 		one, err := m.v.pages(r, []format.Ref{ref})
 		for errors.Is(err, ErrDamaged) && (errors.Is(err, objects.ErrRefused) || m.v.canDelayMerge()) {

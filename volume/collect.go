@@ -48,11 +48,16 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 	if err := m.readDirectories(ctx, groups); err != nil {
 		return 0, false, err
 	}
-	err = m.Find(groups, mergeStep, func(refs []format.Ref) ([]*format.Page, error) {
-		ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
-		defer cancel()
-		return m.v.pagesOrLost(inTree(ctx, m.Top), refs)
-	})
+	tree, err := m.tree(ctx, groups[0].Tree)
+	if errors.Is(err, ErrDamaged) {
+		for i := range groups {
+			groups[i].Unknown()
+		}
+		err = nil
+	}
+	if err == nil {
+		err = m.Find(groups, tree, mergeStep, m.pages(ctx))
+	}
 	if err != nil {
 		return 0, false, context.Cause(ctx) // the next checkpoint tries again
 	}
@@ -130,7 +135,7 @@ func (v *Volume) directory(ctx context.Context, o layout.Object) (*layout.Direct
 		d.Trailer, d.Extents, err = format.DecodeTail(b, o.Name)
 		return err
 	}
-	if v.tail(ctx, o.Name, firstTail, decode) == nil {
+	if v.tailOf(ctx, v.store, o.Name, firstTail, decode) == nil {
 		return d, nil
 	}
 	return d, v.tail(ctx, o.Name, format.MaxTail, decode)
@@ -153,7 +158,7 @@ func (m *merger) move(ctx context.Context, g *layout.Group) error {
 	}
 	object, _ := b.Finish()
 	err := m.v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := m.v.tryPut(ctx, name, object, 1)
+		err := m.v.tryPut(ctx, name, object, room{halves: 1})
 		return errors.Is(err, objects.ErrFull), err // the checkpoint frees space without it
 	})
 	if err != nil {
@@ -200,7 +205,13 @@ func (m *merger) moveSpan(ctx context.Context, b *format.Builder, from layout.Vi
 		} else {
 			want = format.StoredSum(stored)
 		}
-		if sum != want {
+		if sum != want && m.v.copies != nil { // another copy may have it
+			m.v.copies.Suspect(from.String())
+			if err := m.v.readStored(r, stored, l.Ref); err != nil {
+				return err
+			}
+			sum = format.Sum(stored, l.Ref)
+		} else if sum != want {
 			return m.v.damaged(from.Object, fmt.Errorf("%w: block %v", format.ErrCorrupt, l.Ref))
 		}
 		b.Move(l.Place, l.Ref, stored, sum)

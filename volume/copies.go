@@ -25,7 +25,7 @@ func (v *Volume) committed(checkpoint format.Number, object []byte, dropped []la
 func (v *Volume) putCopy(kind format.Kind, checkpoint format.Number, object []byte) {
 	name := format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}
 	err := v.retry(v.ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := v.tryPut(ctx, name, object, 0)
+		err := v.tryPut(ctx, name, object, room{})
 		return errors.Is(err, objects.ErrFull), err
 	})
 	if err != nil && v.ctx.Err() == nil {
@@ -38,24 +38,31 @@ func (v *Volume) loadTop(ctx context.Context, head *format.Head) (*format.Checkp
 	if head.Checkpoint.Number == 0 {
 		return layout.EmptyTop(head.Size), nil
 	}
-	top, _, err := v.readCheckpoint(ctx, format.KindCheckpoint, head.Checkpoint, head.Size)
-	if errors.Is(err, ErrDamaged) {
-		var cerr error
-		if top, _, cerr = v.readCheckpoint(ctx, format.KindCopy, head.Checkpoint, head.Size); cerr == nil {
-			v.opts.Logger.Warn("the checkpoint is damaged or missing, and its second copy is used", "err", err)
-			v.mend = true
-			err = nil
-		}
+	top, first, err := v.readEither(ctx, v.opts.ID, head.Checkpoint, head.Size)
+	if first != nil && err == nil {
+		v.opts.Logger.Warn("the checkpoint is damaged or missing, and its second copy is used", "err", first)
+		v.mend = true
 	}
 	return top, err
 }
 
-// readCheckpoint reads a copy of a checkpoint of a disk with this size.
-func (v *Volume) readCheckpoint(ctx context.Context, kind format.Kind, number format.Number, size uint64) (top *format.Checkpoint, object []byte, err error) {
-	name := format.Name{Volume: v.opts.ID, Kind: kind, Number: number}
+// readEither reads a checkpoint, or its second copy if the first is damaged or missing, which first says then.
+func (v *Volume) readEither(ctx context.Context, volume format.ID, number format.Number, size uint64) (top *format.Checkpoint, first, err error) {
+	top, _, err = v.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCheckpoint, Number: number}, size)
+	if errors.Is(err, ErrDamaged) {
+		first = err
+		if second, _, cerr := v.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCopy, Number: number}, size); cerr == nil {
+			return second, first, nil
+		}
+	}
+	return top, first, err
+}
+
+// readCheckpoint reads a copy of a checkpoint of a disk with this size; 0 for any.
+func (v *Volume) readCheckpoint(ctx context.Context, name format.Name, size uint64) (top *format.Checkpoint, object []byte, err error) {
 	err = v.tail(ctx, name, 1<<40, func(b []byte) (err error) {
 		object, name.Kind = b, format.KindCheckpoint
-		if top, err = format.DecodeCheckpoint(b, name); err == nil && top.Size != size {
+		if top, err = format.DecodeCheckpoint(b, name); err == nil && size > 0 && top.Size != size {
 			err = errWrongSize(top.Size, size)
 		}
 		return err
@@ -63,7 +70,7 @@ func (v *Volume) readCheckpoint(ctx context.Context, kind format.Kind, number fo
 	return top, object, err
 }
 
-// mendCheckpoint stores a copy of the newest checkpoint again that is damaged or missing.
+// mendCheckpoint stores a copy of a checkpoint again that is damaged or missing.
 func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 	if checkpoint.Number == 0 {
 		return
@@ -71,7 +78,7 @@ func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 	var whole []byte
 	var lost []format.Kind
 	for _, kind := range checkpointKinds {
-		_, object, err := v.readCheckpoint(v.ctx, kind, checkpoint, v.size)
+		_, object, err := v.readCheckpoint(v.ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}, 0)
 		switch {
 		case err == nil:
 			whole = object
@@ -81,9 +88,9 @@ func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 	}
 	for _, kind := range lost {
 		v.mu.Lock()
-		newest := v.layout.Head().Checkpoint
+		needs := v.layout.Named()
 		v.mu.Unlock()
-		if whole != nil && newest == checkpoint {
+		if whole != nil && needs(format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}) {
 			v.putCopy(kind, checkpoint, whole)
 		}
 	}

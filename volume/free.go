@@ -58,15 +58,11 @@ func (v *Volume) recorded(checkpoint format.Number) {
 
 // free has objects deleted that the checkpoint does not name, and all after it.
 func (v *Volume) free(checkpoint format.Number, objects []layout.Dropped) {
-	if len(objects) > 0 {
-		v.freer.mu.Lock()
-		v.freer.waiting = append(v.freer.waiting, waiting{checkpoint, objects})
-		for _, o := range objects {
-			v.freer.bytes += uint64(o.Size)
-		}
-		v.freer.mu.Unlock()
-	}
 	v.freer.mu.Lock()
+	v.freer.waiting = append(v.freer.waiting, waiting{checkpoint, objects}) // also without objects: Reported looks for it
+	for _, o := range objects {
+		v.freer.bytes += uint64(o.Size)
+	}
 	told := v.freer.told == checkpoint.String()
 	v.freer.mu.Unlock()
 	wake(v.wakeFree) // a newer one may be on record
@@ -86,12 +82,14 @@ func (f *freer) some() bool {
 func (f *freer) next() []layout.Dropped {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.waiting) == 0 || f.waiting[0].checkpoint.Number > f.recorded {
-		return nil
+	for len(f.waiting) > 0 && f.waiting[0].checkpoint.Number <= f.recorded {
+		some := f.waiting[0].objects
+		f.waiting = f.waiting[1:]
+		if len(some) > 0 {
+			return some
+		}
 	}
-	some := f.waiting[0].objects
-	f.waiting = f.waiting[1:]
-	return some
+	return nil
 }
 
 // frees deletes what may go, until the volume ends. What is left then, the next gateway finds.
@@ -157,35 +155,52 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 }
 
 // sweep counts what the store has of the volume, and finds what crashes and earlier gateways have left there: objects of other writers that
-// nothing names. Their late requests may still bring some; the next gateway finds these.
+// nothing names. Their late requests may still bring some; the next gateway finds these. A copy of the store that was away may also have some.
 func (v *Volume) sweep() {
+	v.stored.Add(v.sweepOnce())
+	for {
+		select {
+		case <-v.sweepAgain:
+			v.sweepOnce()
+		case <-v.ctx.Done():
+			return
+		}
+	}
+}
+
+// sweepOnce returns how many bytes the store has.
+func (v *Volume) sweepOnce() (sum int64) {
 	isOld := func(n format.Name, ok bool) bool {
 		return ok && n.Volume == v.opts.ID && n.Epoch < v.opts.Term.Epoch
 	}
 	v.mu.Lock()
-	named, checkpoint, bytes := v.layout.Named(), v.layout.Head().Checkpoint, v.layout.Top().Bytes()
+	named, checkpoint, top := v.layout.Named(), v.layout.Head().Checkpoint, v.layout.Top()
 	v.mu.Unlock()
-	var sum int64
-	copies := 0 // of the checkpoint
+	copies := map[format.Number]int{} // of checkpoints
 	var left []layout.Dropped
 	err := v.retry(v.ctx, "list the store", func(ctx context.Context) (bool, error) {
-		sum, left, copies = 0, nil, 0
+		sum, left = 0, nil
+		clear(copies)
 		return false, v.store.List(ctx, v.opts.ID.String()+"/", func(name string, size int64) error {
 			sum += size
 			n, ok := format.ParseName(name)
 			if isOld(n, ok) && !named(n) {
 				left = append(left, layout.Dropped{Name: n, Size: size})
 			}
-			if n.Number == checkpoint && size == bytes && slices.Contains(checkpointKinds[:], n.Kind) {
-				copies++
+			if ok && slices.Contains(checkpointKinds[:], n.Kind) && (n.Number != checkpoint || size == top.Bytes()) {
+				copies[n.Number]++
 			}
 			return nil
 		})
 	})
 	if err == nil {
-		v.stored.Add(sum)
-		if v.mend || copies < len(checkpointKinds) {
+		if v.mend || copies[checkpoint] < len(checkpointKinds) {
 			v.mendCheckpoint(checkpoint)
+		}
+		for _, s := range top.Snapshots {
+			if copies[s.Checkpoint] < len(checkpointKinds) {
+				v.mendCheckpoint(s.Checkpoint)
+			}
 		}
 		v.free(checkpoint, left)
 		err = objects.RemoveUnfinished(v.ctx, v.store, v.opts.ID.String()+"/", func(name string) bool { return isOld(format.ParseName(name)) })
@@ -193,4 +208,5 @@ func (v *Volume) sweep() {
 	if err != nil && v.ctx.Err() == nil {
 		v.opts.Logger.Warn("what crashes have left in the store is not all removed; the next gateway tries again", "err", err)
 	}
+	return sum
 }

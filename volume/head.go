@@ -60,7 +60,7 @@ func (v *Volume) commitHead() (bool, error) {
 	before := v.layout.Head().Checkpoint
 	v.mu.Unlock()
 	if !some {
-		return false, nil
+		return false, v.nameCopies()
 	}
 	if err := v.appendHead(v.ctx, &h); err != nil {
 		return false, err
@@ -70,6 +70,7 @@ func (v *Volume) commitHead() (bool, error) {
 	segments, dropped, checkpoint := v.layout.HeadCommitted(h), v.layout.Dropped(), v.checkpoint
 	if h.Checkpoint != before {
 		v.checkpoint = nil
+		v.size.Store(h.Size)
 		v.running.Go(func() { v.committed(h.Checkpoint, checkpoint, dropped) })
 	}
 	v.mu.Unlock()
@@ -88,7 +89,15 @@ func (v *Volume) commitHead() (bool, error) {
 }
 
 // appendHead commits a head.
-func (v *Volume) appendHead(ctx context.Context, h *format.Head) error {
+func (v *Volume) appendHead(ctx context.Context, h *format.Head) (err error) {
+	if v.copies != nil {
+		h.Stores = v.copies.ToName()
+		defer func() {
+			if err == nil {
+				v.copies.Named(h.Stores)
+			}
+		}()
+	}
 	v.order.Lock()
 	t, err := v.log.Submit(ctx, logformat.Record{Payload: h.Encode(), Meta: format.Change{Op: format.OpHead}.Encode()})
 	v.order.Unlock()

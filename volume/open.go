@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,23 +18,11 @@ import (
 
 // Open opens the disk that log and store hold, or creates it if both are new. It waits while the store can't be reached.
 func Open(ctx context.Context, o Options) (*Volume, error) {
-	o.setDefaults()
-	v := &Volume{
-		opened: time.Now(), opts: o, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
-		freed:   make(chan struct{}),
-		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
-	}
-	if v.maxWrite < block || o.Ring < 8*headReserve {
-		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
-	}
-	v.quick, _ = o.Store.(objects.Quick)
-	v.slow.Interval = slowEvery
-	v.refused.Interval = time.Hour
-	v.ended, v.cancel = context.WithCancel(context.Background())
-	v.cancel()
-	v.ctx, v.cancel = context.WithCancel(context.Background())
-	err := v.open(ctx)
+	v, err := newVolume(o)
 	if err != nil {
+		return nil, err
+	}
+	if err := v.open(ctx); err != nil {
 		v.cancel()
 		return nil, err
 	}
@@ -59,28 +46,45 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	return v, nil
 }
 
+// newVolume returns a volume that does nothing yet.
+func newVolume(o Options) (*Volume, error) {
+	o.setDefaults()
+	v := &Volume{
+		opened: time.Now(), opts: o, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
+		freed: make(chan struct{}), changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
+		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), sweepAgain: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
+	}
+	if v.maxWrite < block || o.Ring < 8*headReserve {
+		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
+	}
+	v.quick, _ = o.Store.(objects.Quick)
+	v.copies, _ = o.Store.(Copies)
+	v.slow.Interval = slowEvery
+	v.refused.Interval = time.Hour
+	v.ended, v.cancel = context.WithCancel(context.Background())
+	v.cancel()
+	v.ctx, v.cancel = context.WithCancel(context.Background())
+	cache, err1 := lru.New[format.Ref, *format.Page](cachedPages)
+	fronts, err2 := lru.New[format.Name, *format.Front](maxFronts)
+	trees, err3 := lru.New[format.Number, *format.Checkpoint](cachedTrees)
+	v.cache, v.fronts, v.trees = cache, fronts, trees
+	return v, errors.Join(err1, err2, err3)
+}
+
 func (v *Volume) open(ctx context.Context) error {
-	var err error
-	if v.cache, err = lru.New[format.Ref, *format.Page](cachedPages); err != nil {
-		return err
-	}
-	if v.fronts, err = lru.New[format.Name, *format.Front](maxFronts); err != nil {
-		return err
-	}
 	newest, changes, err := v.readLog()
 	if err != nil {
+		return err
+	}
+	if err := v.beginStore(ctx, newest); err != nil {
 		return err
 	}
 	if newest == nil {
 		return v.create(ctx)
 	}
-	if !slices.Contains(newest.Stores, v.opts.StoreID) {
-		return fmt.Errorf("volume: its store is %v, not %v", newest.Stores, v.opts.StoreID)
-	}
 	if newest.Upto < v.log.TrimLSN() {
 		return fmt.Errorf("%w: the store holds it up to LSN %d, and the log begins at %d", ErrLogBehind, newest.Upto, v.log.TrimLSN())
 	}
-	v.size = newest.Size
 	top, err := v.loadTop(ctx, newest)
 	if err != nil {
 		return err
@@ -102,6 +106,7 @@ func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments [
 		upgrade = format.Version2
 	}
 	v.version = max(head.Version, upgrade)
+	v.size.Store(head.Size)
 	v.layout = layout.New(layout.Options{
 		Volume: v.opts.ID, Term: v.opts.Term, Ring: v.opts.Ring, Version: upgrade,
 		SegmentBlocks: v.opts.SegmentBlocks, CheckpointSegments: v.opts.CheckpointSegments,
@@ -112,6 +117,7 @@ func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments [
 func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 	var newest *logformat.Header
 	var changes []layout.Change
+	snapshots := map[int]uint32{} // by change: how long the record is
 	_, err := v.log.Headers(v.log.TrimLSN(), func(h logformat.Header) error {
 		c, err := format.DecodeChange(h.Meta, h.Length)
 		switch {
@@ -120,6 +126,9 @@ func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 		case c.Op == format.OpHead:
 			newest = &h
 		default:
+			if c.Op == format.OpSnapshot {
+				snapshots[len(changes)] = h.Length
+			}
 			changes = append(changes, layout.Change{
 				Place: c.Offset / block, Blocks: uint64(c.Length) / block, At: layout.LogRef{LSN: h.LSN, Zero: c.Op == format.OpZero}, End: h.End(),
 			})
@@ -129,12 +138,28 @@ func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 	if err != nil || newest == nil {
 		return nil, nil, err
 	}
-	b := make([]byte, newest.Length)
-	if err := v.log.ReadAt(b, newest.LSN, 0); err != nil {
+	for i, n := range snapshots {
+		b, err := v.readRecord(changes[i].At.LSN, n)
+		if err != nil {
+			return nil, nil, err
+		}
+		c, err := format.DecodeSnapshotChange(b)
+		if err != nil {
+			return nil, nil, fmt.Errorf("volume: record at LSN %d of its log: %w", changes[i].At.LSN, err)
+		}
+		changes[i].Snapshot = &c
+	}
+	b, err := v.readRecord(newest.LSN, newest.Length)
+	if err != nil {
 		return nil, nil, err
 	}
 	head, err := format.DecodeHead(b)
 	return head, changes, err
+}
+
+func (v *Volume) readRecord(lsn uint64, n uint32) ([]byte, error) {
+	b := make([]byte, n)
+	return b, v.log.ReadAt(b, lsn, 0)
 }
 
 // create makes a new disk. Its first record is a head, so a log without one is new, or has lost everything.
@@ -143,22 +168,41 @@ func (v *Volume) create(ctx context.Context) error {
 		return fmt.Errorf("%w: it has records up to LSN %d, and none says what the store holds", ErrLogBehind, v.log.Tail())
 	}
 	stored := errors.New("stored")
-	err := v.store.List(ctx, v.opts.ID.String()+"/", func(string, int64) error { return stored })
+	err := v.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
+		err := v.store.List(ctx, v.opts.ID.String()+"/", func(name string, _ int64) error {
+			if n, _ := format.ParseName(name); v.opts.Origin != nil && n.Kind == format.KindCheckpoint && n.Number.Number == 1 {
+				return nil // the last attempt to make the clone ended there
+			}
+			return stored
+		})
+		return errors.Is(err, stored), err
+	})
 	if errors.Is(err, stored) {
 		return fmt.Errorf("%w: it is empty, and the store has objects of the volume", ErrLogBehind)
 	}
 	if err != nil {
 		return fmt.Errorf("volume: look for its objects in the store: %w", err)
 	}
-	if v.size = v.opts.Size; v.size == 0 || v.size%block != 0 || v.size > format.MaxSize {
-		return fmt.Errorf("volume: its size is %d bytes, must be a multiple of %d up to %d", v.size, block, uint64(format.MaxSize))
+	head, top, err := v.first(ctx)
+	if err != nil {
+		return err
+	}
+	v.setLayout(head, top, nil, nil)
+	return v.appendHead(ctx, head)
+}
+
+// first returns the first head, and the checkpoint that it names.
+func (v *Volume) first(ctx context.Context) (*format.Head, *format.Checkpoint, error) {
+	if v.opts.Origin != nil {
+		return v.clone(ctx, v.opts.Origin)
+	}
+	if err := checkSize(v.opts.Size); err != nil {
+		return nil, nil, err
 	}
 	if v.opts.Upgrade {
 		v.opts.Version = format.Version2
 	}
-	head := &format.Head{Version: v.opts.Version, Size: v.size, Stores: []format.ID{v.opts.StoreID}}
-	v.setLayout(head, layout.EmptyTop(v.size), nil, nil)
-	return v.appendHead(ctx, head)
+	return &format.Head{Version: v.opts.Version, Size: v.opts.Size, Stores: []format.ID{v.opts.StoreID}}, layout.EmptyTop(v.opts.Size), nil
 }
 
 func errWrongSize(is, want uint64) error {
@@ -168,10 +212,19 @@ func errWrongSize(is, want uint64) error {
 // tail reads and decodes the end of an object. One that is missing or damaged ends the open with a [DamagedError]: without it, older
 // blocks would be read in the place of newer ones.
 func (v *Volume) tail(ctx context.Context, name format.Name, most int64, decode func([]byte) error) error {
+	err := v.tailOf(ctx, v.store, name, most, decode)
+	if errors.Is(err, format.ErrCorrupt) {
+		err = v.otherwise(name.String(), err, func(one objects.Store) error { return v.tailOf(ctx, one, name, most, decode) })
+	}
+	return err
+}
+
+// tailOf is tail for one copy of the store.
+func (v *Volume) tailOf(ctx context.Context, store objects.Store, name format.Name, most int64, decode func([]byte) error) error {
 	var b []byte
 	err := v.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 		var err error
-		b, err = v.store.Tail(ctx, name.String(), most)
+		b, err = store.Tail(ctx, name.String(), most)
 		return isLost(err), err
 	})
 	if err == nil {

@@ -61,7 +61,9 @@ func (v *Volume) cutAll(all bool) int64 {
 		if room {
 			v.signalFreed()
 		}
-		if s != nil {
+		if s != nil && s.IsStored() {
+			wake(v.wakeHead)
+		} else if s != nil {
 			v.pace.packing()
 			select {
 			case v.toPut <- s:
@@ -105,7 +107,11 @@ func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
 		if err != nil {
 			return false, err
 		}
-		err = v.tryPut(ctx, v.name(format.KindSegment, s.Number), object, 2)
+		v.mu.Lock()
+		older := v.layout.UnstoredBefore(s) // they need room first
+		v.mu.Unlock()
+		leave := room{halves: 2, more: older * v.opts.SegmentBlocks * block}
+		err = v.tryStore(len(object), leave, func() error { return v.storeSegment(ctx, s, object) })
 		v.mu.Lock()
 		v.layout.Refused(s, err)
 		v.mu.Unlock()
@@ -120,25 +126,30 @@ func (v *Volume) name(kind format.Kind, number uint64) format.Name {
 // putObject stores an object of a checkpoint, however long that takes.
 func (v *Volume) putObject(ctx context.Context, name format.Name, b []byte) error {
 	return v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := v.tryPut(ctx, name, b, 0)
+		err := v.tryPut(ctx, name, b, room{})
 		v.noRoom.Store(errors.Is(err, objects.ErrFull))
 		return false, err
 	})
 }
 
-// tryPut stores an object, unless the store would have less room then than halves of the reserve.
-func (v *Volume) tryPut(ctx context.Context, name format.Name, b []byte, halves uint64) error {
+// tryPut stores an object, unless the store would have less room then than has to be left.
+func (v *Volume) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
+	return v.tryStore(len(b), leave, func() error { return v.store.Put(ctx, name.String(), b) })
+}
+
+// tryStore is tryPut for an object of n bytes, which put stores.
+func (v *Volume) tryStore(n int, leave room, put func() error) error {
 	begun := time.Now()
-	err := v.keepRoom(len(b), halves)
+	err := v.keepRoom(n, leave)
 	if err == nil {
-		err = v.store.Put(ctx, name.String(), b)
+		err = put()
 	}
 	if v.health.note(err, begun) {
 		v.mergeForRoom()
 		v.signalFreed() // writes that have waited for this fail now, unless space is about to be freed
 	}
 	if err == nil {
-		v.stored.Add(int64(len(b)))
+		v.stored.Add(int64(n))
 	}
 	return err
 }

@@ -29,7 +29,11 @@ func (v *Volume) ReadNow(_ context.Context, p []byte, off uint64) bool {
 }
 
 func (v *Volume) read(r *request, p []byte, off uint64) error {
-	if err := v.checkRange(off, uint64(len(p))); err != nil {
+	size := v.Size()
+	if r.past != nil {
+		size = r.past.Size
+	}
+	if err := checkRange(size, off, uint64(len(p))); err != nil {
 		return err
 	}
 	begun := time.Now()
@@ -58,6 +62,9 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 
 // readBlocks fills p with whole blocks.
 func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
+	if r.past != nil {
+		return v.readPast(r, p, place)
+	}
 	var few [8]layout.Piece
 	v.mu.Lock()
 	pieces, top := v.layout.Locate(few[:0], place, uint64(len(p)/block))
@@ -172,10 +179,11 @@ func (v *Volume) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 
 // pagesOrLost returns pages of the map. In the place of one that can't be read, there is one that leads to nothing but damaged blocks.
 func (v *Volume) pagesOrLost(r *request, refs []format.Ref) ([]*format.Page, error) {
-	pages, err := v.pages(r, refs)
+	pages, err := v.manyPages(r, refs)
 	if !errors.Is(err, ErrDamaged) {
 		return pages, err
 	}
+	pages = nil
 	for _, ref := range refs {
 		one, err := v.pages(r, []format.Ref{ref})
 		if errors.Is(err, ErrDamaged) {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	logformat "github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/volume/format"
 )
 
 // writeDisk is for a release with a new format: it adds a disk to testdata. Never replace one that was released.
@@ -52,6 +53,44 @@ func fillReleased(t *testing.T, d *disk) {
 	kill(v)
 }
 
+// fillSnapshots adds snapshots: one with its own map, which a clone needs, one to which the disk was rolled back, and one in the log alone.
+func fillSnapshots(t *testing.T, d *disk) {
+	t.Helper()
+	ctx := context.Background()
+	v := d.open()
+	one := take(t, v, "one")
+	d.write(v, 21, 3<<20, 1<<16)
+	two := take(t, v, "two")
+	if err := errors.Join(v.HoldSnapshot(ctx, one, format.ID{9}, true), v.Rollback(ctx, two), v.Close(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	v = d.open()
+	d.write(v, 0, 3<<20, 1<<16)
+	if err := v.Close(ctx); err != nil {
+		t.Fatal(err)
+	}
+	v = d.open()
+	d.write(v, 9, 100, 5000)
+	take(t, v, "three")
+	kill(v)
+}
+
+func wantSnapshots(t *testing.T, d *disk) {
+	t.Helper()
+	v := d.open()
+	defer kill(v)
+	if all := names(v); all != "one two three" {
+		t.Fatalf("snapshots %s", all)
+	}
+	for name, value := range map[string]byte{"one": 0, "two": 21, "three": 0} {
+		wantPast(t, v, name, 3<<20, fill(value, 1<<16))
+		wantPast(t, v, name, 0, append(fill(1, 100), fill(9, 5000)...))
+	}
+	if !v.layout.Holds(v.layout.Snapshots()[0].ID, format.ID{9}) {
+		t.Error("the clone has lost its snapshot")
+	}
+}
+
 func wantReleased(t *testing.T, d *disk) {
 	t.Helper()
 	v := d.open()
@@ -76,6 +115,9 @@ func TestReleasedDisks(t *testing.T) {
 	if *writeDisk != "" {
 		d := newDisk(t)
 		fillReleased(t, d)
+		if strings.Contains(*writeDisk, "snapshots") {
+			fillSnapshots(t, d)
+		}
 		if err := os.WriteFile(filepath.Join("testdata", *writeDisk+".tar.gz"), pack(t, d), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +135,11 @@ func TestReleasedDisks(t *testing.T) {
 			}
 			d := newDisk(t)
 			unpack(t, d, b)
-			wantReleased(t, d)
+			if strings.Contains(name, "snapshots") {
+				wantSnapshots(t, d)
+			} else {
+				wantReleased(t, d)
+			}
 		})
 	}
 }

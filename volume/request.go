@@ -7,6 +7,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // Op is what a request does.
@@ -38,8 +39,11 @@ type request struct {
 	begun           time.Time
 	now             bool // the request must not wait for the store
 
+	from objects.Store // the only copy of the store that is read; nil for any
+
 	top  *format.Checkpoint // the newest one when the blocks were located that are being read
 	tree *format.Checkpoint // for merges: where blocks are found instead of in the newest one
+	past *format.Checkpoint // for reads of a snapshot: its map
 }
 
 func (v *Volume) begin(ctx context.Context, op Op, off, n uint64) *request {
@@ -62,11 +66,11 @@ func (v *Volume) done(r *request, err error) error {
 }
 
 // background is a request that nobody made: its time is not reported.
-func background(ctx context.Context) *request { return &request{Context: ctx} }
+func background(ctx context.Context) *request { return &request{Context: objects.InBackground(ctx)} }
 
 // inTree is a request that finds blocks by a checkpoint, which may be one that is being made.
 func inTree(ctx context.Context, tree *format.Checkpoint) *request {
-	return &request{Context: ctx, tree: tree}
+	return &request{Context: objects.InBackground(ctx), tree: tree}
 }
 
 // measure adds the time since begun to a part of the request's time.

@@ -15,17 +15,20 @@ const (
 	urgentEvery = 2 * time.Second // the least time between checkpoints that are made to free space
 )
 
-// keepRoom returns an ErrFull if a store that has n bytes more would have less room than some halves of the reserve.
-func (v *Volume) keepRoom(n int, halves uint64) error {
+// room is what an object has to leave in the store: some halves of the reserve, and bytes that are needed before it.
+type room struct{ halves, more int }
+
+// keepRoom returns an ErrFull if an object of n bytes would leave less.
+func (v *Volume) keepRoom(n int, leave room) error {
 	store, ok := v.store.(objects.Roomy)
-	if !ok || halves == 0 || n < smallObject {
+	if !ok || leave == (room{}) || n < smallObject {
 		return nil
 	}
 	left, size, err := store.Room()
 	if err != nil || left == 0 { // some file systems don't know: the store says itself when it is full
 		return nil
 	}
-	if keep := min(reserve, size/4) / 2 * halves; left < uint64(n)+keep {
+	if keep := min(reserve, size/4) / 2 * uint64(leave.halves); left < uint64(n+leave.more)+keep {
 		return fmt.Errorf("%w: no space left but a reserve, which is needed to free space", objects.ErrFull)
 	}
 	return nil

@@ -41,7 +41,7 @@ func (v *Volume) Stats() Stats {
 	s.Freeing = v.freer.bytes
 	v.freer.mu.Unlock()
 	v.mu.Lock()
-	s.Used = min(v.layout.Used()*block, v.size)
+	s.Used = min(v.layout.Used()*block, v.Size())
 	s.Freeing += v.layout.Freeing()
 	if at := v.layout.Head().Checkpoint; at.Number > 0 {
 		s.Checkpoint = at.String()

@@ -65,11 +65,22 @@ func (v *Volume) readStored(r *request, p []byte, ref format.Ref) error {
 	}
 	err = v.readVersion2(r, p, o, ref)
 	if errors.Is(err, format.ErrCorrupt) && r.now {
+		if v.copies != nil { // the next read may be from another one
+			v.copies.Suspect(o.String())
+		}
 		return errWait
 	}
-	if errors.Is(err, format.ErrCorrupt) { // the checksums in memory may be what is damaged, or the object may have been put back since
+	if errors.Is(err, format.ErrCorrupt) && v.copies == nil { // the checksums in memory may be what is damaged, or the object may have been put back since
 		v.forget(o)
 		err = v.readVersion2(r, p, o, ref)
+	}
+	if errors.Is(err, format.ErrCorrupt) {
+		v.fronts.Remove(o.Name)
+		err = v.otherwise(o.String(), err, func(one objects.Store) error {
+			other := *r
+			other.from = one
+			return v.readVersion2(&other, p, o, ref)
+		})
 	}
 	if errors.Is(err, format.ErrCorrupt) {
 		err = v.damaged(o, err)
@@ -98,6 +109,9 @@ func (v *Volume) readVersion2(r *request, p []byte, o layout.Object, ref format.
 			return fmt.Errorf("%w: block %v", format.ErrCorrupt, at)
 		}
 	}
+	if r.from != nil {
+		v.fronts.Add(o.Name, front)
+	}
 	return nil
 }
 
@@ -118,9 +132,9 @@ func (v *Volume) readVersion1(r *request, p []byte, o layout.Object, ref format.
 	return nil
 }
 
-// frontOf returns the checksums of an object's blocks.
+// frontOf returns the checksums of an object's blocks. Those in memory may be damaged ones of another copy than the request is for.
 func (v *Volume) frontOf(r *request, o layout.Object, ref format.Ref) (*format.Front, error) {
-	if f, ok := v.fronts.Get(o.Name); ok {
+	if f, ok := v.fronts.Get(o.Name); ok && r.from == nil {
 		return f, nil
 	}
 	b := make([]byte, format.FrontSize(o.Version, o.Kind, o.Blocks))
@@ -128,7 +142,9 @@ func (v *Volume) frontOf(r *request, o layout.Object, ref format.Ref) (*format.F
 		return nil, err
 	}
 	f := format.DecodeFront(b, o.Kind, o.Blocks)
-	v.fronts.Add(o.Name, f)
+	if r.from == nil {
+		v.fronts.Add(o.Name, f)
+	}
 	return f, nil
 }
 
@@ -146,6 +162,12 @@ func (v *Volume) get(r *request, p []byte, o layout.Object, ref format.Ref, off 
 		return nil
 	}
 	name := o.String()
+	if r.from != nil {
+		return v.retry(r, "read from the store", func(ctx context.Context) (bool, error) {
+			err := r.from.Get(ctx, name, off, p)
+			return isLost(err), err
+		})
+	}
 	return v.ask(r, o, ref, off, int64(len(p)), func(ctx context.Context) error { return v.store.Get(ctx, name, off, p) })
 }
 
@@ -210,7 +232,7 @@ func (v *Volume) endOf(ctx context.Context, o layout.Object, end int64) int64 {
 
 // isLost reports whether the store works, and does not give what was to be read.
 func isLost(err error) bool {
-	return isMissing(err) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused)
+	return isMissing(err) || errors.Is(err, objects.ErrLeft) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused)
 }
 
 func isMissing(err error) bool { return errors.Is(err, objects.ErrNotExist) }

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"encoding/binary"
+	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -57,8 +58,9 @@ func (m *memory) Delete(_ context.Context, name string) error {
 
 func (m *memory) List(_ context.Context, prefix string, visit func(name string, size int64) error) error {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	for name, b := range m.objects {
+	now := maps.Clone(m.objects)
+	m.mu.Unlock()
+	for name, b := range now {
 		if strings.HasPrefix(name, prefix) {
 			if err := visit(name, int64(len(b))); err != nil {
 				return err

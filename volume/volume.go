@@ -38,6 +38,7 @@ const (
 	maxIndexed    = 1 << 20   // extents in the index, or changes that wait for a segment, by default
 	checkpointMax = 1024      // segments since the last checkpoint, by default
 	cachedPages   = 16 << 10  // map pages; each is for 2 MiB of the disk
+	cachedTrees   = 4         // maps of snapshots: 4 MiB for each TiB of the disk
 	puts          = 4         // concurrent
 	gets          = 32        // concurrent, while a volume is opened
 )
@@ -68,6 +69,8 @@ type Options struct {
 
 	// Version is the format of a new volume; the newest if zero. See package volume/format.
 	Version uint32
+	// Origin is what a new disk begins with; nil for an empty one, which has the given Size.
+	Origin *Origin
 	// Upgrade gives the volume the newest format.
 	Upgrade bool
 	// Reports says that the caller puts the names of checkpoints on record, and then calls [Volume.Reported]. Until then, what older ones
@@ -125,7 +128,8 @@ type Volume struct {
 	log      Log
 	store    objects.Store
 	quick    objects.Quick // the store, or nil if it always has to be waited for
-	size     uint64
+	copies   Copies        // the store, or nil if it is not one that keeps several copies
+	size     atomic.Uint64
 	version  uint32 // of what is written
 	maxWrite int    // bytes of a record
 	opened   time.Time
@@ -136,6 +140,7 @@ type Volume struct {
 	running sync.WaitGroup
 	cache   *lru.Cache[format.Ref, *format.Page]
 	fronts  *lru.Cache[format.Name, *format.Front]
+	trees   *lru.Cache[format.Number, *format.Checkpoint] // of snapshots
 	buffers sync.Pool
 	pace    pace
 	health  health
@@ -147,6 +152,8 @@ type Volume struct {
 	noRoom  atomic.Bool    // the store was full for the last object of a checkpoint
 	merged  time.Time      // when the last collection began; only merges use it
 	urgent  atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
+
+	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one
 
 	order  sync.Mutex // makes the order of appends; taken before mu
 	locked []*lockedRange
@@ -162,13 +169,14 @@ type Volume struct {
 	mend bool // a copy of the checkpoint was damaged at the open
 
 	wakeCut, wakeHead, wakeFree chan struct{}        // capacity 1
+	sweepAgain                  chan struct{}        // capacity 1: a copy may have what nothing needs
 	left                        chan struct{}        // capacity 1: a request has failed, and may have left records that nobody waits for
 	toPut                       chan *layout.Segment // segments to be stored
 	flush                       chan chan struct{}   // asks for everything to be packed
 }
 
-// Size returns the size of the disk in bytes.
-func (v *Volume) Size() uint64 { return v.size }
+// Size returns the size of the disk in bytes. [Volume.Resize] changes it.
+func (v *Volume) Size() uint64 { return v.size.Load() }
 
 // Done returns a channel that is closed when the volume is closed, or another writer has taken it over.
 func (v *Volume) Done() <-chan struct{} { return v.ctx.Done() }
@@ -184,9 +192,9 @@ func (v *Volume) Err() error {
 	return ErrClosed
 }
 
-func (v *Volume) checkRange(off, n uint64) error {
-	if off > v.size || n > v.size-off {
-		return fmt.Errorf("%w: %d bytes at %d of %d", ErrRange, n, off, v.size)
+func checkRange(size, off, n uint64) error {
+	if off > size || n > size-off {
+		return fmt.Errorf("%w: %d bytes at %d of %d", ErrRange, n, off, size)
 	}
 	return nil
 }

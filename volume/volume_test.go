@@ -176,7 +176,10 @@ func newDisk(t *testing.T) *disk {
 	return d
 }
 
-func (d *disk) tryOpen() (*Volume, error) {
+func (d *disk) tryOpen() (*Volume, error) { return Open(context.Background(), d.options()) }
+
+// options are those of the next gateway.
+func (d *disk) options() Options {
 	d.epoch++
 	o := Options{
 		ID: format.ID{1}, Size: testSize, Log: d.log, Term: format.Term{Epoch: d.epoch}, Ring: d.log.capacity(), Store: d.store, StoreID: format.ID{2},
@@ -185,7 +188,7 @@ func (d *disk) tryOpen() (*Volume, error) {
 	if d.edit != nil {
 		d.edit(&o)
 	}
-	return Open(context.Background(), o)
+	return o
 }
 
 func (d *disk) open() *Volume {

@@ -23,7 +23,7 @@ func (v *Volume) Write(ctx context.Context, p []byte, off uint64) error {
 }
 
 func (v *Volume) write(r *request, p []byte, off uint64) error {
-	if err := v.checkRange(off, uint64(len(p))); err != nil || len(p) == 0 {
+	if err := checkRange(v.Size(), off, uint64(len(p))); err != nil || len(p) == 0 {
 		return err
 	}
 	if off%block == 0 && len(p)%block == 0 {
@@ -39,7 +39,7 @@ func (v *Volume) Start(ctx context.Context, p []byte, off uint64) interface {
 	Ended() bool
 	Wait() error
 } {
-	if off%block != 0 || len(p)%block != 0 || len(p) == 0 || len(p) > v.maxWrite || v.checkRange(off, uint64(len(p))) != nil || v.fill() > calmFill {
+	if off%block != 0 || len(p)%block != 0 || len(p) == 0 || len(p) > v.maxWrite || checkRange(v.Size(), off, uint64(len(p))) != nil || v.fill() > calmFill {
 		return nil
 	}
 	r := v.begin(ctx, OpWrite, off, uint64(len(p)))
@@ -73,7 +73,7 @@ func (v *Volume) Zero(ctx context.Context, off, n uint64) error {
 }
 
 func (v *Volume) zero(r *request, off, n uint64) error {
-	if err := v.checkRange(off, n); err != nil || n == 0 {
+	if err := checkRange(v.Size(), off, n); err != nil || n == 0 {
 		return err
 	}
 	first, end := (off+block-1)/block*block, (off+n)/block*block
@@ -101,7 +101,7 @@ func (v *Volume) Discard(ctx context.Context, off, n uint64) error {
 }
 
 func (v *Volume) discard(r *request, off, n uint64) error {
-	if err := v.checkRange(off, n); err != nil {
+	if err := checkRange(v.Size(), off, n); err != nil {
 		return err
 	}
 	var last Ticket
@@ -218,6 +218,7 @@ func (v *Volume) append(r *request, c format.Change, payload []byte, own *locked
 		if came.IsZero() {
 			came = begun
 		}
+		_ = v.settleAll(r) // what this request has in the log may have to be stored before there is space; an error ends the wait, too
 		select {
 		case <-wait:
 		case <-r.Done():
@@ -244,16 +245,23 @@ func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uin
 	if wait, err := v.full(size, came); wait != nil || err != nil {
 		return nil, wait, err
 	}
+	t, err := v.submit(r, c, payload, layout.Change{Place: first, Blocks: blocks})
+	return t, nil, err
+}
+
+// submit appends a change, whose place is given. The order lock is held.
+func (v *Volume) submit(r *request, c format.Change, payload []byte, change layout.Change) (Ticket, error) {
 	t, err := v.log.Submit(r, logformat.Record{Payload: payload, Meta: c.Encode()})
 	if err != nil {
-		return nil, nil, v.stopped(err)
+		return nil, v.stopped(err)
 	}
 	v.last = t
 	lsn, end := t.Span()
+	change.At, change.End = layout.LogRef{LSN: lsn, Zero: c.Op == format.OpZero}, end
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.layout.Appended(layout.Change{Place: first, Blocks: blocks, At: layout.LogRef{LSN: lsn, Zero: c.Op == format.OpZero}, End: end})
-	return t, nil, nil
+	v.layout.Appended(change)
+	return t, nil
 }
 
 const (

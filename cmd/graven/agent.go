@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"regexp"
@@ -19,6 +20,7 @@ type agentFlags struct {
 	id, dir, path, listen, advertise, media, durability, metrics, level string
 	labels                                                              []string
 	pool, recovered, scrubRate, createRate                              size
+	store                                                               storeDiskFlags
 	ttl, scrubEvery                                                     time.Duration
 	spin                                                                spins
 	rdma                                                                rdmaFlags
@@ -46,6 +48,7 @@ func (fl *agentFlags) register(f *pflag.FlagSet) {
 	durationVar(f, &fl.scrubEvery, "scrub-every", agent.DefaultScrubEvery, "start a scrub after this time without one; the control plane normally requests them earlier; 0 for never")
 	f.Var(&fl.scrubRate, "scrub-rate", "read rate of a scrub, in bytes a second")
 	f.Var(&fl.createRate, "create-rate", "write rate of a new log's replica until a writer needs it, in bytes a second")
+	fl.store.register(f)
 	durationVar(f, &fl.ttl, "ttl", 0, "lease to request, in whole seconds (default the server's)")
 	f.StringVar(&fl.metrics, "metrics-listen", "", "`HOST:PORT` to serve /metrics and /healthz on (default none)")
 	f.StringVar(&fl.rdma.addr, "rdma-addr", "", "IP `ADDRESS` of the network card for RDMA (default the card that receives the connection)")
@@ -65,11 +68,18 @@ API.
 
 The pool stores the daemon's ID. At its first start, the agent creates a pool
 in --dir. A pool that --pool names must exist: create it with
-` + "`graven pool format`" + `.`,
+` + "`graven pool format`" + `.
+
+With --store-dir, the agent also keeps copies of volumes. It creates only a
+folder in --dir. A disk that is mounted elsewhere must be prepared once, with
+` + "`graven store format`" + `. If the disk fails or is not mounted later, the agent
+serves its pool all the same.`,
 		Example: `  graven agent --id d1 --dir /var/lib/graven --listen 10.0.0.1:7071 \
     --api http://10.0.0.9:7070 --label host=h1 --label zone=z1
   graven agent --id d2 --dir /var/lib/graven --listen 10.0.0.2:7071 \
     --api http://10.0.0.9:7070 --media pmem --pool /mnt/pmem0/graven
+  graven agent --id d3 --dir /var/lib/graven --listen 10.0.0.3:7071 \
+    --api http://10.0.0.9:7070 --store-dir /mnt/disk1
   graven agent --check-rdma --media pmem --pool /dev/dax0.0
   graven agent --id d4 --dir ./d4 --pool-size 1GiB  # joins ` + "`graven dev`" + ``,
 		Args: exactly(),
@@ -98,6 +108,7 @@ in --dir. A pool that --pool names must exist: create it with
 var optionFlags = map[string]string{
 	"ID": "id", "Listen": "listen", "MetricsListen": "metrics-listen", "Advertise": "advertise", "Labels": labelName,
 	"RDMAAddr": "rdma-addr", "PoolSize": "pool-size",
+	"StoreDir": "store-dir", "StoreSize": "store-size", "StoreListen": "store-listen", "StoreAdvertise": "store-advertise",
 }
 
 // asFlag makes the error of a field in agent.Options one of the flag that sets it.
@@ -186,6 +197,10 @@ func (fl *agentFlags) options(a *app) (agent.Options, error) {
 		RecoverBytes: int64(fl.recovered), ScrubEvery: fl.scrubEvery, ScrubRate: int64(fl.scrubRate),
 		CreateRate: int64(fl.createRate),
 	}
+	fl.store.set(&o)
+	o.Tend = func(ctx context.Context, volumeID string) error {
+		return a.tend(ctx, "agent "+fl.id, volumeID, log)
+	}
 	if !fl.sized {
 		o.PoolSize = 0 // the default is for new pools only
 	}
@@ -196,6 +211,11 @@ func (fl *agentFlags) options(a *app) (agent.Options, error) {
 func (fl *agentFlags) checkExposed(secured bool) error {
 	if err := checkExposed("--listen", fl.listen, secured, fl.insecure); err != nil {
 		return err
+	}
+	if fl.store.listen != "" {
+		if err := checkExposed("--store-listen", fl.store.listen, secured, fl.insecure); err != nil {
+			return err
+		}
 	}
 	if fl.metrics == "" {
 		return nil

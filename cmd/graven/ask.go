@@ -17,13 +17,22 @@ type question struct {
 
 // confirm makes the user type the name or ID of what will be deleted.
 func (a *app) confirm(ctx context.Context, what, want string) error {
-	q := question{in: a.in, out: a.err}
-	answer, ok := q.ask(ctx, fmt.Sprintf("Type the %s to delete it for good: ", what))
+	return a.confirmTo(ctx, "delete it for good", "deleted", what, want)
+}
+
+// confirmTo makes the user type the name or ID of what will be changed for good. done is what was not done without that.
+func (a *app) confirmTo(ctx context.Context, do, done, what, want string) error {
+	return (&question{in: a.in, out: a.err}).confirm(ctx, do, done, what, want)
+}
+
+// confirm is confirmTo for a command that asks more than once.
+func (q *question) confirm(ctx context.Context, do, done, what, want string) error {
+	answer, ok := q.ask(ctx, fmt.Sprintf("Type the %s to %s: ", what, do))
 	switch {
 	case !ok:
 		return context.Cause(ctx)
 	case strings.TrimSpace(answer) != want:
-		return fmt.Errorf("the answer is not %s: nothing was deleted", want)
+		return fmt.Errorf("the answer is not %s: nothing was %s", want, done)
 	}
 	return nil
 }

@@ -306,7 +306,13 @@ func (c *cluster) awaitState(id string, want openapi.DaemonState) {
 // eventually polls until ok; there is no event to wait for across processes.
 func eventually(t tester, what func() string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	eventuallyWithin(t, patience, what, ok)
+}
+
+// eventuallyWithin is eventually for what may take longer.
+func eventuallyWithin(t tester, limit time.Duration, what func() string, ok func() bool) {
+	t.Helper()
+	deadline := time.Now().Add(limit)
 	for !ok() {
 		if time.Now().After(deadline) {
 			t.Fatalf("waited in vain: %s", what())

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -36,8 +37,8 @@ func (a *app) complete(root *cobra.Command) {
 	})
 }
 
-// completeArgs completes the first argument of a command, which its usage calls first. Further arguments
-// are files.
+// completeArgs completes the first argument of a command, which its usage calls first, and all if it takes several. Further
+// arguments are files.
 func (a *app) completeArgs(c *cobra.Command, first string) cobra.CompletionFunc {
 	if first == "PATH" || first == "FOLDER" {
 		return nil
@@ -54,13 +55,18 @@ func (a *app) completeArgs(c *cobra.Command, first string) cobra.CompletionFunc 
 			complete = a.completeNames(volumeNames)
 		case first == "KIND":
 			complete = cobra.FixedCompletions(append([]string{"server", "etcd"}, words(identity.Roles()...)...), cobra.ShellCompDirectiveNoFileComp)
+		case first == "VOLUME":
+			complete = a.completeNames(volumeNames)
 		case first == "TASK":
 			complete = a.completeNames(taskNames)
 		}
 	}
+	if strings.HasPrefix(first, "VOLUME@") {
+		complete = a.completeSnapshots
+	}
 	return func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 		switch {
-		case len(args) == 0:
+		case len(args) == 0, strings.HasSuffix(c.Use, "..."):
 			return complete(cmd, args, begun)
 		case strings.Contains(c.Use, "FILE"):
 			return nil, cobra.ShellCompDirectiveDefault
@@ -81,6 +87,10 @@ func (a *app) completeFlag(c *cobra.Command, f *pflag.Flag) cobra.CompletionFunc
 		return a.completeNames(logNames)
 	case "VOLUME":
 		return a.completeNames(volumeNames)
+	case "VOLUME@SNAPSHOT":
+		return a.completeOldSnapshots
+	case "SNAPSHOT":
+		return a.completeOlder
 	}
 	return nil
 }
@@ -90,6 +100,11 @@ func flagValues(c *cobra.Command, flag string) []string {
 	switch flag {
 	case "output":
 		return []string{outputTable, outputJSON}
+	case "format":
+		if c.Name() == "export" {
+			return []string{formatDiff, formatRaw}
+		}
+		return []string{formatRaw}
 	case "log-level":
 		return []string{"debug", "info", "warn", "error"}
 	case "media":
@@ -122,8 +137,9 @@ func flagValues(c *cobra.Command, flag string) []string {
 				openapi.JournalLogRecovering, openapi.JournalLogTakenOver, openapi.JournalOperatorCancelled,
 				openapi.JournalOperatorLimits, openapi.JournalOperatorsPaused, openapi.JournalOperatorsResumed,
 				openapi.JournalReplacementAbandoned, openapi.JournalReplacementDone, openapi.JournalReplacementStarted,
-				openapi.JournalSetAdopted, openapi.JournalVolumeCreated, openapi.JournalVolumeDeleted,
-				openapi.JournalVolumeDeleting, openapi.JournalVolumeStoreMoved,
+				openapi.JournalSetAdopted, openapi.JournalVolumeCopies, openapi.JournalVolumeCreated, openapi.JournalVolumeDeleted,
+				openapi.JournalVolumeDeleting, openapi.JournalVolumeLogReplaced, openapi.JournalVolumeResized, openapi.JournalVolumeRolledBack, openapi.JournalVolumeSnapshotCreated, openapi.JournalVolumeSnapshotDeleted,
+				openapi.JournalVolumeStoreMoved,
 			)
 		}
 	case "state":
@@ -163,6 +179,56 @@ func (a *app) completeNames(list func(ctx context.Context, api *openapi.ClientWi
 		names := list(ctx, client.API())
 		return slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, begun) }), cobra.ShellCompDirectiveNoFileComp
 	}
+}
+
+// keepAtSigns makes bash take VOLUME@SNAPSHOT for one word: usually, an @ begins a new one, for the names of hosts. The script of npm does
+// the same.
+func keepAtSigns(root *cobra.Command) {
+	bash, _, err := root.Find([]string{"completion", "bash"})
+	if err != nil || bash.RunE == nil {
+		return
+	}
+	generate := bash.RunE
+	bash.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := generate(cmd, args); err != nil {
+			return err
+		}
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "\nCOMP_WORDBREAKS=${COMP_WORDBREAKS//@}")
+		return err
+	}
+}
+
+// completeSnapshots completes VOLUME@SNAPSHOT: first the volume, and after the @ its snapshots. A new snapshot has a new name.
+func (a *app) completeSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+	if strings.Contains(begun, "@") && cmd.Name() == "create" {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	return a.completeOldSnapshots(cmd, args, begun)
+}
+
+// completeOldSnapshots is completeSnapshots for one that exists.
+func (a *app) completeOldSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+	volume, snapshot, named := strings.Cut(begun, "@")
+	names, directive := a.completeNames(func(ctx context.Context, api *openapi.ClientWithResponses) []string {
+		return snapshotNames(ctx, api, snapshotName{volume, snapshot}, named)
+	})(cmd, args, begun)
+	if !named {
+		directive |= cobra.ShellCompDirectiveNoSpace
+	}
+	return slices.DeleteFunc(names, func(n string) bool { return slices.Contains(args, n) }), directive
+}
+
+// completeOlder completes the name of another snapshot of the volume that the first argument names.
+func (a *app) completeOlder(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+	volume, _, named := strings.Cut(strings.Join(args, ""), "@")
+	if !named {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	names, directive := a.completeSnapshots(cmd, args, volume+"@"+begun)
+	for i := range names {
+		names[i] = strings.TrimPrefix(names[i], volume+"@")
+	}
+	return names, directive
 }
 
 func logNames(ctx context.Context, api *openapi.ClientWithResponses) (names []string) {

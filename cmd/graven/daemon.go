@@ -68,9 +68,13 @@ func newDaemonLs(a *app) *cobra.Command {
 }
 
 func daemonRows(t *table, daemons []openapi.Daemon) {
-	t.row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "ADDRESS", "LABELS")
+	t.row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "STORE FREE", "COPIES", "ADDRESS", "LABELS")
 	for _, d := range daemons {
-		t.row(d.DaemonID, daemonState(&d), d.Media, humanSize(d.CapacityBytes), humanSize(d.FreeBytes), d.ReplicaCount,
+		copies := ""
+		if d.Store != nil {
+			copies = strconv.Itoa(int(d.Store.CopyCount))
+		}
+		t.row(d.DaemonID, daemonState(&d), d.Media, humanSize(d.CapacityBytes), humanSize(d.FreeBytes), d.ReplicaCount, diskText(d.Store), copies,
 			daemonAddress(&d), labelText(d.Labels))
 	}
 }
@@ -136,6 +140,7 @@ func daemonDetails(t *table, d *openapi.Daemon) {
 	if len(d.Quarantined) > 0 {
 		t.row("quarantined", humanSize(d.QuarantinedBytes), d.Quarantined)
 	}
+	diskRows(t, d.Store)
 	t.row("labels", labelText(d.Labels))
 	t.row("incarnation", d.Incarnation)
 	t.row("lease", strconv.FormatInt(d.LeaseTTLSeconds, 10)+"s")
@@ -160,17 +165,19 @@ func newDaemonRm(a *app) *cobra.Command {
 	var lost bool
 	cmd := &cobra.Command{
 		Use:   "rm DAEMON",
-		Short: "Remove a daemon that is down and has no replicas",
+		Short: "Remove a daemon that is down and empty",
 		Long: `Remove a daemon. First drain it, and stop its agent when it is empty.
 
 --lost removes a daemon whose host is lost for good, and starts to replace its
-replicas on other daemons. It is refused if that would make a log unavailable.
+replicas and copies of volumes on other daemons. It is refused if that would
+make a log unavailable, or if the daemon may have the only complete copy of a
+volume.
 If the host returns after all, its agent stops, and its pool stays as it is.`,
 		Example: `  graven daemon rm d4
   graven daemon rm d4 --lost  # its host is lost for good`,
 		Args: exactly("DAEMON"),
 	}
-	cmd.Flags().BoolVar(&lost, "lost", false, "the host is lost for good: give up its replicas; their logs are degraded until these are replaced")
+	cmd.Flags().BoolVar(&lost, "lost", false, "the host is lost for good: give up its replicas and copies; their logs are degraded until the replicas are replaced")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := a.client()
 		if err != nil {

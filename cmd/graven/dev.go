@@ -48,6 +48,9 @@ agent in its own. It serves this machine only. All data is in --data, and the
 next start continues with it (except on --media volatile). Ctrl-C stops the
 cluster.
 
+Volumes have two copies, each on the disk of another agent. With --daemons 1,
+they are in one folder.
+
 With --tls, all parts authenticate with certificates that are made in
 --data/tls. Set GRAVEN_CONFIG to --data/cli.yaml for the other commands.
 
@@ -201,7 +204,7 @@ func (d *dev) run(ctx context.Context) error {
 	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, Lease: d.etcd.Lease}); err != nil {
 		return err
 	}
-	volumes, err := d.folder.volumes(ctx)
+	volumes, err := d.volumeStore(ctx)
 	if err != nil {
 		return err
 	}
@@ -222,6 +225,14 @@ func (d *dev) run(ctx context.Context) error {
 		d.say(d.out, "stopped; the data is in %s", d.folder.path)
 	}
 	return err
+}
+
+// volumeStore returns where volumes are created that name no store: on the agents' disks if there are several.
+func (d *dev) volumeStore(ctx context.Context) (url string, err error) {
+	if d.daemons > 1 {
+		return clusterStore, nil
+	}
+	return d.folder.volumes(ctx)
 }
 
 // giveUp ends the process after a failure of the embedded etcd. The agents end with it.
@@ -272,7 +283,7 @@ func (d *dev) bringUp(ctx context.Context) error {
 	if err := d.store.WaitReady(ctx); err != nil {
 		return fmt.Errorf("the API server did not become ready: %w", err)
 	}
-	before := d.incarnations()
+	before := d.registrations()
 	for i := range d.daemons {
 		c, err := d.startAgent(fmt.Sprintf("d%d", i+1))
 		if err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -79,6 +80,29 @@ func TestSecondDevIsRefused(t *testing.T) {
 		t.Errorf("second agent on a pool: exit status %d\n%s", status, errs)
 	}
 	t.Logf("second agent says: %s", errs)
+}
+
+// A cluster starts again after a start that was so short that the pool does not have its number.
+func TestDevAfterShortStart(t *testing.T) {
+	skipShort(t)
+	dir := t.TempDir()
+	pool := filepath.Join(dir, "d1", "pool")
+	restart := func() {
+		t.Helper()
+		if err := startDev(t, dir, "--daemons", "1", "--pool-size", "16M").stop(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	restart()
+	before, err := os.ReadFile(pool)
+	if err != nil {
+		t.Fatal(err)
+	}
+	restart()
+	if err := os.WriteFile(pool, before, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	restart()
 }
 
 // The pools of a cluster grow with --pool-size. Without it they keep their size, and one that is smaller than they are is reported.

@@ -38,7 +38,7 @@ type devAgent struct {
 func (d *dev) agentArgs(id string) []string {
 	n := strings.TrimPrefix(id, "d")
 	args := []string{
-		"agent", "--id", id, "--dir", d.folder.pool(id), "--listen", "127.0.0.1:0", "--api", d.url,
+		"agent", "--id", id, "--dir", d.folder.pool(id), "--store-dir", d.folder.storeDisk(id), "--listen", "127.0.0.1:0", "--api", d.url,
 		"--label", "host=" + id, "--label", "zone=z" + n,
 		"--media", d.media, "--ttl", d.ttl.String(),
 	}
@@ -153,20 +153,20 @@ func (d *dev) stopAgents() {
 	}
 }
 
-// incarnations returns the incarnation of each daemon in the control plane. A daemon that is up
+// registrations returns when each daemon in the control plane has registered. A daemon that is up
 // there may be a process that was killed a moment ago.
-func (d *dev) incarnations() map[string]uint64 {
-	known := map[string]uint64{}
+func (d *dev) registrations() map[string]time.Time {
+	known := map[string]time.Time{}
 	daemons, _ := d.store.View().Daemons()
 	for _, x := range daemons {
-		known[x.DaemonID] = x.Incarnation
+		known[x.DaemonID] = x.RegisteredAt
 	}
 	return known
 }
 
 // waitUp waits until the control plane shows each running agent as up, and prints a line for each.
 // It returns how many are up.
-func (d *dev) waitUp(ctx context.Context, before map[string]uint64) (int, error) {
+func (d *dev) waitUp(ctx context.Context, before map[string]time.Time) (int, error) {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	up := 0
@@ -186,11 +186,12 @@ func (d *dev) waitUp(ctx context.Context, before map[string]uint64) (int, error)
 	return up, nil
 }
 
-// waitAgent returns the daemon once it is up in a later incarnation than before,
-// or nil if its process has ended; reportEnd says why.
-func (d *dev) waitAgent(ctx context.Context, c *devAgent, before uint64, tick <-chan time.Time) (*store.Daemon, error) {
+// waitAgent returns the daemon once it is up with its disk for volumes, and has registered since before,
+// or nil if its process has ended; reportEnd says why. The incarnation does not tell:
+// if a start was so short that the pool doesn't have its number, the next one has the same.
+func (d *dev) waitAgent(ctx context.Context, c *devAgent, before time.Time, tick <-chan time.Time) (*store.Daemon, error) {
 	for {
-		if x, ok := d.store.View().Daemon(c.id); ok && x.State == store.DaemonUp && x.Incarnation > before {
+		if x, ok := d.store.View().Daemon(c.id); ok && x.State == store.DaemonUp && !x.RegisteredAt.Equal(before) && x.Disk != nil && x.Disk.Offered {
 			return &x, nil
 		}
 		select {

@@ -74,7 +74,7 @@ func (f *devFolder) checkRoom() error {
 func (f *devFolder) etcd() string { return filepath.Join(f.path, "etcd") }
 func (f *devFolder) logs() string { return filepath.Join(f.path, "logs") }
 
-// volumes makes the store of the cluster's volumes.
+// volumes makes the store for the volumes of a cluster that has only one agent.
 func (f *devFolder) volumes(ctx context.Context) (url string, err error) {
 	where := objects.Location{Dir: filepath.Join(f.path, "volumes")}
 	if err := os.MkdirAll(where.Dir, 0o700); err != nil {
@@ -85,6 +85,9 @@ func (f *devFolder) volumes(ctx context.Context) (url string, err error) {
 }
 
 func (f *devFolder) pool(id string) string { return filepath.Join(f.path, id) }
+
+// storeDisk returns the folder in which an agent keeps copies of volumes.
+func (f *devFolder) storeDisk(id string) string { return filepath.Join(f.pool(id), "store") }
 
 func (f *devFolder) logFile(part string) (*os.File, error) {
 	return os.OpenFile(filepath.Join(f.logs(), part+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -166,7 +169,11 @@ func (f *devFolder) claim(media string) error {
 		return withHint(fmt.Errorf("%s has a cluster on media %s, not %s", f.path, rec.Media, media),
 			"use --media %s, or choose another folder with --data", rec.Media)
 	case media == "volatile":
-		return errors.Join(os.RemoveAll(f.etcd()), os.RemoveAll(filepath.Join(f.path, "volumes")))
+		disks, err := filepath.Glob(f.storeDisk("d*") + "*") // with the agents' records of them
+		for _, dir := range append(disks, f.etcd(), filepath.Join(f.path, "volumes")) {
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+		return err
 	}
 	return nil
 }

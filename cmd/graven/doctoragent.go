@@ -48,6 +48,12 @@ server with its clock, and the addresses of the other daemons.`,
 			return ""
 		}
 		d.port("--listen", fl.listen, running)
+		if fl.store.dir != "" {
+			d.storeDisk(fl.dir, &fl.store)
+		}
+		if fl.store.listen != "" {
+			d.port("--store-listen", fl.store.listen, running)
+		}
 		if fl.metrics != "" {
 			d.port("--metrics-listen", fl.metrics, running)
 		}

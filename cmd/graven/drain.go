@@ -16,12 +16,14 @@ func newDaemonDrain(a *app) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "drain DAEMON",
-		Short: "Move all replicas off a daemon, and give it no new ones",
-		Long: `Drain a daemon: it gets no new replicas, and its replicas move to other
-daemons, a few at a time. Their logs stay available. The daemon keeps draining
-until ` + "`graven daemon undrain`" + `, even if this command has ended.
+		Short: "Move everything off a daemon, and give it nothing new",
+		Long: `Drain a daemon: it gets no new replicas and copies of volumes, and those that it
+has move to other daemons, a few at a time. Logs and volumes stay available. The
+daemon keeps draining until ` + "`graven daemon undrain`" + `, even if this command has
+ended.
 
---wait waits until the daemon has no replicas and no space to free.`,
+--wait waits until the daemon has no replicas, no space to free, and no copies
+that volumes need.`,
 		Example: `  graven daemon drain d2 --wait
   graven operator ls --daemon d2`,
 		Args: exactly("DAEMON"),
@@ -92,7 +94,7 @@ type drainWait struct {
 	up int // answers in a row that showed it as not draining
 }
 
-// run shows the daemon when no space is reserved on it. It goes on after errors of the API, since
+// run shows the daemon when no space is reserved on it, and no volume has a copy there. It goes on after errors of the API, since
 // the control plane works without this command.
 func (w *drainWait) run(ctx context.Context) error {
 	for {
@@ -127,12 +129,53 @@ func (w *drainWait) look(ctx context.Context, body []byte) (done bool, err error
 			return false, nil
 		}
 		return false, w.ended(fmt.Errorf("daemon %s was undrained", w.daemon))
-	case d.ReservedBytes == 0:
+	case d.ReservedBytes == 0 && volumesOn(&d) == 0:
 		return true, errors.Join(w.ended(nil), w.app.show(body, func(t *table) { daemonDetails(t, &d) }))
 	}
 	w.up = 0
-	w.progress(fmt.Sprintf("%s: %s left; %s", w.daemon, humanSize(d.ReservedBytes), w.operators(ctx)))
+	w.progress(w.left(ctx, &d))
 	return false, nil
+}
+
+// volumesOn returns how many volumes have a copy on the daemon's disk.
+func volumesOn(d *openapi.Daemon) int32 {
+	if d.Store == nil {
+		return 0
+	}
+	return d.Store.VolumeCount
+}
+
+// left says what still has to move.
+func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
+	text := fmt.Sprintf("%s: %s left; %s", w.daemon, humanSize(d.ReservedBytes), w.operators(ctx))
+	switch n := volumesOn(d); {
+	case n == 1:
+		text += "; the copy of a volume has to move" + w.noDisk(ctx)
+	case n > 1:
+		text += fmt.Sprintf("; the copies of %d volumes have to move", n) + w.noDisk(ctx)
+	}
+	return text
+}
+
+// noDisk says why copies can't move if there are not two other daemons that can have them.
+func (w *drainWait) noDisk(ctx context.Context) string {
+	body, err := fetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		return w.api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{State: optional(openapi.DaemonUp), Limit: limit, Continue: from})
+	})
+	if err != nil {
+		return ""
+	}
+	list, err := decoded[openapi.DaemonList](body)
+	n := 0
+	for _, d := range list.Items {
+		if d.Store != nil && d.Store.Error == "" {
+			n++
+		}
+	}
+	if err != nil || n >= 2 {
+		return ""
+	}
+	return fmt.Sprintf(", which needs two other daemons with a store disk, and there are %d: start one on another host with --store-dir", n)
 }
 
 // operators counts the tasks, and says what those that wait are waiting for.

@@ -9,9 +9,11 @@ import (
 	"golang.org/x/term"
 )
 
-// wrapFlags wraps the descriptions of flags in help to the width of the terminal.
+// wrapFlags wraps the descriptions of flags in help to the width of the terminal, and shortens the line that is too long for nested commands.
 func wrapFlags(root *cobra.Command, width int) {
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "FlagUsages", fmt.Sprintf("FlagUsagesWrapped %d", width)))
+	root.SetUsageTemplate(strings.NewReplacer(
+		"FlagUsages", fmt.Sprintf("FlagUsagesWrapped %d", width), "for more information about a command", "for more about a command",
+	).Replace(root.UsageTemplate()))
 }
 
 // width is that of the user's terminal, also if the output goes to a pager; 0 without a terminal.

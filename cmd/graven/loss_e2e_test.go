@@ -27,8 +27,8 @@ func (c *cluster) join(id string) {
 		switch {
 		case word == "d1":
 			command[i] = id
-		case strings.HasSuffix(word, "/d1"):
-			command[i] = filepath.Join(c.data, id)
+		case strings.HasPrefix(word, filepath.Join(c.data, "d1")):
+			command[i] = filepath.Join(c.data, id) + strings.TrimPrefix(word, filepath.Join(c.data, "d1"))
 		case strings.HasPrefix(word, "host="), strings.HasPrefix(word, "zone="):
 			command[i] = word[:len("host=")] + id
 		}

@@ -32,7 +32,7 @@ func newPackageFiles(*app) *cobra.Command {
 					return settingsFile(out, root, "server", map[string]string{"etcd-endpoints": "http://127.0.0.1:2379"})
 				},
 				"etc/agent.yaml": func(out *bytes.Buffer) error {
-					return settingsFile(out, root, "agent", map[string]string{"dir": "/var/lib/graven"})
+					return settingsFile(out, root, "agent", map[string]string{"dir": "/var/lib/graven", "store-dir": "/var/lib/graven/store"})
 				},
 			} {
 				var out bytes.Buffer

@@ -110,7 +110,7 @@ func (a *app) recoverLog(ctx context.Context, name string, fl recoverFlags) erro
 	}
 	if l.Volume != "" {
 		return withHint(fmt.Errorf("log %s belongs to volume %s, whose gateway recovers it when it opens the volume", l.Name, l.Volume),
-			"run `graven volume serve %s`; records of a volume's log can't be given up, because the store may depend on them", l.Volume)
+			"run `graven volume serve %s`; if too many replicas are lost for good, `graven volume recover %s`", l.Volume, l.Volume)
 	}
 	r := &recovery{app: a, recoverFlags: fl, api: api, log: l.Name}
 	r.names.addLog(&l)

@@ -57,8 +57,8 @@ func TestReleasedData(t *testing.T) {
 			for i := range 4 {
 				must(t, "pool", "check", filepath.Join(r.dir, "data", fmt.Sprint("d", i+1)))
 			}
-			if release == lastRelease {
-				r.goBack(logs)
+			if release == lastRelease || release == firstVolumes {
+				r.goBack(release, logs)
 			}
 		})
 	}

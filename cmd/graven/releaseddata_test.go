@@ -232,8 +232,8 @@ func (r *released) writeVolume() {
 	compare(r.t, r.disk(v), want)
 }
 
-// goBack lets the last release read all logs and volumes.
-func (r *released) goBack(logs []string) {
+// goBack lets the release that has written everything read all logs and volumes.
+func (r *released) goBack(release string, logs []string) {
 	r.t.Helper()
 	read := func(program string) (all []string) {
 		r.program = program
@@ -249,7 +249,7 @@ func (r *released) goBack(logs []string) {
 		return all
 	}
 	want := read(r.program)
-	if got := read(releasedProgram(r.t, lastRelease)); !slices.Equal(got, want) {
+	if got := read(releasedProgram(r.t, release)); !slices.Equal(got, want) {
 		r.t.Errorf("after the downgrade:\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }

@@ -79,7 +79,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%s", err) })
 	root.AddCommand(
 		newDev(a), newServer(a), newAgent(a),
-		newDaemon(a), newPlace(a), newVolume(a), newLog(a), newKey(a), newPool(a), newOperator(a), newCA(a), newToken(a),
+		newDaemon(a), newPlace(a), newVolume(a), newLog(a), newKey(a), newPool(a), newStoreCommand(a), newOperator(a), newCA(a), newToken(a),
 		newStatus(a), newDoctor(a), newWatch(a), newEvents(a), newBench(a), newVersion(a), newPackageFiles(a),
 	)
 	readDecimal(root)
@@ -88,6 +88,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
+	keepAtSigns(root)
 	return root
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,8 +15,9 @@ func newStatus(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of the cluster",
 		Long: `Show the state of the cluster. The exit status is 1 if the server is not ready,
-or if a log is unavailable: too few replicas have its acknowledged records.
-Other alarms do not change the exit status.`,
+if a log is unavailable (too few replicas have its acknowledged records), or if
+a volume is (none of its complete copies can be read). Other alarms do not
+change the exit status.`,
 		Example: `  graven status`,
 		Args:    exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,7 +38,7 @@ Other alarms do not change the exit status.`,
 	}
 }
 
-// serves returns an error if the server or a log is unavailable.
+// serves returns an error if the server, a log or a volume is unavailable.
 func serves(s *openapi.Status) error {
 	switch n := s.Logs.Unavailable; {
 	case !s.Ready:
@@ -45,6 +47,9 @@ func serves(s *openapi.Status) error {
 		return errors.New("a log is unavailable")
 	case n > 1:
 		return fmt.Errorf("%d logs are unavailable", n)
+	}
+	if slices.ContainsFunc(s.Alarms, func(al openapi.Alarm) bool { return al.Kind == openapi.AlarmVolumeUnavailable }) {
+		return errors.New("a volume is unavailable")
 	}
 	return nil
 }

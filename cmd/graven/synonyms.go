@@ -8,18 +8,23 @@ import (
 
 // synonyms are what other programs call our commands; read-only.
 var synonyms = map[string][]string{
-	"append":  {"put", "write"},
-	"create":  {"add", "make", "new"},
-	"daemon":  {"agents", "daemons", "host", "hosts", "node", "nodes"},
-	"doctor":  {"check", "diagnose"},
-	"log":     {"logs"},
-	"ls":      {"get", "list"},
-	"read":    {"cat"},
-	"rm":      {"del", "delete", "destroy", "remove"},
-	"show":    {"describe", "get", "info", "inspect"},
-	"status":  {"health", "info"},
-	"volume":  {"disk", "disks", "volumes"},
-	"version": {"about"},
+	"append":   {"put", "write"},
+	"create":   {"add", "make", "new"},
+	"daemon":   {"agents", "daemons", "host", "hosts", "node", "nodes"},
+	"doctor":   {"check", "diagnose"},
+	"export":   {"backup", "dump", "export-diff"},
+	"import":   {"import-diff", "load"},
+	"log":      {"logs"},
+	"ls":       {"get", "list"},
+	"read":     {"cat"},
+	"resize":   {"extend", "grow", "shrink"},
+	"rm":       {"del", "delete", "destroy", "remove"},
+	"rollback": {"restore", "revert"},
+	"show":     {"describe", "get", "info", "inspect"},
+	"snapshot": {"snap", "snaps", "snapshots"},
+	"status":   {"health", "info"},
+	"volume":   {"disk", "disks", "volumes"},
+	"version":  {"about"},
 }
 
 // meant returns the commands that a user could have meant by an unknown word: one with a similar name, a

@@ -20,8 +20,11 @@ import (
 
 var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 takes one from the clock")
 
-// lastRelease is the commit of the release before this one.
-const lastRelease = "0bae252"
+// lastRelease is the commit of the release before this one, and firstVolumes of the last one that makes volumes of format version 1.
+const (
+	lastRelease  = "453564f"
+	firstVolumes = "0bae252"
+)
 
 // releasedProgram builds the program of a release, which is a commit of this repository.
 func releasedProgram(t *testing.T, release string) string {

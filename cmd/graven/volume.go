@@ -5,27 +5,29 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
 
 func newVolume(a *app) *cobra.Command {
 	return group("volume", "Create block volumes and serve them as disks", "",
-		newVolumeCreate(a), newVolumeServe(a), newVolumeLs(a), newVolumeShow(a), newVolumeSet(a), newVolumeUpgrade(a), newVolumeRm(a))
+		newVolumeCreate(a), newVolumeServe(a), newVolumeLs(a), newVolumeShow(a), newVolumeSet(a), newVolumeMove(a), newVolumeResize(a), newVolumeUpgrade(a), newSnapshot(a),
+		newVolumeExport(a), newVolumeImport(a), newVolumeCheck(a), newVolumeRecover(a), newVolumeRm(a))
 }
 
 func newVolumeCreate(a *app) *cobra.Command {
 	var r rules
-	var ack int32
-	var store string
+	var ack, minCopies int32
+	var store, from string
 	var bytes size
+	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	replicas := int32(3)
 	capacity := size(256 << 20)
 	cmd := &cobra.Command{
@@ -35,36 +37,62 @@ func newVolumeCreate(a *app) *cobra.Command {
 is acknowledged when an ack quorum of daemons has it in the volume's log. Later
 the gateway moves it to the store, which keeps everything else.
 
---store is a folder, or s3://BUCKET/PREFIX?endpoint=URL&region=REGION. Endpoint
-and region can also come from AWS_ENDPOINT_URL and AWS_REGION. The keys come
-from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials. A
-volume is as safe as its store: a folder on this host's disk is lost with it.`,
+Usually the store is two copies on the disks of different daemons (--store
+cluster://). It can also be a folder, or
+s3://BUCKET/PREFIX?endpoint=URL&region=REGION. Endpoint and region can also come
+from AWS_ENDPOINT_URL and AWS_REGION. The keys come from AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials. A volume is as safe as its store:
+a folder on this host's disk is lost with it.
+
+With --from, the volume is a clone: its disk begins as a snapshot, in the same
+store, and nothing is copied. It takes a moment, whatever the size. The snapshot
+and the other volume can be deleted first: the store keeps what the clone needs.
+This host must reach the store.
+
+--from also takes a disk image, or - for one on the standard input, and copies
+it to the new disk. Raw images, and what ` + "`graven volume export`" + ` has written, are
+read directly, others by qemu-img. The disk is as large as the image, unless
+--size makes it larger.`,
 		Example: `  graven volume create v1 --size 10GiB
   graven volume create v1 --size 1TiB --store s3://volumes
-  graven volume create v1 --size 1TiB --store /mnt/nfs/volumes`,
+  graven volume create v1 --size 1TiB --store /mnt/nfs/volumes
+  graven volume create v2 --from v1@monday
+  graven volume create v2 --from v1@monday --size 20GiB
+  graven volume create v3 --from debian-12.qcow2 --size 20GiB
+  xz -dc image.raw.xz | graven volume create v4 --from -`,
 		Args: exactly("NAME"),
 	}
 	f := cmd.Flags()
 	f.Var(&bytes, "size", "size of the disk, a multiple of 4KiB up to 16TiB")
-	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data (default the servers' --volume-store)")
+	f.StringVar(&from, "from", "", "begin the disk as `VOLUME@SNAPSHOT`, or as an image file; - for the standard input")
+	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
+	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: how many copies must have a write while no other host has room for one; 2 lets writes wait")
 	f.Int32Var(&replicas, "replicas", replicas, "number of the log's replicas, 1 to 7, each on another daemon")
 	f.Int32Var(&ack, "ack", 0, "ack quorum: how many replicas must persist a write before it is acknowledged, from a majority (the default) to all")
 	f.Var(&capacity, "capacity", "size of the log's ring, 64MiB or more; the gateway needs as much memory")
 	formerFlag(f, "capacity", "log-capacity")
 	r.register(f)
+	fl.way.register(f, verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := r.check(); err != nil {
 			return err
 		}
+		if cmd.Flags().Changed("size") {
+			if err := checkVolumeSize("--size", bytes); err != nil {
+				return err
+			}
+		}
 		switch {
-		case !cmd.Flags().Changed("size"):
+		case from == "" && !cmd.Flags().Changed("size"):
 			return usagef("--size is missing, such as --size 10GiB")
-		case bytes < 4096 || bytes%4096 != 0 || bytes > 16<<40:
-			return usagef("--size is %s: must be a multiple of 4KiB, from 4KiB to 16TiB", humanSize(bytes))
+		case from != "" && !isImage(from) && store != "":
+			return usagef("--store can't be combined with --from: a clone is in the store of the other volume")
 		case replicas < 1:
 			return usagef("--replicas is %d: must be 1 to 7", replicas)
 		case capacity < minVolumeRing:
 			return usagef("--capacity is %s: must be 64MiB or more", humanSize(capacity))
+		case minCopies < 1 || minCopies > 2:
+			return usagef("--min-copies is %d: must be 1 or 2", minCopies)
 		case cmd.Flags().Changed("ack") && ack < 1:
 			return usagef("--ack is %d: must be at least a majority of the %d replicas", ack, replicas)
 		}
@@ -72,26 +100,64 @@ volume is as safe as its store: a folder on this host's disk is lost with it.`,
 		if err != nil {
 			return err
 		}
-		where, place, err := newStore(cmd.Context(), api, store)
-		if err != nil {
-			return err
+		req := openapi.CreateVolumeRequest{
+			Name: args[0], Replicas: replicas, AckQuorum: ack, LogCapacityBytes: int64(capacity), Placement: r.placement(),
+		}
+		var clone *cloning
+		var im *image
+		var place objects.Place
+		if isImage(from) {
+			if im, err = a.openImage(cmd.Context(), from, false, "graven volume create "+args[0]+" --from -"); err != nil {
+				return err
+			}
+			defer func() { _ = im.close() }() // it was only read
+			if bytes, err = im.newSize(bytes); err != nil {
+				return err
+			}
+		}
+		if from != "" && im == nil {
+			if clone, err = a.newCloning(cmd.Context(), fl, from, bytes); err != nil {
+				return err
+			}
+			req.From = clone.request()
+		} else {
+			var where openapi.VolumeStore
+			if where, place, err = newStore(cmd.Context(), api, store); err != nil {
+				return err
+			}
+			req.SizeBytes, req.Stores = int64(bytes), []openapi.VolumeStore{where}
+		}
+		if minCopies > 1 {
+			req.MinCopies = minCopies
 		}
 		key := uuid.NewString()
-		rsp, err := checked(api.CreateVolumeWithResponse(cmd.Context(), &openapi.CreateVolumeParams{IdempotencyKey: &key}, openapi.CreateVolumeRequest{
-			Name: args[0], SizeBytes: int64(bytes), Stores: []openapi.VolumeStore{where},
-			Replicas: replicas, AckQuorum: ack, LogCapacityBytes: int64(capacity), Placement: r.placement(),
-		}))
+		rsp, err := checked(api.CreateVolumeWithResponse(cmd.Context(), &openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
 		if err != nil {
 			return r.explain(volumeHint(err))
 		}
-		v, err := decoded[openapi.Volume](rsp.Body)
+		body := rsp.Body
+		v, err := decoded[openapi.Volume](body)
+		switch {
+		case err != nil:
+		case inCluster(&v) && len(v.Copies) == 0:
+			err = a.withoutCopies(cmd.Context(), api, &v)
+		case clone != nil:
+			body, err = clone.finish(cmd.Context(), &v)
+		case im != nil:
+			body, err = a.finishImage(cmd.Context(), api, fl.way, &v, im)
+		}
 		if err != nil {
 			return err
 		}
-		if err := a.show(rsp.Body, func(t *table) { volumeDetails(t, &v) }); err != nil {
+		if err := a.show(body, func(t *table) { volumeDetails(t, &v) }); err != nil {
 			return err
 		}
-		note(a.err, "\nThe store is %s.", storeText(place))
+		switch {
+		case inCluster(&v):
+			note(a.err, "\nThe store is %s.", copiesPlace(&v))
+		case clone == nil:
+			note(a.err, "\nThe store is %s.", storeText(place))
+		}
 		a.warnVolatile(cmd.Context(), api, r.media, v.Log.Replicas)
 		return nil
 	}
@@ -113,8 +179,11 @@ func newStore(ctx context.Context, api *openapi.ClientWithResponses, text string
 			text = rsp.JSON200.DefaultStore
 		}
 		if text == "" {
-			return none(usagef("--store is missing: name a folder or an S3 URL; the API servers have no --volume-store"))
+			return none(usagef("--store is missing: name a folder or an S3 URL; the API servers have no --volume-store, and there are no two hosts whose daemons offer a disk for volumes"))
 		}
+	}
+	if text == clusterStore {
+		return openapi.VolumeStore{StoreID: uuid.NewString(), URL: clusterStore}, objects.Place{}, nil
 	}
 	where, place, err := parseStore(text)
 	if err != nil {
@@ -169,7 +238,7 @@ func restoreMarker(ctx context.Context, api *openapi.ClientWithResponses, where 
 func storeText(p objects.Place) string {
 	switch p.Kind {
 	case objects.KindLocal:
-		return p.Text + ": if this host is lost, so is the volume.\nFor production, use S3 or a network file system"
+		return p.Text + ": if this host is lost, so is the volume.\nFor production, use the daemons' disks (--store cluster://), S3 or a network file system"
 	case objects.KindVolatile:
 		return p.Text + ": the volume does not survive a restart of this host"
 	case objects.KindUnproven:
@@ -227,7 +296,7 @@ func volumeRows(t *table, volumes []openapi.Volume) {
 		if v.Log.Writer != nil {
 			gateway = writerText(v.Log.Writer)
 		}
-		t.row(v.Name, v.State, humanSize(v.SizeBytes), used, unstored, v.Log.State, gateway, storeURLs(v))
+		t.row(v.Name, v.State, humanSize(v.SizeBytes), used, unstored, v.Log.State, gateway, placesText(v))
 	}
 }
 
@@ -235,7 +304,7 @@ func storeURLs(v *openapi.Volume) string {
 	text := ""
 	for i, st := range v.Stores {
 		if i > 0 {
-			text += ", "
+			text += ", moving to "
 		}
 		text += st.URL
 	}
@@ -245,7 +314,7 @@ func storeURLs(v *openapi.Volume) string {
 func newVolumeShow(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show NAME",
-		Short:   "Show one volume with its gateway, store and log",
+		Short:   "Show one volume with its gateway, log, and store or copies",
 		Example: `  graven volume show v1`,
 		Args:    exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -277,12 +346,36 @@ func volumeDetails(t *table, v *openapi.Volume) {
 	if w := v.Log.Writer; w != nil {
 		t.row("gateway", writerText(w)+", since "+t.stamp(w.Since))
 	}
+	if v.SnapshotCount > 0 {
+		t.row("snapshots", v.SnapshotCount)
+	}
+	if len(v.Clones) > 0 {
+		t.row("clones", cloneNames(v))
+	}
+	if c := v.ClonedFrom; c != nil {
+		text := snapshotName{c.Volume, c.Snapshot}.String()
+		if c.Retired != nil {
+			text += "; that volume was deleted, and the store keeps what its clones need"
+		}
+		t.row("cloned from", text)
+	}
 	t.row("store", storeURLs(v))
+	for _, f := range v.FormerStores {
+		if !f.Emptied {
+			t.row("still has objects", f.URL)
+		}
+	}
 	if r := v.Report; r != nil {
 		if r.StoredBytes > 0 {
 			t.row("stored", storedText(r))
 		}
 		t.row("not stored yet", unstoredText(r))
+		if r.UncopiedBytes > 0 {
+			t.row("not copied yet", uncopiedText(r))
+		}
+		if r.CopyError != "" {
+			t.row("copying's error", r.CopyError)
+		}
 		if r.FormatVersion == format.Version1 {
 			t.row("format", fmt.Sprintf("1; `graven volume upgrade %s` lets all unused space be freed", v.Name))
 		}
@@ -301,6 +394,7 @@ func volumeDetails(t *table, v *openapi.Volume) {
 	t.row("log", fmt.Sprintf("%s, %s, %s", v.Log.Name, v.Log.State, humanSize(v.Log.CapacityBytes)))
 	t.row("acknowledged by", fmt.Sprintf("%d of %d", v.Log.AckQuorum, len(members(&v.Log))))
 	replicaRows(t, &v.Log)
+	copyRows(t, v)
 }
 
 // storedText says what the store takes, and what of that is about to be deleted.
@@ -332,107 +426,12 @@ func volumeHint(err error) error {
 	return err
 }
 
-func newVolumeRm(a *app) *cobra.Command {
-	var yes, keep bool
-	cmd := &cobra.Command{
-		Use:   "rm NAME",
-		Short: "Delete a volume and its data",
-		Long: `Delete a volume, its log, and its objects in the store, for good. At a terminal,
-the command first asks for the volume's name. If it is interrupted, repeat it.`,
-		Example: `  graven volume rm v1
-  graven volume rm v1 --yes           # in a script
-  graven volume rm v1 --keep-objects  # if the store no longer exists`,
-		Args: exactly("NAME"),
-	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
-	cmd.Flags().BoolVar(&keep, "keep-objects", false, "leave the volume's objects in the store")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx := cmd.Context()
-		api, err := a.client()
-		if err != nil {
-			return err
-		}
-		v, err := findVolume(ctx, api, args[0])
-		if err != nil {
-			return err
-		}
-		if !yes {
-			if !isTerminal(a.in) {
-				return usagef("deleting a volume needs a confirmation: run the command at a terminal, or with --yes")
-			}
-			note(a.err, "This deletes the disk %s of %s with all its data.", v.Name, humanSize(v.SizeBytes))
-			if err := a.confirm(ctx, "volume's name", v.Name); err != nil {
-				return err
-			}
-		}
-		if err := a.deleteVolume(ctx, api, &v, keep); err != nil {
-			return volumeHint(err)
-		}
-		return a.showRemoved("volume", args[0])
-	}
-	return cmd
-}
-
 func findVolume(ctx context.Context, api *openapi.ClientWithResponses, name string) (openapi.Volume, error) {
 	rsp, err := checked(api.GetVolumeWithResponse(ctx, name))
 	if err != nil {
 		return openapi.Volume{}, volumeHint(err)
 	}
 	return decoded[openapi.Volume](rsp.Body)
-}
-
-// deleteVolume ends the volume's use, removes its objects, and deletes it.
-func (a *app) deleteVolume(ctx context.Context, api *openapi.ClientWithResponses, v *openapi.Volume, keep bool) error {
-	var store objects.Store
-	if !keep {
-		var err error
-		if store, err = openStore(ctx, v); err != nil {
-			return withHint(err, "nothing was deleted; if the store has moved, `graven volume set %s --store` says where it is; add --keep-objects only if its data are gone", v.Name)
-		}
-		defer store.Close()
-	}
-	if _, err := checked(api.DeleteVolumeWithResponse(ctx, v.VolumeID, nil)); err != nil {
-		return err
-	}
-	if !keep {
-		err := a.removeObjects(ctx, store, v.VolumeID)
-		if kept := (*objects.KeptError)(nil); errors.As(err, &kept) {
-			note(a.err, "note: %v", err)
-		} else if err != nil {
-			return withHint(err, "repeat the command: the volume can't be used any more, but its objects are not all removed")
-		}
-	}
-	_, err := checked(api.DeleteVolumeWithResponse(ctx, v.VolumeID, &openapi.DeleteVolumeParams{Emptied: true}))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return nil
-	}
-	return err
-}
-
-func (a *app) removeObjects(ctx context.Context, store objects.Store, id string) error {
-	var removed atomic.Uint64
-	stop := a.showWhile(func() string { return count(removed.Load(), "object") + " removed" })
-	defer stop()
-	return objects.RemoveAll(ctx, store, id, func() { removed.Add(1) })
-}
-
-// openStore opens the store that the volume's record names.
-func openStore(ctx context.Context, v *openapi.Volume) (objects.Store, error) {
-	if len(v.Stores) != 1 {
-		return nil, fmt.Errorf("volume %s has %d stores, and this version knows only one", v.Name, len(v.Stores))
-	}
-	where, err := objects.ParseLocation(v.Stores[0].URL)
-	if err == nil {
-		where, err = where.Complete(os.Getenv)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the store of volume %s: %w", v.Name, err)
-	}
-	store, err := objects.Open(ctx, where, v.Stores[0].StoreID)
-	if errors.Is(err, objects.ErrNoStore) && objects.Restore(ctx, where, v.Stores[0].StoreID, v.VolumeID) == nil {
-		store, err = objects.Open(ctx, where, v.Stores[0].StoreID)
-	}
-	return store, storeFailed(err)
 }
 
 // volumeLine is a volume as a line.

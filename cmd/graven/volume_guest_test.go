@@ -78,13 +78,16 @@ func (g *guest) send(command string) {
 	}
 }
 
+// guestPatience is longer than patience: the guest's CPU is emulated, and beside other tests it takes more than a minute to boot.
+const guestPatience = 5 * patience
+
 var exited = regexp.MustCompile(`(?m)^exit (\d+)\n`)
 
 // answer returns the output and the exit status of the oldest command that runs.
 func (g *guest) answer() (string, int) {
 	g.t.Helper()
 	var at []int
-	eventually(g.t, func() string { return "the guest does not answer: " + g.qemu.stdout()[g.read:] + g.qemu.stderr() }, func() bool {
+	eventuallyWithin(g.t, guestPatience, func() string { return "the guest does not answer: " + g.qemu.stdout()[g.read:] + g.qemu.stderr() }, func() bool {
 		at = exited.FindStringSubmatchIndex(g.qemu.stdout()[g.read:])
 		return at != nil
 	})
@@ -117,7 +120,8 @@ const fileWriter = `while [ ! -e /tmp/stop ]; do
   cp /disk/$i /disk/deleted && sync && rm /disk/deleted && { [ $((i % 8)) != 0 ] || fstrim /disk; } || exit 1;
 done; echo stopped >/tmp/stop`
 
-// A guest's file system goes on when its disk's gateway, a daemon, or everything is killed and started again.
+// A guest's file system goes on when its disk's gateway, a daemon, or everything is killed and started again. A snapshot that
+// was taken meanwhile has the files of its moment.
 func TestVolumeUnderGuest(t *testing.T) {
 	skipShort(t)
 	initramfs := packGuest(t)
@@ -161,6 +165,9 @@ func (h *volumeHost) guestSurvives(initramfs string) {
 			func() bool { return files() >= want })
 	}
 	more(8)
+	g.must("cp /tmp/sums /disk/sums && sync")
+	must(t, "volume", "snapshot", "create", "v1@s", "--api", h.api)
+	later := files() + 2 // the writer may have begun the one before
 	for range 2 {
 		h.killGateway()
 		h.serve()
@@ -172,6 +179,7 @@ func (h *volumeHost) guestSurvives(initramfs string) {
 	h.startEverything()
 	more(5)
 	g.must("touch /tmp/stop; while [ ! -s /tmp/stop ]; do sleep 0.1; done")
+	h.cloneHas(initramfs, later)
 	g.must("echo 3 >/proc/sys/vm/drop_caches; sha1sum -c -s /tmp/sums")
 	t.Logf("%d files", files())
 	g.must("umount /disk && e2fsck -fn /dev/vda")
@@ -181,6 +189,30 @@ func (h *volumeHost) guestSurvives(initramfs string) {
 	if out, err := exec.Command("/usr/sbin/e2fsck", "-fn", h.copyDisk()).CombinedOutput(); err != nil {
 		t.Errorf("e2fsck on the host: %v\n%s", err, out)
 	}
+}
+
+// cloneHas boots a guest with a clone of v1@s, which has the files in /disk/sums and not yet the file later. Then it makes a new
+// file system there, which must not change v1.
+func (h *volumeHost) cloneHas(initramfs string, later int) {
+	t := h.t
+	t.Helper()
+	must(t, "volume", "create", "v2", "--from", "v1@s", "--capacity", "64MiB", "--api", h.api)
+	clone := &volumeHost{cluster: h.cluster, t: t, name: "v2", socket: filepath.Join(t.TempDir(), "v2")}
+	clone.serve()
+	g := clone.boot(initramfs)
+	g.send(fmt.Sprintf("mount /dev/vda /disk && wc -l </disk/sums && sha1sum -c -s /disk/sums && [ ! -e /disk/%d ]", later))
+	clone.killGateway()
+	clone.restartAgent()
+	clone.serve()
+	out, status := g.answer()
+	if status != 0 {
+		t.Fatalf("the clone does not have the files of the snapshot: %s%s", out, g.must("ls -l /disk; dmesg | tail"))
+	}
+	t.Logf("%s files in the clone", strings.TrimSpace(out))
+	g.must("umount /disk && e2fsck -fn /dev/vda")
+	g.must("mkfs.ext4 -q /dev/vda && mount /dev/vda /disk && fstrim /disk && umount /disk && e2fsck -fn /dev/vda")
+	g.kill()
+	clone.killGateway()
 }
 
 // commitModes are the ways in which SQLite makes a commit durable. With DELETE, synchronous=FULL does not: it leaves the

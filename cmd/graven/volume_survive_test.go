@@ -25,6 +25,7 @@ import (
 type volumeHost struct {
 	*cluster
 	t       *testing.T
+	name    string
 	socket  string
 	gateway *process
 	agent1  *process          // d1, once it was started again
@@ -34,7 +35,7 @@ type volumeHost struct {
 
 func newVolumeHost(t *testing.T, size string, create ...string) *volumeHost {
 	t.Helper()
-	h := &volumeHost{cluster: volumeCluster(t), t: t, socket: filepath.Join(t.TempDir(), "v1")}
+	h := &volumeHost{cluster: volumeCluster(t), t: t, name: "v1", socket: filepath.Join(t.TempDir(), "v1")}
 	must(t, append([]string{"volume", "create", "v1", "--size", size, "--log-capacity", "64MiB", "--api", h.api}, create...)...)
 	h.serve()
 	return h
@@ -42,7 +43,7 @@ func newVolumeHost(t *testing.T, size string, create ...string) *volumeHost {
 
 func (h *volumeHost) serve() {
 	h.t.Helper()
-	h.gateway = start(h.t, nil, "volume", "serve", "v1", "--api", h.api, "--socket", h.socket)
+	h.gateway = start(h.t, nil, "volume", "serve", h.name, "--api", h.api, "--socket", h.socket)
 	h.qemu = h.gateway.await(h.t, `(?s)QEMU +(-blockdev .*?-device \S+)\n`)[1]
 }
 

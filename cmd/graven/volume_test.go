@@ -84,12 +84,36 @@ func (c *cluster) volume(name string) openapi.Volume {
 	return v
 }
 
+// hasNoCopies checks that no volume has a copy on record.
+func (c *cluster) hasNoCopies() {
+	c.t.Helper()
+	list, err := decoded[openapi.DaemonList]([]byte(must(c.t, "daemon", "ls", "--api", c.api, "-o", "json")))
+	if err != nil || len(list.Items) != 3 {
+		c.t.Fatalf("%d daemons, %v", len(list.Items), err)
+	}
+	for _, d := range list.Items {
+		if d.Store == nil || d.Store.VolumeCount != 0 {
+			c.t.Fatalf("%s still has copies: %+v", d.DaemonID, d.Store)
+		}
+	}
+}
+
+// awaitNoCopies waits until the agents have removed all copies of volumes from their disks.
+func (c *cluster) awaitNoCopies() {
+	c.t.Helper()
+	var left []string
+	eventually(c.t, func() string { return "the disks still have " + strings.Join(left, ", ") }, func() bool {
+		left, _ = filepath.Glob(filepath.Join(c.data, "d*", "store", "copies", "*"))
+		return len(left) == 0
+	})
+}
+
 // A disk from its creation to its removal, with other people's tools, a crash of its gateway, and a second gateway.
 func TestVolume(t *testing.T) {
 	skipShort(t)
 	c := volumeCluster(t)
 	create := []string{"volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--api", c.api}
-	if out := must(t, create...); !strings.Contains(out, "idle") || !strings.Contains(out, "file://") {
+	if out := must(t, create...); !strings.Contains(out, "idle") || !strings.Contains(out, "cluster") {
 		t.Errorf("create: %s", out)
 	}
 	if _, errs, status := graven(t, nil, create...); status != 1 || !strings.Contains(errs, "volume v1: name is taken") {
@@ -138,10 +162,7 @@ func TestVolume(t *testing.T) {
 		t.Errorf("remove without confirmation: %d, %s", status, errs)
 	}
 	must(t, "volume", "rm", "v1", "--yes", "--api", c.api)
-	left, err := os.ReadDir(filepath.Join(c.data, "volumes"))
-	if err != nil || len(left) != 1 {
-		t.Errorf("the store still has %v, %v", left, err)
-	}
+	c.awaitNoCopies()
 	if out := must(t, "volume", "ls", "--api", c.api); strings.Contains(out, "v1") {
 		t.Errorf("removed, and listed: %s", out)
 	}

@@ -23,10 +23,7 @@ var (
 // Parts of a cluster are killed, or hang, while clients use a volume. After each fault, all that was written is compared. The
 // clients' requests say in each word who wrote it.
 func TestVolumeTorture(t *testing.T) {
-	skipShort(t)
-	if *guestKernel == "" {
-		t.Skip("it takes more than a minute: see `make guesttest`")
-	}
+	skipUnasked(t)
 	seed := *tortureSeed
 	if seed == 0 {
 		seed = uint64(time.Now().UnixNano())
@@ -48,6 +45,7 @@ func TestVolumeTorture(t *testing.T) {
 		{"a gateway hangs, and another takes over", h.takeOver},
 		{"clients are killed", h.killClients},
 		{"a checkpoint is made", h.checkpoint},
+		{"the volume is moved to another folder, and its gateway killed", h.moveAway},
 	}
 	var order []int
 	begun := time.Now()
@@ -66,15 +64,25 @@ func TestVolumeTorture(t *testing.T) {
 	checkDamaged()
 }
 
+// skipUnasked skips a test that takes minutes, unless it runs beside those of guests.
+func skipUnasked(t *testing.T) {
+	t.Helper()
+	skipShort(t)
+	if *guestKernel == "" {
+		t.Skip("it takes more than a minute: see `make guesttest`")
+	}
+}
+
 // torture is a site with a volume under load.
 type torture struct {
 	*site
 	*diskLoad
 	random  *rand.Rand
-	filled  sectors // the end of the disk, which is written in order, and by no client of the load
-	store   string  // folder
-	sockets string  // folder
-	program string  // that is the gateway
+	filled  sectors  // the end of the disk, which is written in order, and by no client of the load
+	store   string   // folder
+	sockets string   // folder
+	program string   // that is the gateway
+	flags   []string // of the gateway
 	gateway *process
 	turns   int // of gateways that took over
 }
@@ -91,10 +99,17 @@ func newTorture(t *testing.T, random *rand.Rand) *torture {
 	return s.newVolumeLoad("graven", 5, random)
 }
 
-// newVolumeLoad creates a volume and starts its gateway, which is the given program, and clients.
+// newVolumeLoad creates a volume whose store is a folder, and starts its gateway, which is the given program, and clients.
 func (s *site) newVolumeLoad(program string, clients int, random *rand.Rand) *torture {
 	s.t.Helper()
 	h := &torture{site: s, program: program, random: random, store: s.t.TempDir(), sockets: s.t.TempDir()}
+	h.begin(clients, "--store", h.store)
+	return h
+}
+
+// begin creates the volume with more flags, and starts its gateway and clients.
+func (h *torture) begin(clients int, create ...string) {
+	h.t.Helper()
 	const size, quarter = 4 << 30 / sector, 1 << 30 / sector
 	h.filled = sectors{size - 40<<20/sector, size}
 	h.diskLoad = &diskLoad{diskModel: newDiskModel(size), socket: filepath.Join(h.sockets, "0")}
@@ -102,11 +117,10 @@ func (s *site) newVolumeLoad(program string, clients int, random *rand.Rand) *to
 		first := uint64(i) * quarter
 		h.areas = append(h.areas, sectors{first, first + mib<<20/sector})
 	}
-	h.graven("volume", "create", "v1", "--size", fmt.Sprint(size*sector), "--capacity", "64MiB", "--store", h.store)
+	h.graven(append([]string{"volume", "create", "v1", "--size", fmt.Sprint(size * sector), "--capacity", "64MiB"}, create...)...)
 	h.serve()
-	h.start(clients, random)
-	s.t.Cleanup(h.stop)
-	return h
+	h.start(clients, h.random)
+	h.t.Cleanup(h.stop)
 }
 
 // more returns when the clients have done more.
@@ -149,7 +163,7 @@ const leased = "wait until its lease expires"
 
 func (h *torture) openGateway(args ...string) {
 	h.t.Helper()
-	h.gateway = startProgram(h.t, nil, h.program, append([]string{"volume", "serve", "v1", "--api", h.api, "--socket", h.socket, "--log-level", "warn"}, args...)...)
+	h.gateway = startProgram(h.t, nil, h.program, append([]string{"volume", "serve", "v1", "--api", h.api, "--socket", h.socket, "--log-level", "warn"}, slices.Concat(h.flags, args)...)...)
 }
 
 // serve starts gateways until one opens the volume, as a service manager does: if one was killed in the moment in which it got the

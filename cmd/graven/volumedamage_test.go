@@ -56,7 +56,7 @@ func (c *cluster) writeWithCheckpoint(t *testing.T, name string, p []byte) {
 	reach, err := a.reach(way{via: string(verbs.TCP)})
 	check(err)
 	v := c.volume(name)
-	store, err := openStore(ctx, &v)
+	store, err := a.openStore(ctx, client.API(), &v)
 	check(err)
 	defer store.Close()
 	quiet := slog.New(slog.DiscardHandler)
@@ -147,7 +147,7 @@ func TestVolumeCannotBeOpened(t *testing.T) {
 		_, said, _ := strings.Cut(errs, "error: ")
 		line, hint, _ := strings.Cut(said, "\nhint: ")
 		if status != 1 || strings.Contains(line, "\n") || !strings.Contains(line, name) ||
-			!strings.Contains(hint, "backup") || !strings.Contains(hint, file) || !strings.Contains(hint, "don't delete") {
+			!strings.Contains(hint, "backup") || !strings.Contains(hint, file) || !strings.Contains(hint, "graven volume recover v1") {
 			t.Errorf("%s: exit status %d\n%s", one.what, status, errs)
 		}
 		alarm := func() string {

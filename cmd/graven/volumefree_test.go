@@ -52,10 +52,10 @@ func TestVolumeFreesSpace(t *testing.T) {
 	}
 }
 
-// A volume of the last release can be served by both releases until it is upgraded, which needs it for itself.
+// A volume of format version 1 can be served by both releases until it is upgraded, which needs it for itself.
 func TestVolumeUpgrade(t *testing.T) {
 	skipShort(t)
-	old := releasedProgram(t, lastRelease)
+	old := releasedProgram(t, firstVolumes)
 	c := volumeCluster(t)
 	store, socket := t.TempDir(), filepath.Join(t.TempDir(), "v1")
 	must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.api)
@@ -84,7 +84,7 @@ func TestVolumeUpgrade(t *testing.T) {
 	}
 	p := startProgram(t, nil, old, "volume", "serve", "v1", "--api", c.api, "--socket", socket)
 	if status := p.exit(t); status != 1 || !strings.Contains(p.stderr(), "newer version") {
-		t.Errorf("the last release serves an upgraded volume: %d, %s", status, p.stderr())
+		t.Errorf("the older release serves an upgraded volume: %d, %s", status, p.stderr())
 	}
 	s = c.serveVolumeAt(t, "v1", socket)
 	s.must(check...)
@@ -103,4 +103,21 @@ func TestVolumeInSmallStore(t *testing.T) {
 	}
 	s.must("read -P 12 0 20M", "discard 0 512M", "write -P 7 0 20M", "read -P 7 0 20M")
 	s.stop()
+}
+
+// A gateway that is stopped while its store is full stores what the log has, too: objects that only an older checkpoint needed go once the
+// control plane has the newer one on record.
+func TestStopWithFullStore(t *testing.T) {
+	skipShort(t)
+	store := disk.Ext4(t, 100<<20)
+	c := volumeCluster(t)
+	must(t, "volume", "create", "v1", "--size", "512MiB", "--capacity", "64MiB", "--store", store, "--api", c.api)
+	s := c.serveVolume(t, "v1")
+	for i := range 5 {
+		s.must(fmt.Sprintf("write -P %d 0 20M", i+1))
+	}
+	s.stop()
+	if left := c.volume("v1").Report.UnstoredBytes; left > 0 {
+		t.Errorf("%d bytes are not stored; the gateway wrote\n%s", left, s.gateway.stderr())
+	}
 }

@@ -27,6 +27,8 @@ type socketLock struct {
 	last   gatewayRecord
 }
 
+var errSocketInUse = errors.New("another `graven volume serve`")
+
 type gatewayRecord struct {
 	VolumeID string `json:"volume_id,omitempty"`
 	WriterID string `json:"writer_id,omitempty"`
@@ -85,7 +87,7 @@ func lockSocket(path string, usual bool) (*socketLock, error) {
 		err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	}
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		return nil, errors.Join(withHint(fmt.Errorf("another `graven volume serve` (process %d) uses the socket %s", l.last.PID, path),
+		return nil, errors.Join(withHint(fmt.Errorf("%w (process %d) uses the socket %s", errSocketInUse, l.last.PID, path),
 			"stop it, or choose another socket with --socket"), file.Close())
 	}
 	if err != nil {

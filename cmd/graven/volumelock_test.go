@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -79,5 +80,31 @@ func TestSocketPathTooLong(t *testing.T) {
 	}
 	if err == nil || !strings.Contains(err.Error(), "has 119 bytes, and the path of a socket can have 107: name a shorter one with --socket") {
 		t.Errorf("%v", err)
+	}
+}
+
+// A command that only changes a volume does not need the usual socket, which another cluster's volume of this name may have.
+func TestSocketInUse(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "v1")
+	other := gateway{serveFlags: serveFlags{socket: path}}
+	release, err := other.lockPlace()
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := gateway{serveFlags: serveFlags{socket: path}}
+	if _, err := g.lockPlace(); err == nil || !strings.Contains(err.Error(), "uses the socket "+path) {
+		t.Errorf("another gateway: %v", err)
+	}
+	g.brief = true
+	end, err := g.lockPlace()
+	if err != nil || g.lock.socket == path {
+		t.Fatalf("a command: %v, %+v", err, g.lock)
+	}
+	if err := errors.Join(end(), release()); err != nil {
+		t.Error(err)
+	}
+	if _, err := os.Stat(filepath.Dir(g.lock.socket)); !os.IsNotExist(err) {
+		t.Errorf("its folder is left: %v", err)
 	}
 }

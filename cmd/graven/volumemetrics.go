@@ -6,14 +6,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/mirror"
 )
 
 // volumeMetrics are the metrics of a volume's gateway.
 type volumeMetrics struct {
-	stats                                                                func() volume.Stats // set once the volume is open
+	stats                                                                func() volume.Stats    // set once the volume is open
+	copying                                                              func() mirror.Progress // set once the volume is open
 	seconds                                                              *prometheus.HistogramVec
 	parts, bytes, errors                                                 *prometheus.CounterVec
 	used, stored, freeing, unstored, behind, fill, rate, failing, damage *prometheus.Desc
+	uncopied, uncopiedTime                                               *prometheus.Desc
 }
 
 func newVolumeMetrics(name string) *volumeMetrics {
@@ -41,6 +44,9 @@ func newVolumeMetrics(name string) *volumeMetrics {
 		rate:     gauge("store_rate_bytes", "Bytes of the log that are stored in a second, while there are any."),
 		failing:  gauge("store_failing", "1 while requests to the store fail."),
 		damage:   gauge("damaged_objects", "Objects in the store that were found to be damaged or missing."),
+
+		uncopied:     gauge("uncopied_bytes", "What is still to be copied: to a copy on the daemons' disks, or to the store to which the volume is being moved."),
+		uncopiedTime: gauge("uncopied_seconds", "How long that will take; 0 while it is not known."),
 	}
 }
 
@@ -71,7 +77,7 @@ func (m *volumeMetrics) Describe(c chan<- *prometheus.Desc) {
 	for _, v := range m.counters() {
 		v.Describe(c)
 	}
-	for _, d := range []*prometheus.Desc{m.used, m.stored, m.freeing, m.unstored, m.behind, m.fill, m.rate, m.failing, m.damage} {
+	for _, d := range []*prometheus.Desc{m.used, m.stored, m.freeing, m.unstored, m.behind, m.fill, m.rate, m.failing, m.damage, m.uncopied, m.uncopiedTime} {
 		c <- d
 	}
 }
@@ -89,10 +95,11 @@ func (m *volumeMetrics) Collect(c chan<- prometheus.Metric) {
 	if s.StoreError != nil {
 		failing = 1
 	}
-	for _, g := range []struct {
+	type gauge struct {
 		desc  *prometheus.Desc
 		value float64
-	}{
+	}
+	all := []gauge{
 		{m.used, float64(s.Used)},
 		{m.stored, float64(s.Stored)},
 		{m.freeing, float64(s.Freeing)},
@@ -102,7 +109,12 @@ func (m *volumeMetrics) Collect(c chan<- prometheus.Metric) {
 		{m.rate, s.Rate},
 		{m.failing, failing},
 		{m.damage, float64(len(s.Damaged))},
-	} {
+	}
+	if m.copying != nil {
+		p := m.copying()
+		all = append(all, gauge{m.uncopied, float64(p.Bytes)}, gauge{m.uncopiedTime, p.Left.Seconds()})
+	}
+	for _, g := range all {
 		c <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value)
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -21,7 +22,8 @@ func newVolumeSet(a *app) *cobra.Command {
 --store is another address or path of its store, after the store was moved there
 with all its objects. The command checks that it is the same store. A gateway
 that serves the volume uses the new place from its next start on. To copy a
-store, stop the gateway first.
+store, stop the gateway first. To have a gateway copy a volume to another store,
+use ` + "`graven volume move`" + `.
 
 --owner and --group are the client and the groups that may serve, change and
 delete the volume. Only its owner and admins may change them.`,
@@ -73,17 +75,18 @@ delete the volume. Only its owner and admins may change them.`,
 
 // moveStore records the place to which the volume's store has moved.
 func (a *app) moveStore(ctx context.Context, api *openapi.ClientWithResponses, v *openapi.Volume, store string) error {
-	where, _, err := parseStore(store)
-	if err != nil {
-		return err
+	if inCluster(v) && store == clusterStore {
+		return fmt.Errorf("volume %s is on the daemons' disks: its gateway moves it when they are drained or lost", v.Name)
 	}
-	moved := openapi.VolumeStore{StoreID: v.Stores[0].StoreID, URL: where.String()}
-	there, err := objects.Open(ctx, where, moved.StoreID)
-	if err != nil {
-		return withHint(fmt.Errorf("the store of volume %s is not there: %w", v.Name, err), "copy all of the store, with its marker, before you set its place")
-	}
-	if err := there.Close(); err != nil {
-		return err
+	moved := openapi.VolumeStore{StoreID: v.VolumeID, URL: clusterStore} // as `volume move` names it
+	if store != clusterStore {
+		where, _, err := parseStore(store)
+		if err != nil {
+			return err
+		}
+		if moved, err = findStore(ctx, v, where); err != nil {
+			return err
+		}
 	}
 	if _, err := checked(api.MoveVolumeStoreWithResponse(ctx, v.VolumeID, nil, moved)); openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return withHint(err, "if the volume is still there, the API server is too old for this command: upgrade it")
@@ -95,4 +98,35 @@ func (a *app) moveStore(ctx context.Context, api *openapi.ClientWithResponses, v
 	}
 	v.Stores = []openapi.VolumeStore{moved}
 	return nil
+}
+
+// findStore returns the volume's store at a location. It is another store than the record has if the volume was moved there before etcd was restored to an earlier
+// state. Then objects of the volume are there.
+func findStore(ctx context.Context, v *openapi.Volume, where objects.Location) (openapi.VolumeStore, error) {
+	at := openapi.VolumeStore{URL: where.String()}
+	var err error
+	for i := range v.Stores {
+		at.StoreID = v.Stores[i].StoreID
+		var there objects.Store
+		if there, err = objects.Open(ctx, where, at.StoreID); err == nil {
+			return at, there.Close()
+		}
+	}
+	missing := withHint(fmt.Errorf("the store of volume %s is not there: %w", v.Name, err), "copy all of the store, with its marker, before you set its place")
+	if !errors.Is(err, objects.ErrForeign) {
+		return at, missing
+	}
+	if at.StoreID, err = objects.Create(ctx, where); err != nil { // there is one, whose ID it returns
+		return at, err
+	}
+	there, err := objects.Open(ctx, where, at.StoreID)
+	if err != nil {
+		return at, err
+	}
+	found := errors.New("found")
+	err = there.List(ctx, v.VolumeID+"/", func(string, int64) error { return found })
+	if cerr := there.Close(); errors.Is(err, found) {
+		return at, cerr
+	}
+	return at, missing
 }

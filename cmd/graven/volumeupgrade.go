@@ -9,6 +9,9 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
+// newestFormat is the format that `volume upgrade` gives a volume.
+const newestFormat = format.Version2
+
 func newVolumeUpgrade(a *app) *cobra.Command {
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
@@ -30,15 +33,15 @@ meanwhile.`,
 		if err != nil {
 			return err
 		}
-		g := gateway{app: a, serveFlags: fl, log: log, upgrade: true}
+		g := gateway{app: a, serveFlags: fl, log: log, upgrade: true, brief: true}
 		return g.with(cmd.Context(), args[0], func(net.Listener, *volumeMetrics) error {
 			if err := g.close(cmd.Context()); err != nil {
 				return err
 			}
 			note(a.err, "Start the volume's gateway again.")
-			return a.showValue(map[string]any{"volume": g.record.Name, "format_version": format.Version2}, func(t *table) {
+			return a.showValue(map[string]any{"volume": g.record.Name, "format_version": newestFormat}, func(t *table) {
 				t.row("volume", g.record.Name)
-				t.row("format", format.Version2)
+				t.row("format", newestFormat)
 			})
 		})
 	}

@@ -80,7 +80,7 @@ func waitText(ctx context.Context, api *openapi.ClientWithResponses, log string,
 		return ""
 	}
 	if text := missingText(rsp.JSON200); text != "" {
-		return text + "; waiting for them (--timeout limits this; see `graven daemon ls` and, if they are lost for good, `graven log recover --help`)"
+		return text + "; waiting for them (" + lostText(rsp.JSON200) + ")"
 	}
 	return unwrittenText(rsp.JSON200)
 }
@@ -117,15 +117,35 @@ func writtenText(r *openapi.ReplicaSummary) string {
 	return fmt.Sprintf("%d%%", 100*(r.Bytes-r.UnwrittenBytes)/max(r.Bytes, 1))
 }
 
-// missingText names the unavailable daemons if there are too many of them; else it returns "".
-func missingText(l *openapi.Log) string {
-	var away []string
-	set := members(l)
-	for _, r := range set {
-		if r.DaemonState == openapi.DaemonDown || r.Missing || r.Lacks == openapi.LacksReach {
+// lostText says what to do about unavailable daemons.
+func lostText(l *openapi.Log) string {
+	const see = "see `graven daemon ls` and, if they are lost for good, "
+	switch {
+	case l.Volume == "":
+		return "--timeout limits this; " + see + "`graven log recover --help`"
+	case len(unavailable(l)) == len(members(l)):
+		return see + "`graven volume recover " + l.Volume + " --new-log`"
+	}
+	return see + "`graven volume recover " + l.Volume + "`"
+}
+
+// unavailable returns the daemons of the set whose replicas can't be used.
+func unavailable(l *openapi.Log) (away []string) {
+	for _, r := range members(l) {
+		if isAway(&r) {
 			away = append(away, r.DaemonID)
 		}
 	}
+	return away
+}
+
+func isAway(r *openapi.Replica) bool {
+	return r.DaemonState == openapi.DaemonDown || r.Missing || r.Lacks == openapi.LacksReach || r.Lacks == openapi.LacksDaemon
+}
+
+// missingText names the unavailable daemons if there are too many of them; else it returns "".
+func missingText(l *openapi.Log) string {
+	set, away := members(l), unavailable(l)
 	if here := len(set) - len(away); here >= int(l.AckQuorum) {
 		return ""
 	}

@@ -36,6 +36,21 @@ func Ext4On(t *testing.T, device string) string {
 	return mount(t, "ext4", map[string]string{"source": device})
 }
 
+// Ext4AfterPowerCut returns the folder of an ext4 file system as a power cut leaves it, with what its device has received. medium is the
+// file behind the device. Call [ShutDown] before, which ends the writing.
+func Ext4AfterPowerCut(t *testing.T, medium string) string {
+	t.Helper()
+	b, err := os.ReadFile(medium)
+	if err != nil {
+		t.Fatal(err)
+	}
+	device := Loop(t, filepath.Join(t.TempDir(), "disk"), int64(len(b)))
+	if err := os.WriteFile(device, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return mount(t, "ext4", map[string]string{"source": device})
+}
+
 // Loop creates a file of size bytes at path and returns a block device that is backed by it.
 func Loop(t *testing.T, path string, size int64) string {
 	t.Helper()

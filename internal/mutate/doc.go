@@ -5,6 +5,7 @@
 // [Build] applies the patches of a rule to copies of the source files and builds the tests of the
 // current folder with these. The source itself stays as it is. [Fit] says quickly which patches no
 // longer match the source.
+// [Notice] runs them without each rule, and fails if nothing is noticed.
 //
 // # What it assumes
 //
@@ -12,7 +13,7 @@
 //
 // # Concurrency
 //
-// Both functions may be called from any test.
+// All functions may be called from any test.
 //
 // # On the wire
 //

@@ -43,7 +43,7 @@ func NewListener(ln net.Listener, host rdmaio.Host, opts Options) (*Listener, er
 		return nil, err
 	}
 	if opts.TLS != nil {
-		opts.TLS = serverTLS(opts.TLS)
+		opts.TLS = ServerTLS(opts.TLS)
 	}
 	l := &Listener{ln: ln, host: host, opts: opts, conns: map[net.Conn]struct{}{}}
 	l.bufs.New = func() any { return new([maxBytes]byte) }

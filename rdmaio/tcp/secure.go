@@ -84,9 +84,9 @@ func (c secureConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// serverTLS returns a listener's configuration: TLS 1.3, and clients have to prove a key,
+// ServerTLS returns a listener's configuration: TLS 1.3, and clients have to prove a key,
 // whoever has signed its certificate.
-func serverTLS(base *tls.Config) *tls.Config {
+func ServerTLS(base *tls.Config) *tls.Config {
 	c := base.Clone()
 	c.MinVersion, c.ClientAuth, c.ClientCAs = tls.VersionTLS13, tls.RequireAnyClientCert, nil
 	c.VerifyPeerCertificate = nil
@@ -100,7 +100,7 @@ func serverTLS(base *tls.Config) *tls.Config {
 			}
 			chosen = chosen.Clone()
 			chosen.GetConfigForClient = nil
-			return serverTLS(chosen), nil
+			return ServerTLS(chosen), nil
 		}
 	}
 	return c
@@ -127,13 +127,20 @@ func (o *Options) dialTLS(daemon, addr string) (*tls.Config, error) {
 			return nil, err
 		}
 	}
+	cfg = key.Prove(cfg, host)
+	cfg.DynamicRecordSizingDisabled = true
+	return cfg, nil
+}
+
+// Prove returns the configuration for a connection to a host at which the client proves the key.
+func (k *Key) Prove(cfg *tls.Config, host string) *tls.Config {
 	cfg = cfg.Clone()
 	if cfg.ServerName == "" && !cfg.InsecureSkipVerify {
 		cfg.ServerName = host
 	}
-	cfg.MinVersion, cfg.DynamicRecordSizingDisabled = tls.VersionTLS13, true
-	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &key.cert, nil }
-	return cfg, nil
+	cfg.MinVersion = tls.VersionTLS13
+	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &k.cert, nil }
+	return cfg
 }
 
 // greetServer does the client's TLS handshake, for at most deadAfter.

@@ -5,19 +5,22 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/mirror"
 )
 
 // Times between reports.
 const (
 	troubleEvery    = 2 * time.Second  // how often the volume is asked whether something has gone wrong
-	checkpointEvery = 10 * time.Second // between reports that have only another checkpoint, or a store that has grown or shrunk much
+	checkpointEvery = 10 * time.Second // between reports that have only another checkpoint, progress of a copy, or a store that has grown or shrunk much
 	numbersEvery    = 30 * time.Second // between reports that have only other numbers
 	answerTime      = 10 * time.Second
 	muchBytes       = 16 << 20
@@ -37,6 +40,8 @@ type Gateway struct {
 
 // Reporter reports about a volume. Make it with New.
 type Reporter struct {
+	mu sync.Mutex // held during a report, so that no older one follows
+
 	api    API
 	g      Gateway
 	stats  func() volume.Stats
@@ -44,6 +49,8 @@ type Reporter struct {
 	last   openapi.ReportVolumeRequest
 	sent   time.Time
 	failed bool
+
+	copying func() mirror.Progress // nil without Copying
 
 	find  func(context.Context) (*openapi.Volume, error) // nil without Recorded
 	tell  func(checkpoint string)
@@ -62,6 +69,9 @@ func New(api API, g Gateway, stats func() volume.Stats, log *slog.Logger) *Repor
 func (r *Reporter) Recorded(find func(context.Context) (*openapi.Volume, error), tell func(checkpoint string)) {
 	r.find, r.tell = find, tell
 }
+
+// Copying has reports say what is being copied, to an incomplete copy or to another store, and how that goes.
+func (r *Reporter) Copying(progress func() mirror.Progress) { r.copying = progress }
 
 // confirm looks for the newest checkpoint that was reported on record, a while after the report.
 func (r *Reporter) confirm(ctx context.Context) {
@@ -84,7 +94,7 @@ func (r *Reporter) confirm(ctx context.Context) {
 
 // isNews reports whether a report should not wait for the next turn of the numbers.
 func (r *Reporter) isNews(now *openapi.ReportVolumeRequest) bool {
-	if now.StoreError != r.last.StoreError || now.Damage != r.last.Damage {
+	if now.StoreError != r.last.StoreError || now.Damage != r.last.Damage || now.CopyError != r.last.CopyError {
 		return true
 	}
 	other := now.Checkpoint != r.last.Checkpoint && time.Since(r.old) >= numbersEvery
@@ -92,7 +102,8 @@ func (r *Reporter) isNews(now *openapi.ReportVolumeRequest) bool {
 		return true
 	}
 	moved := max(now.StoredBytes, r.last.StoredBytes) - min(now.StoredBytes, r.last.StoredBytes)
-	return (other || moved > r.last.StoredBytes/8+muchBytes) && time.Since(r.sent) >= checkpointEvery
+	copied := now.UncopiedBytes != r.last.UncopiedBytes
+	return (other || copied || moved > r.last.StoredBytes/8+muchBytes) && time.Since(r.sent) >= checkpointEvery
 }
 
 // Run reports until ctx ends.
@@ -100,13 +111,7 @@ func (r *Reporter) Run(ctx context.Context) {
 	t := time.NewTicker(troubleEvery)
 	defer t.Stop()
 	for {
-		now := r.report()
-		r.confirm(ctx)
-		if r.isNews(&now) || time.Since(r.sent) >= numbersEvery && now != r.last {
-			if err := r.send(ctx, now); err != nil && ctx.Err() == nil && !r.failed {
-				r.log.Warn("the control plane did not take a report on the volume; retrying", "err", err)
-			}
-		}
+		r.turn(ctx)
 		select {
 		case <-t.C:
 		case <-ctx.Done():
@@ -115,8 +120,25 @@ func (r *Reporter) Run(ctx context.Context) {
 	}
 }
 
-// Last sends a final report, before the log is closed.
-func (r *Reporter) Last(ctx context.Context) error { return r.send(ctx, r.report()) }
+// turn reports if there is news.
+func (r *Reporter) turn(ctx context.Context) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.report()
+	r.confirm(ctx)
+	if r.isNews(&now) || time.Since(r.sent) >= numbersEvery && now != r.last {
+		if err := r.send(ctx, now); err != nil && ctx.Err() == nil && !r.failed {
+			r.log.Warn("the control plane did not take a report on the volume; retrying", "err", err)
+		}
+	}
+}
+
+// Now sends a report at once: before the log is closed, or when the newest checkpoint has to be on record.
+func (r *Reporter) Now(ctx context.Context) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.send(ctx, r.report())
+}
 
 func (r *Reporter) send(ctx context.Context, now openapi.ReportVolumeRequest) error {
 	err := r.g.send(ctx, r.api, now)
@@ -135,7 +157,7 @@ func (g *Gateway) request() openapi.ReportVolumeRequest {
 func (g *Gateway) send(ctx context.Context, api API, now openapi.ReportVolumeRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "freeing_bytes", "checkpoint", "format_version")
+	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "freeing_bytes", "checkpoint", "format_version", "uncopied_bytes", "uncopied_seconds", "copy_error")
 	rsp, err := api.ReportVolumeWithResponse(ctx, g.Volume, now)
 	if err == nil {
 		err = openapi.Check(rsp)
@@ -169,6 +191,13 @@ func (r *Reporter) report() openapi.ReportVolumeRequest {
 	out.FreeingBytes, out.Checkpoint, out.FormatVersion = int64(min(s.Freeing, s.Stored)), s.Checkpoint, int32(s.Version)
 	if s.Unstored > 0 {
 		out.UnstoredSeconds = seconds(s.UnstoredSince)
+	}
+	if r.copying != nil {
+		p := r.copying()
+		out.UncopiedBytes, out.UncopiedSeconds = p.Bytes, int64(math.Ceil(p.Left.Seconds()))
+		if p.Err != nil {
+			out.CopyError = clip(p.Err.Error())
+		}
 	}
 	if s.StoreError != nil {
 		out.StoreError = clip(s.StoreError.Error())

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/mirror"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -99,10 +100,29 @@ func TestReports(t *testing.T) {
 		a.Unlock()
 		cancel()
 		<-ended
-		if err := r.Last(t.Context()); err != nil || len(a.got) != 5 {
+		if err := r.Now(t.Context()); err != nil || len(a.got) != 5 {
 			t.Errorf("the last report: %v", err)
 		}
 	})
+}
+
+// The copying to an incomplete copy is reported while it goes on.
+func TestReportsOfCopying(t *testing.T) {
+	t.Parallel()
+	a := &api{}
+	r := New(a, Gateway{Volume: "v1"}, func() volume.Stats { return volume.Stats{} }, slog.New(slog.DiscardHandler))
+	r.Copying(func() mirror.Progress { return mirror.Progress{Bytes: 4096, Left: 1100 * time.Millisecond} })
+	if err := r.Now(t.Context()); err != nil || a.got[0].UncopiedBytes != 4096 || a.got[0].UncopiedSeconds != 2 {
+		t.Errorf("%v, %+v", err, a.got)
+	}
+	next := a.got[0]
+	next.UncopiedBytes--
+	if r.isNews(&next) {
+		t.Error("progress is reported at once")
+	}
+	if r.sent = time.Now().Add(-checkpointEvery); !r.isNews(&next) {
+		t.Error("progress waits for the next turn of the numbers")
+	}
 }
 
 // A checkpoint counts as recorded when the control plane shows it: servers of older releases take a report, and drop what they don't know.

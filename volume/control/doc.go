@@ -1,4 +1,4 @@
-// Package control tells the control plane how a volume's gateway is doing.
+// Package control tells the control plane how a volume's gateway is doing, and takes snapshots for the control plane's clients.
 //
 // # What it promises
 //
@@ -6,11 +6,14 @@
 // while if the numbers have changed. A control plane that can't be reached never disturbs the volume. [NotOpened] reports on a
 // volume that can't be opened; the control plane keeps that until a gateway has opened it.
 //
+// [Snapshots] always has one request open, with which a server hands it the next task: snapshots, the disk's size, and what clones need. Servers of a release without snapshots refuse it;
+// then it asks again now and then.
+//
 // # What it assumes
 //
 // The gateway has opened the volume's log, whose writer it names in each report.
 //
 // # Concurrency
 //
-// A [Reporter] belongs to one goroutine.
+// A [Reporter] is safe for concurrent use. A [Snapshots] belongs to one goroutine.
 package control

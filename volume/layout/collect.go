@@ -20,20 +20,38 @@ const (
 
 // summary is what the table of a checkpoint says.
 type summary struct {
-	alive  uint64 // blocks of the disk
-	dead   uint64 // all other blocks
-	sparse uint64 // those that a collection would free
+	used    uint64 // blocks of the disk that hold data
+	dead    uint64 // blocks that neither the disk nor a snapshot needs
+	sparse  uint64 // those of them that a collection would free
+	deleted uint64 // blocks that only deleted snapshots need
 }
 
-func summarize(top *format.Checkpoint, version uint32, most int, spared map[format.Ref]int64) (s summary) {
+// usedBlocks returns how many blocks of the disk hold data.
+func usedBlocks(top *format.Checkpoint) (n uint64) {
+	if len(top.Snapshots) > 0 || top.Used > 0 {
+		return top.Used
+	}
 	for i := range top.Objects {
-		o := &top.Objects[i]
-		if o.First.Kind() == format.KindSegment {
-			s.alive += uint64(o.Alive)
-			s.dead += uint64(o.Blocks - min(o.Alive, o.Blocks))
+		if top.Objects[i].First.Kind() == format.KindSegment {
+			n += uint64(top.Objects[i].Alive)
 		}
 	}
-	for _, g := range groups(top, version, most, sparseBelow, spared) {
+	return n
+}
+
+func summarize(top *format.Checkpoint, o *Options, version uint32, spared map[format.Ref]int64) (s summary) {
+	s.used = usedBlocks(top)
+	for i := range top.Snapshots {
+		if top.Snapshots[i].Deleted && !isBranch(top.Snapshots, i) {
+			s.deleted += top.Snapshots[i].Alone
+		}
+	}
+	for i := range top.Objects {
+		if e := &top.Objects[i]; e.First.Kind() == format.KindSegment && !o.isForeign(top, e) {
+			s.dead += uint64(e.Blocks - min(e.Alive, e.Blocks))
+		}
+	}
+	for _, g := range groups(top, o, version, sparseBelow, spared) {
 		s.sparse += uint64(g.blocks - g.alive)
 	}
 	return s
@@ -43,8 +61,10 @@ func summarize(top *format.Checkpoint, version uint32, most int, spared map[form
 type Group struct {
 	Victims       []Victim // see [Merge.Open]
 	Living        []Living // in the order of references; see [Merge.Find]
+	Tree          int      // the snapshot whose map says what is alive, as its index in the checkpoint; after the last one, the new map
 	at, n         int      // in the table
 	alive, blocks int      // as the table counts them
+	held          bool     // a clone needs what is alive
 }
 
 // Victim is an object that is collected.
@@ -64,23 +84,27 @@ type Living struct {
 }
 
 // groups returns what is worth merging: objects of which nothing is alive, or, without such, those that hold little. The release that wrote a
-// volume of version 1 knows no merged objects, and looks for the last segment.
-func groups(top *format.Checkpoint, version uint32, most, below int, spared map[format.Ref]int64) (all []Group) {
-	pages, _ := slices.BinarySearchFunc(top.Objects, format.PageRef(0, 0), func(o format.Object, r format.Ref) int { return cmp.Compare(o.First, r) })
-	entries := top.Objects[:pages]
-	visit := func(count func(entries []format.Object) int) {
-		for i := 0; i < len(entries); {
-			g := Group{at: i, n: count(entries[i:min(len(entries), i+mostVictims)])}
-			for _, e := range entries[i : i+g.n] {
-				g.alive, g.blocks = g.alive+int(e.Alive), g.blocks+int(e.Blocks)
+// volume of version 1 knows no merged objects, and looks for the last segment. No group crosses a snapshot: in each, one map says what is alive.
+func groups(top *format.Checkpoint, o *Options, version uint32, below int, spared map[format.Ref]int64) (all []Group) {
+	visit := func(trees int, count func(entries []format.Object) int) {
+		i := o.foreignEntries(top)
+		if trees > 0 {
+			i = max(i, entriesUpto(top, trees-1))
+		}
+		for tree := trees; tree <= len(top.Snapshots); tree++ {
+			for end := entriesUpto(top, tree); i < end; {
+				g := Group{Tree: tree, at: i, n: count(top.Objects[i:min(end, i+mostVictims)])}
+				for _, e := range top.Objects[i : i+g.n] {
+					g.alive, g.blocks = g.alive+int(e.Alive), g.blocks+int(e.Blocks)
+				}
+				if g.n > 0 {
+					all = append(all, g)
+				}
+				i += max(1, g.n)
 			}
-			if g.n > 0 {
-				all = append(all, g)
-			}
-			i += max(1, g.n)
 		}
 	}
-	visit(func(entries []format.Object) int {
+	visit(0, func(entries []format.Object) int {
 		n := slices.IndexFunc(entries, func(o format.Object) bool {
 			return o.Alive > 0 || version != format.Version2 && o.Number == top.LastSegment || spared[o.First] > 0
 		})
@@ -90,7 +114,7 @@ func groups(top *format.Checkpoint, version uint32, most, below int, spared map[
 		return n
 	})
 	if len(all) == 0 && version == format.Version2 {
-		visit(func(entries []format.Object) int { return sparseAt(entries, most, below, spared) })
+		visit(heldTrees(top), func(entries []format.Object) int { return sparseAt(entries, o.SegmentBlocks, below, spared) })
 	}
 	return all
 }
@@ -113,10 +137,17 @@ func sparseAt(entries []format.Object, most, below int, spared map[format.Ref]in
 
 // Sparse returns groups to be merged, those first that free most for what has to be moved. Up to budget blocks are to be moved.
 func (m *Merge) Sparse(budget int) []Group {
-	all := groups(m.Top, m.version, m.o.SegmentBlocks, m.below, m.spared)
+	all := groups(m.Top, &m.o, m.version, m.below, m.spared)
 	slices.SortStableFunc(all, func(a, b Group) int {
 		return cmp.Compare((b.blocks-b.alive)*(a.alive+1), (a.blocks-a.alive)*(b.alive+1))
 	})
+	rank := map[int]int{} // so that each snapshot's map is read once: all groups of the best one's tree come next to it
+	for i, g := range all {
+		if _, ok := rank[g.Tree]; !ok {
+			rank[g.Tree] = i
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Group) int { return cmp.Compare(rank[a.Tree], rank[b.Tree]) })
 	for i, g := range all {
 		if budget -= g.alive; budget < 0 && g.alive > 0 {
 			return all[:i]
@@ -125,12 +156,12 @@ func (m *Merge) Sparse(budget int) []Group {
 	return all
 }
 
-// Open names the objects of the first groups, as many as are to be looked at in one step, and returns these groups.
+// Open names the objects of the first groups, as many as are to be looked at in one step, and returns these groups. They have the same Tree.
 func (m *Merge) Open(all []Group) []Group {
 	victims := 0
 	for i := range all {
 		g := &all[i]
-		if victims += g.n; i > 0 && victims > mostVictims {
+		if victims += g.n; i > 0 && (victims > mostVictims || g.Tree != all[0].Tree) {
 			return all[:i]
 		}
 		for j := range m.Top.Objects[g.at : g.at+g.n] {
@@ -148,9 +179,9 @@ type lookup struct {
 	group  *Group
 }
 
-// Find finds out which blocks of the groups are alive: those to which the map leads. Counts in the table are no reason to delete. pages
-// returns pages of the map, of which it is asked for some at a time.
-func (m *Merge) Find(all []Group, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
+// Find finds out which blocks of the groups are alive: those to which the map leads that is the groups' Tree. Counts in the table are no reason
+// to delete. pages returns pages of the map, of which it is asked for some at a time.
+func (m *Merge) Find(all []Group, tree []format.Ref, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
 	var looks []lookup
 	for i := range all {
 		g := &all[i]
@@ -173,7 +204,11 @@ func (m *Merge) Find(all []Group, some int, pages func([]format.Ref) ([]*format.
 				if len(refs) == some {
 					break
 				}
-				refs, last = append(refs, m.Top.Pages[number]), number
+				ref := format.Hole // of a place that the disk had when it was larger
+				if number < uint64(len(tree)) {
+					ref = tree[number]
+				}
+				refs, last = append(refs, ref), number
 			}
 		}
 		read, err := pages(refs)
@@ -189,9 +224,24 @@ func (m *Merge) Find(all []Group, some int, pages func([]format.Ref) ([]*format.
 		}
 	}
 	for i := range all {
+		m.correct(&all[i])
 		slices.SortFunc(all[i].Living, func(a, b Living) int { return cmp.Compare(a.Ref, b.Ref) })
 	}
 	return nil
+}
+
+// correct has the table count what was found alive.
+func (m *Merge) correct(g *Group) {
+	g.held = len(g.Living) > 0 && g.Tree < heldTrees(m.Top)
+	alive := make([]uint16, len(g.Victims))
+	for _, l := range g.Living {
+		alive[l.Victim]++
+	}
+	for i, v := range g.Victims {
+		if !v.spared {
+			m.Top.Objects[g.at+i].Alive = alive[i]
+		}
+	}
 }
 
 // look adds an extent of a victim, cut at the borders of pages.
@@ -216,16 +266,23 @@ func (l *lookup) check(page *format.Page) {
 	}
 }
 
-// Movable reports whether a group may be merged. What damage may have hidden stays where it is, and what the table counts wrongly.
+// Unknown says that the map can't be read that says what is alive.
+func (g *Group) Unknown() {
+	for i := range g.Victims {
+		g.Victims[i].Directory = nil
+	}
+}
+
+// Movable reports whether a group may be merged. What damage may have hidden stays where it is, what a clone needs, and what the table counts wrongly.
 func (g *Group) Movable() bool {
-	return len(g.Living) <= format.MaxBlocks && !slices.ContainsFunc(g.Victims, func(v Victim) bool { return v.spared })
+	return len(g.Living) <= format.MaxBlocks && !g.held && !slices.ContainsFunc(g.Victims, func(v Victim) bool { return v.spared })
 }
 
 // Spare leaves objects of a group alone for a while: those that can't be merged, or all if it is not known which.
 func (m *Merge) Spare(g *Group) {
-	all := g.Movable()
+	all := g.Movable() // else the table counts right from now on
 	for _, v := range g.Victims {
-		if all || v.spared || len(g.Living) > format.MaxBlocks {
+		if all || v.spared {
 			m.spared[v.first] = m.Top.Time
 		}
 	}
@@ -266,14 +323,25 @@ func (m *Merge) Settle() {
 	m.Top.Objects, m.replaced = append(m.Top.Objects, old[next:]...), nil
 }
 
+// keptShare is the part of an object of pages that is written again though a snapshot keeps the object: else a few pages that never change would
+// keep it for ever, while snapshots come and go.
+const keptShare = 8
+
 // SparsePages returns the pages of the map that lie in objects of which less than half is needed. They are to be written again.
 func (m *Merge) SparsePages(most int) (numbers []uint64) {
-	alive := m.countPages()
+	alive, kept := m.countPages(), uint64(0)
+	if n := len(m.Top.Snapshots); n > 0 {
+		kept = m.Top.Snapshots[n-1].LastObject
+	}
 	for i, ref := range m.Top.Pages {
 		if !ref.Stored() || len(numbers) >= most {
 			continue
 		}
-		if o := findEntry(m.Top.Objects, ref); o != nil && 2*alive[o.First] < int(o.Blocks) {
+		share := 2
+		if ref.Number() <= kept {
+			share = keptShare
+		}
+		if o := findEntry(m.Top.Objects, ref); o != nil && share*alive[o.First] < int(o.Blocks) {
 			numbers = append(numbers, uint64(i))
 		}
 	}
@@ -291,24 +359,14 @@ func (m *Merge) countPages() map[format.Ref]int {
 	return alive
 }
 
-// Finish takes out of the table what the map does not need, and makes the checkpoint complete.
+// Finish takes out of the table what no map needs, and makes the checkpoint complete.
 func (m *Merge) Finish() {
-	alive := m.countPages()
-	last := m.Top.LastObject
-	m.Top.Objects = slices.DeleteFunc(m.Top.Objects, func(o format.Object) bool {
-		if o.First.Kind() != format.KindPages || alive[o.First] > 0 || m.version == format.Version1 && o.Number == last {
-			return false
-		}
-		m.Drop(objectOf(m.Top, &o), 0)
-		return true
-	})
+	m.finishPages()
+	m.finishSnapshots()
 	authors, used := m.Top.Authors, map[uint32]uint32{}
 	m.Top.Authors = nil
 	for i := range m.Top.Objects {
 		o := &m.Top.Objects[i]
-		if o.First.Kind() == format.KindPages {
-			o.Alive = uint16(alive[o.First])
-		}
 		n, ok := used[o.Author]
 		if !ok {
 			n = uint32(len(m.Top.Authors))
@@ -316,5 +374,28 @@ func (m *Merge) Finish() {
 		}
 		o.Author = n
 	}
-	m.sum = summarize(m.Top, m.version, m.o.SegmentBlocks, m.spared)
+	if len(m.Top.Snapshots) > 0 || slices.ContainsFunc(m.Top.Authors, func(a format.Author) bool { return a.Volume != m.o.Volume }) {
+		m.Top.Used = m.used
+	}
+	m.sum = summarize(m.Top, &m.o, m.version, m.spared)
+}
+
+// finishPages counts how many pages of each object are needed, and takes those out of the table of which none is.
+func (m *Merge) finishPages() {
+	alive, last, kept := m.countPages(), m.Top.LastObject, uint64(0)
+	if n := len(m.Top.Snapshots); n > 0 {
+		kept = m.Top.Snapshots[n-1].LastObject // a snapshot's map says what is needed of those up to here
+	}
+	m.Top.Objects = slices.DeleteFunc(m.Top.Objects, func(o format.Object) bool {
+		if o.First.Kind() != format.KindPages || o.Alive > 0 && o.Number <= kept || alive[o.First] > 0 || m.version == format.Version1 && o.Number == last {
+			return false
+		}
+		m.Drop(objectOf(m.Top, &o), 0)
+		return true
+	})
+	for i := range m.Top.Objects {
+		if o := &m.Top.Objects[i]; o.First.Kind() == format.KindPages && o.Number > kept {
+			o.Alive = uint16(alive[o.First])
+		}
+	}
 }

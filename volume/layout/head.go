@@ -10,21 +10,34 @@ import (
 // way at a time.
 func (l *Layout) NextHead() (format.Head, bool) {
 	h := l.head
-	h.Writers = slices.Clone(h.Writers)
+	h.Writers, h.Records = slices.Clone(h.Writers), nil
+	top := l.top
 	if m := l.merged; m != nil {
-		h.Checkpoint = m.name
+		if m.top.LastSegment > h.LastSegment { // a rollback leaves a number out
+			h.LastSegment, h.LastTerm = m.top.LastSegment, m.top.LastTerm
+		}
+		h.Checkpoint, h.Size = m.name, m.top.Size
 		h.Writers = writersBehind(h.Writers, m.top.LastSegment, h.LastSegment)
+		top = m.top
 	}
 	for _, s := range l.cuts {
 		if !s.stored || l.mustMerge(h.Writers) {
 			break
 		}
+		if h.Upto = s.End; s.snapshot != nil {
+			continue
+		}
 		if last := len(h.Writers) - 1; last < 0 || h.Writers[last].Term != l.o.Term {
 			h.Writers = append(h.Writers, format.Writer{First: s.Number, Term: l.o.Term})
 		}
-		h.LastSegment, h.LastTerm, h.Upto = s.Number, l.o.Term, s.End
+		h.LastSegment, h.LastTerm = s.Number, l.o.Term
 	}
-	return h, h.LastSegment != l.head.LastSegment || h.Checkpoint != l.head.Checkpoint
+	for _, r := range l.records {
+		if r.End > top.Upto && r.End <= h.Upto {
+			h.Records = append(h.Records, *r)
+		}
+	}
+	return h, h.Upto != l.head.Upto || h.Checkpoint != l.head.Checkpoint
 }
 
 // writersBehind returns the writers of the segments after one of them.
@@ -45,35 +58,45 @@ func writersBehind(writers []format.Writer, segment, last uint64) []format.Write
 // writer.
 func (l *Layout) mustMerge(writers []format.Writer) bool {
 	full := len(writers) == format.MaxWriters && writers[len(writers)-1].Term != l.o.Term
-	return full || l.newExtents.len() >= 2*mergeAt || len(l.newSegments) >= 2*l.o.CheckpointSegments
+	return full || l.waiting() >= 2*mergeAt || len(l.newSegments) >= 2*l.o.CheckpointSegments
 }
 
 // HeadCommitted lets reads find in the store what a committed head names, and then forgets what it replaces. It returns how many segments
 // are new in it.
 func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 	if m := l.merged; m != nil && h.Checkpoint == m.name {
-		if old := l.head.Checkpoint; old.Number > 0 {
+		if old := l.head.Checkpoint; old.Number > 0 && !keepsCheckpoint(m.top)(old) {
 			for _, kind := range []format.Kind{format.KindCheckpoint, format.KindCopy} {
 				l.dropped = append(l.dropped, Dropped{format.Name{Volume: l.o.Volume, Kind: kind, Number: old}, l.top.Bytes()})
 			}
 		}
-		l.dropped, l.futile = append(l.dropped, m.dropped...), len(m.dropped) == 0
-		l.top, l.sum, l.frozenExtents, l.merged = m.top, m.sum, nil, nil
+		l.dropped, l.futile = append(l.dropped, m.dropped...), len(m.dropped) == 0 && !m.awaited
+		l.top, l.sum, l.layers, l.merging, l.merged = m.top, m.sum, l.layers[1:], false, nil
+		l.holds = slices.DeleteFunc(l.holds, func(h hold) bool { return h.isDone(m.top) })
+		l.records = slices.DeleteFunc(l.records, func(r *format.SnapshotRecord) bool { return r.End <= m.top.Upto })
 		for number := range l.newSegments {
 			if number <= m.top.LastSegment {
 				delete(l.newSegments, number)
 			}
 		}
 	}
-	for segments < len(l.cuts) && l.cuts[segments].Number <= h.LastSegment {
-		s := l.cuts[segments]
+	last, n := max(l.head.LastSegment, l.top.LastSegment), 0
+	for ; n < len(l.cuts) && l.cuts[n].End <= h.Upto; n++ {
+		s := l.cuts[n]
+		if s.snapshot != nil {
+			if !s.snapshot.Delete {
+				l.endLayer(last, s.End, s.snapshot)
+			}
+			continue
+		}
 		l.addSegment(s.Number, segmentRow{Term: l.o.Term, version: l.head.Version, size: s.size}, s.extents)
 		for _, e := range s.extents {
 			l.index.replace(e.Place, uint64(e.Blocks), func(at LogRef) bool { return at.LSN < h.Upto })
 		}
+		last = s.Number
 		segments++
 	}
-	l.cuts, l.head, l.futile = l.cuts[segments:], h, l.futile && segments == 0
+	l.cuts, l.head, l.lastCut, l.futile = l.cuts[n:], h, max(l.lastCut, h.LastSegment), l.futile && segments == 0
 	return segments
 }
 
@@ -82,15 +105,4 @@ func (l *Layout) Dropped() []Dropped {
 	d := l.dropped
 	l.dropped = nil
 	return d
-}
-
-// addSegment adds what a segment holds to what is behind the checkpoint.
-func (l *Layout) addSegment(number uint64, row segmentRow, es []format.Extent) {
-	for _, e := range es {
-		l.newExtents.set(e.Place, uint64(e.Blocks), e.Ref)
-		if e.Ref != format.Hole {
-			row.blocks += e.Blocks
-		}
-	}
-	l.newSegments[number] = row
 }

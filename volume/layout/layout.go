@@ -34,16 +34,20 @@ type Layout struct {
 	cuts     []*Segment      // cut, and not yet in a head, in their order
 	head     format.Head     // the newest committed one
 
-	newExtents    *extents[format.Ref]  // what is in segments behind the checkpoint, except for what is in frozenExtents
-	frozenExtents *extents[format.Ref]  // what is being merged into the map; nil if nothing is
-	frozenLast    uint64                // the last segment that the newest merge includes
-	spared        map[format.Ref]int64  // see Merge; only merges use it
-	newSegments   map[uint64]segmentRow // segments behind the checkpoint
-	top           *format.Checkpoint    // the map; empty for a new disk
-	sum           summary               // of it
-	merged        *merged               // a stored checkpoint that no head names yet
-	dropped       []Dropped             // see Dropped
-	futile        bool                  // the newest checkpoint has freed nothing, and nothing has come since
+	layers      []*layer              // what is in segments behind the checkpoint, the oldest first; the last one takes new segments
+	merging     bool                  // the first layer is being merged into the map
+	spared      map[format.Ref]int64  // see Merge; only merges use it
+	newSegments map[uint64]segmentRow // segments behind the checkpoint
+	top         *format.Checkpoint    // the map; empty for a new disk
+	sum         summary               // of it
+	merged      *merged               // a stored checkpoint that no head names yet
+	dropped     []Dropped             // see Dropped
+	futile      bool                  // the newest checkpoint has freed nothing, and nothing has come since
+
+	lastCut uint64                   // the newest segment that was cut
+	records []*format.SnapshotRecord // committed changes of snapshots that the checkpoint does not include, in the order of LSNs
+	reading map[format.ID]int        // by snapshot: how many readers it has
+	holds   []hold                   // that the checkpoint does not have
 }
 
 // segmentRow is a segment behind the checkpoint.
@@ -60,6 +64,7 @@ type merged struct {
 	top     *format.Checkpoint
 	sum     summary
 	dropped []Dropped
+	awaited bool // see [Merge.IsAwaited]
 }
 
 // Object is an object with blocks.
@@ -79,6 +84,8 @@ type Change struct {
 	Place, Blocks uint64
 	At            LogRef
 	End           uint64 // LSN after the record
+
+	Snapshot *format.SnapshotChange // instead of a change of blocks; else nil
 }
 
 // LogRef is the place of a block in the log.
@@ -109,21 +116,18 @@ type Directory struct {
 // checkpoint, in their order, and the changes those in the log.
 func New(o Options, head *format.Head, top *format.Checkpoint, segments []Directory, changes []Change) *Layout {
 	l := &Layout{
-		o: o, head: *head, top: top, newExtents: &extents[format.Ref]{}, newSegments: map[uint64]segmentRow{},
-		filling: &Segment{First: head.Upto}, spared: map[format.Ref]int64{},
+		o: o, head: *head, top: top, layers: []*layer{{}}, newSegments: map[uint64]segmentRow{}, lastCut: head.LastSegment,
+		filling: &Segment{First: head.Upto}, spared: map[format.Ref]int64{}, reading: map[format.ID]int{},
 	}
-	for _, s := range segments {
-		l.addSegment(s.Number.Number, segmentRow{Term: s.Term, version: s.Version, size: s.Size()}, s.Extents)
-	}
+	l.addSegments(head.Records, segments)
 	if l.head.Version < o.Version {
 		l.head.LastTerm = l.segmentName(l.head.LastSegment).Term
 		l.head.Version = o.Version
 	}
-	l.sum = summarize(top, l.head.Version, o.SegmentBlocks, nil)
+	l.sum = summarize(top, &l.o, l.head.Version, nil)
 	for _, c := range changes {
 		if c.At.LSN >= head.Upto {
-			l.index.set(c.Place, c.Blocks, c.At)
-			l.unpacked = append(l.unpacked, c)
+			l.take(&c)
 		}
 	}
 	return l
@@ -133,6 +137,7 @@ func New(o Options, head *format.Head, top *format.Checkpoint, segments []Direct
 // It may be called later, without the lock, and then speaks of now.
 func (l *Layout) Named() func(format.Name) bool {
 	top, rows, checkpoint := l.top, maps.Clone(l.newSegments), l.head.Checkpoint
+	isKept := keepsCheckpoint(top)
 	merged := sync.OnceValue(func() map[format.Name]bool { // their numbers are no references
 		all := map[format.Name]bool{}
 		for i := range top.Objects {
@@ -146,7 +151,7 @@ func (l *Layout) Named() func(format.Name) bool {
 		ref := format.SegmentRef(n.Number.Number, 0)
 		switch n.Kind {
 		case format.KindCheckpoint, format.KindCopy:
-			return n.Number == checkpoint
+			return n.Number == checkpoint || isKept(n.Number)
 		case format.KindMerged:
 			return merged()[n]
 		case format.KindPages:
@@ -174,15 +179,24 @@ func (l *Layout) Appended(c Change) { l.queue = append(l.queue, c) }
 func (l *Layout) Committed(lsn uint64) bool {
 	n := 0
 	for ; n < len(l.queue) && l.queue[n].End <= lsn; n++ {
-		c := &l.queue[n]
-		l.index.set(c.Place, c.Blocks, c.At)
+		l.take(&l.queue[n])
 	}
 	if n == 0 {
 		return false
 	}
-	l.unpacked = append(l.unpacked, l.queue[:n]...)
 	l.queue = l.queue[:copy(l.queue, l.queue[n:])]
 	return true
+}
+
+// take takes the next committed change.
+func (l *Layout) take(c *Change) {
+	if c.Snapshot != nil {
+		l.records = append(l.records, &format.SnapshotRecord{SnapshotChange: *c.Snapshot, End: c.End})
+		l.futile = false
+	} else {
+		l.index.set(c.Place, c.Blocks, c.At)
+	}
+	l.unpacked = append(l.unpacked, *c)
 }
 
 // Indexed is how many extents the index of the log has, or how many changes are in no segment, whichever is more.
@@ -198,19 +212,19 @@ func (l *Layout) Head() format.Head { return l.head }
 func (l *Layout) Behind() int { return len(l.newSegments) }
 
 // Merging reports whether a checkpoint is being made.
-func (l *Layout) Merging() bool { return l.frozenExtents != nil }
+func (l *Layout) Merging() bool { return l.merging }
 
 // Used is how many blocks hold data. Those that were overwritten since the last checkpoint may count twice.
 func (l *Layout) Used() uint64 {
-	blocks := l.index.data + l.newExtents.data
-	if l.frozenExtents != nil {
-		blocks += l.frozenExtents.data
+	blocks := l.index.data + l.sum.used
+	for _, y := range l.layers {
+		blocks += y.data
 	}
-	return blocks + l.sum.alive
+	return blocks
 }
 
 // Freeing is how many bytes of the store the next checkpoints free, as far as is known.
-func (l *Layout) Freeing() uint64 { return l.sum.sparse * format.BlockSize }
+func (l *Layout) Freeing() uint64 { return (l.sum.sparse + l.sum.deleted) * format.BlockSize }
 
 // Unstored returns from which LSN on only the log has the changes, and since when the oldest of them has waited: 0 if it is in no
 // segment yet. It returns false if the store has all.
@@ -245,25 +259,12 @@ const (
 
 // Locate adds the pieces of a range, each from its newest source. They and the map that is returned are of the same moment.
 func (l *Layout) Locate(pieces []Piece, place, blocks uint64) ([]Piece, *format.Checkpoint) {
-	inStore := func(place, blocks uint64, ref format.Ref, known bool) {
-		p := Piece{Place: place, Blocks: blocks, Ref: ref}
-		if known {
-			p.From = FromStore
-		}
-		pieces = append(pieces, p)
-	}
 	l.index.visit(place, blocks, func(place, blocks uint64, at LogRef, known bool) {
 		if known {
 			pieces = append(pieces, Piece{Place: place, Blocks: blocks, From: FromLog, Log: at})
 			return
 		}
-		l.newExtents.visit(place, blocks, func(place, blocks uint64, ref format.Ref, known bool) {
-			if known || l.frozenExtents == nil {
-				inStore(place, blocks, ref, known)
-			} else {
-				l.frozenExtents.visit(place, blocks, inStore)
-			}
-		})
+		pieces = locateStored(pieces, l.layers, place, blocks)
 	})
 	return pieces, l.top
 }

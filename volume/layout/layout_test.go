@@ -3,6 +3,7 @@ package layout
 import (
 	"flag"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/gravenio/graven/volume/format"
@@ -30,7 +31,12 @@ type world struct {
 	l   *Layout
 
 	committed  uint64 // LSN
+	applied    uint64 // LSN up to which disk and snapshots are
 	disk       [places]uint64
+	snapshots  map[format.ID]*[places]uint64
+	taken      byte                        // snapshots so far
+	reverts    map[format.Number]format.ID // checkpoints that roll the disk back
+	clones     map[format.ID]*clone
 	log        []Change
 	tail       uint64
 	cut        []*Segment // not stored
@@ -51,6 +57,7 @@ type object struct {
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{
 		t: t, rng: rand.New(rand.NewPCG(seed, 0)), objects: map[format.Name]*object{}, top: map[format.Number]*format.Checkpoint{},
+		snapshots: map[format.ID]*[places]uint64{}, reverts: map[format.Number]format.ID{}, clones: map[format.ID]*clone{},
 	}
 	w.tail, w.committed = 1, 1 // no record has LSN 0 here
 	w.head = format.Head{Version: 1 + uint32(seed%2), Size: places * format.BlockSize, Upto: 1}
@@ -63,6 +70,9 @@ func newWorld(t *testing.T, seed uint64) *world {
 func (w *world) open() {
 	w.generation++
 	top := w.top[w.head.Checkpoint]
+	if head, err := format.DecodeHead(w.head.Encode()); w.head.Version > 1 && (err != nil || !slices.Equal(head.Records, w.head.Records)) {
+		w.t.Fatalf("the head %+v: %v", w.head, err)
+	}
 	var segments []Directory
 	for n := top.LastSegment + 1; n <= w.head.LastSegment; n++ {
 		term, _ := w.head.TermOf(n)
@@ -81,6 +91,12 @@ func (w *world) open() {
 			delete(w.objects, name)
 		}
 	}
+	for n := range w.top {
+		if n.Number > 0 && !named(format.Name{Kind: format.KindCheckpoint, Number: n}) {
+			delete(w.top, n)
+		}
+	}
+	w.findClones()
 	w.merge = w.l.NextMerge()
 	w.replay()
 }
@@ -91,6 +107,18 @@ func (w *world) replay() {
 		if c.End > w.committed {
 			break
 		}
+		if c.End <= w.applied {
+			continue
+		}
+		w.applied = c.End
+		if s := c.Snapshot; s != nil && s.Delete {
+			delete(w.snapshots, s.ID)
+			continue
+		} else if s != nil {
+			disk := w.disk
+			w.snapshots[s.ID] = &disk
+			continue
+		}
 		for i := range c.Blocks {
 			w.disk[c.Place+i] = content(c.At.Plus(i))
 		}
@@ -98,6 +126,10 @@ func (w *world) replay() {
 }
 
 func (w *world) append() {
+	if w.head.Version == format.Version2 && w.rng.IntN(8) == 0 {
+		w.changeSnapshot()
+		return
+	}
 	place := w.rng.Uint64N(places)
 	c := Change{Place: place, Blocks: 1 + w.rng.Uint64N(min(places-place, 15)), At: LogRef{LSN: w.tail, Zero: w.rng.IntN(4) == 0}, End: w.tail + 1}
 	w.tail++
@@ -114,7 +146,7 @@ func (w *world) commit() {
 func (w *world) cutSome() {
 	for more := true; more; {
 		var s *Segment
-		if s, more = w.l.Cut(w.rng.IntN(3) == 0, 1); s != nil {
+		if s, more = w.l.Cut(w.rng.IntN(3) == 0, 1); s != nil && !s.IsStored() {
 			w.cut = append(w.cut, s)
 		}
 	}
@@ -171,14 +203,23 @@ func (w *world) commitHead(crashes bool) {
 	if !some {
 		return
 	}
+	if h.Checkpoint != w.head.Checkpoint {
+		if id, ok := w.reverts[h.Checkpoint]; ok {
+			w.disk = *w.snapshots[id]
+		}
+	}
 	w.head = h
 	if crashes && w.rng.IntN(5) == 0 { // the gateway crashes before it knows
 		w.open()
 		return
 	}
 	w.l.HeadCommitted(h)
+	w.findClones()
 	for _, d := range w.l.Dropped() {
 		delete(w.objects, d.Name)
+		if d.Kind == format.KindCheckpoint {
+			delete(w.top, d.Number)
+		}
 	}
 	for len(w.log) > 0 && w.log[0].At.LSN < h.Upto { // trimmed
 		w.log = w.log[1:]
@@ -194,6 +235,7 @@ func (w *world) mergeMap() {
 		return
 	}
 	m.Start(1)
+	m.Revert()
 	write := w.newPages(m)
 	err := m.Changes(1, func(some []PageChange) error {
 		for i := range some {
@@ -212,12 +254,20 @@ func (w *world) mergeMap() {
 		write(n, w.page(m.Top, m.Top.Pages[n]))
 	}
 	write(0, nil)
+	for i, some := m.Deleted(); some && w.rng.IntN(4) > 0; i, some = m.Deleted() {
+		if err := m.Forget(i, func(at int) ([]format.Ref, error) { return w.tree(m, at), nil }, w.pages(m)); err != nil {
+			w.t.Fatal(err)
+		}
+	}
 	for range w.rng.IntN(3) {
 		w.collect(m)
 	}
 	m.Finish()
-	name := format.Number{Number: m.Before.Number + 1, Term: w.l.o.Term}
+	name := m.Name()
 	w.top[name] = m.Top
+	if m.Reverts() {
+		w.reverts[name] = m.revert.id
+	}
 	w.l.Merged(name, m)
 }
 
@@ -263,13 +313,10 @@ func (w *world) collect(m *Merge) {
 			v.Directory = &w.object(v.Name).Directory
 		}
 	}
-	err := m.Find(all, 1+w.rng.IntN(2), func(refs []format.Ref) (pages []*format.Page, _ error) {
-		for _, ref := range refs {
-			pages = append(pages, w.page(m.Top, ref))
-		}
-		return pages, nil
-	})
-	if err != nil {
+	if len(all) == 0 {
+		return
+	}
+	if err := m.Find(all, w.tree(m, all[0].Tree), 1+w.rng.IntN(2), w.pages(m)); err != nil {
 		w.t.Fatal(err)
 	}
 	for i := range all {
@@ -322,6 +369,24 @@ func (w *world) check(seed uint64, step int) {
 	if next != places {
 		fail("the pieces end at %d", next)
 	}
+	w.checkClones()
+	known := w.l.Snapshots()
+	if len(known) != len(w.snapshots) {
+		fail("snapshots %+v, want %d", known, len(w.snapshots))
+	}
+	for _, s := range known {
+		if w.snapshots[s.ID] == nil {
+			fail("snapshot %v is known, and was deleted", s.ID)
+		}
+		if s.Checkpoint.Number == 0 {
+			continue
+		}
+		for place, want := range w.snapshots[s.ID] {
+			if got := w.stored(w.page(top, w.top[s.Checkpoint].Pages[place/format.PageRefs])[place%format.PageRefs]); got != want {
+				fail("block %d of snapshot %v has %#x, want %#x", place, s.ID, got, want)
+			}
+		}
+	}
 }
 
 // stored is what the store has at a reference.
@@ -340,27 +405,17 @@ func (w *world) stored(ref format.Ref) uint64 {
 	return value
 }
 
-// settle does all that is left: then the store has everything.
+// settle does all that is left: then the store has everything, and nothing else.
 func (w *world) settle(seed uint64) {
 	w.t.Helper()
-	w.committed = w.tail
-	w.l.Committed(w.committed)
-	w.replay()
-	for more := true; more; {
-		var s *Segment
-		if s, more = w.l.Cut(true, 1); s != nil {
-			w.cut = append(w.cut, s)
+	w.drain()
+	w.release()
+	for i := 0; w.l.hasDeleted() || w.l.mustDelete() || w.l.mustHold(); i++ {
+		if i == 100 {
+			w.t.Fatalf("seed %d: deleted snapshots stay: %+v", seed, w.l.top.Snapshots)
 		}
-	}
-	for i := 0; w.l.Waiting() > 0 || w.merge != nil || w.l.Merging(); i++ {
-		if i == 1000 {
-			w.t.Fatalf("seed %d: %d segments wait, merging %v", seed, w.l.Waiting(), w.l.Merging())
-		}
-		for len(w.cut) > 0 {
-			w.store()
-		}
-		w.mergeMap()
-		w.commitHead(false)
+		w.merge = w.l.startMerge()
+		w.drain()
 	}
 	named := w.l.Named()
 	for name := range w.objects {
@@ -368,10 +423,40 @@ func (w *world) settle(seed uint64) {
 			w.t.Errorf("seed %d: object %v is left, and nothing needs it", seed, name)
 		}
 	}
+	for n := range w.top {
+		if n.Number > 0 && !named(format.Name{Kind: format.KindCheckpoint, Number: n}) {
+			w.t.Errorf("seed %d: checkpoint %v is left, and nothing needs it", seed, n)
+		}
+	}
 	if from, _, some := w.l.Unstored(); some {
 		w.t.Errorf("seed %d: from LSN %d on, only the log has the changes", seed, from)
 	}
 	w.check(seed, -1)
+	w.checkCounts(seed)
+}
+
+// drain has everything stored and merged.
+func (w *world) drain() {
+	w.t.Helper()
+	w.committed = w.tail
+	w.l.Committed(w.committed)
+	w.replay()
+	for more := true; more; {
+		var s *Segment
+		if s, more = w.l.Cut(true, 1); s != nil && !s.IsStored() {
+			w.cut = append(w.cut, s)
+		}
+	}
+	for i := 0; w.l.Waiting() > 0 || w.merge != nil || w.l.Merging(); i++ {
+		if i == 1000 {
+			w.t.Fatalf("%d segments wait, merging %v", w.l.Waiting(), w.l.Merging())
+		}
+		for len(w.cut) > 0 {
+			w.store()
+		}
+		w.mergeMap()
+		w.commitHead(false)
+	}
 }
 
 // Reads find the newest committed content of each block in every order of the steps, and after a crash between any two.
@@ -398,8 +483,13 @@ func TestAnyOrder(t *testing.T) {
 			case 10:
 				w.mergeMap()
 			default:
-				if w.rng.IntN(10) == 0 {
+				switch w.rng.IntN(30) {
+				case 0, 1, 2:
 					w.open()
+				case 3:
+					w.rollback()
+				case 4, 5, 6, 7, 8:
+					w.hold()
 				}
 			}
 			w.check(seed, step)

@@ -14,17 +14,21 @@ type Merge struct {
 	Before format.Number      // names the last checkpoint
 	Top    *format.Checkpoint // the new map; Start makes it
 
-	o        Options
-	version  uint32
-	below    int // see sparseBelow
-	old      *format.Checkpoint
-	changes  *extents[format.Ref]
-	rows     map[uint64]segmentRow // the new segments
-	last     uint64                // the newest of them
-	lastTerm format.Term
-	upto     uint64 // LSN
-	author   uint32
-	spared   map[format.Ref]int64 // objects that were not merged, by their first reference: when that was, in milliseconds since 1970
+	o       Options
+	version uint32
+	below   int // see sparseBelow
+	old     *format.Checkpoint
+	layer   *layer                // what is new
+	rows    map[uint64]segmentRow // its segments
+	author  uint32
+	used    uint64 // blocks of the disk that hold data
+
+	records  []*format.SnapshotRecord // changes of snapshots that the last checkpoint lacks; deletions are done early
+	reading  map[format.ID]int        // these snapshots stay
+	holds    []hold                   // to be noted
+	revert   *revert                  // for a rollback
+	size     uint64                   // that the disk gets, in bytes; 0 if it stays as it is
+	spared   map[format.Ref]int64     // objects that were not merged, by their first reference: when that was, in milliseconds since 1970
 	replaced []replacement
 	dropped  []Dropped
 	sum      summary // of the finished checkpoint
@@ -38,7 +42,7 @@ type Dropped struct {
 
 // NextMerge returns a checkpoint to be made, or nil if it is not time for one, or one is being made.
 func (l *Layout) NextMerge() *Merge {
-	if l.frozenExtents != nil || !l.due() {
+	if l.merging || !l.due() {
 		return nil
 	}
 	return l.startMerge()
@@ -47,7 +51,7 @@ func (l *Layout) NextMerge() *Merge {
 // RestMerge is NextMerge for when the guest rests: it is time as soon as that may free clearly more than it costs. If the last one has freed
 // nothing, it waits for new segments: each takes room in the log for its head.
 func (l *Layout) RestMerge() *Merge {
-	if l.frozenExtents != nil || l.futile || l.gain(l.sum.sparse) < uint64(l.o.SegmentBlocks/2)+4*uint64(l.top.Bytes())/format.BlockSize {
+	if l.merging || l.futile || !l.hasDeleted() && !l.mustDelete() && l.gain(l.sum.sparse) < uint64(l.o.SegmentBlocks/2)+4*uint64(l.top.Bytes())/format.BlockSize {
 		return nil
 	}
 	return l.startMerge()
@@ -55,7 +59,7 @@ func (l *Layout) RestMerge() *Merge {
 
 // FullMerge is NextMerge for when the store is full: it is time if that may free anything. The same holds for the last one.
 func (l *Layout) FullMerge() *Merge {
-	if l.frozenExtents != nil || l.futile || l.gain(l.sum.dead) <= uint64(l.o.SegmentBlocks/16)+uint64(l.top.Bytes())/format.BlockSize {
+	if l.merging || l.futile || !l.hasDeleted() && !l.mustDelete() && l.gain(l.sum.dead) <= uint64(l.o.SegmentBlocks/16)+uint64(l.top.Bytes())/format.BlockSize {
 		return nil
 	}
 	m := l.startMerge()
@@ -63,26 +67,30 @@ func (l *Layout) FullMerge() *Merge {
 	return m
 }
 
-// startMerge freezes what is new.
+// startMerge takes the oldest layer.
 func (l *Layout) startMerge() *Merge {
-	l.frozenExtents, l.newExtents, l.frozenLast = l.newExtents, &extents[format.Ref]{}, l.head.LastSegment
+	if len(l.layers) == 1 {
+		l.endLayer(l.head.LastSegment, l.head.Upto, nil)
+	}
+	l.merging = true
+	first, rows := l.layers[0], maps.Clone(l.newSegments)
+	maps.DeleteFunc(rows, func(number uint64, _ segmentRow) bool { return number > first.last.Number })
 	return &Merge{
-		spared: l.spared, below: sparseBelow,
-		Before: l.head.Checkpoint, o: l.o, version: l.head.Version, old: l.top, changes: l.frozenExtents, rows: maps.Clone(l.newSegments),
-		last: l.head.LastSegment, lastTerm: l.segmentName(l.head.LastSegment).Term, upto: l.head.Upto,
+		spared: l.spared, below: sparseBelow, records: slices.Clone(l.records), reading: maps.Clone(l.reading), holds: slices.Clone(l.holds),
+		Before: l.head.Checkpoint, o: l.o, version: l.head.Version, old: l.top, layer: first, rows: rows,
 	}
 }
 
 // due reports whether so much is behind the checkpoint that the next one has to be made. That of a large disk is not made for a few blocks.
 func (l *Layout) due() bool {
 	n := len(l.newSegments)
-	return l.newExtents.len() >= mergeAt || len(l.head.Writers) == format.MaxWriters || n >= l.o.CheckpointSegments ||
+	return len(l.layers) > 1 || l.mustDelete() || l.mustHold() || l.waiting() >= mergeAt || len(l.head.Writers) == format.MaxWriters || n >= l.o.CheckpointSegments ||
 		n >= l.checkpointAfter() && blocksOf(l.newSegments) >= 4*uint64(l.top.Bytes())/format.BlockSize
 }
 
 // Due reports whether the next checkpoint waits for the one that is being made.
 func (l *Layout) Due() bool {
-	return l.newExtents.len() >= mergeAt || l.head.LastSegment-l.frozenLast >= uint64(l.checkpointAfter()) || l.mustMerge(l.head.Writers)
+	return len(l.layers) > 2 || l.waiting() >= mergeAt || l.merging && l.head.LastSegment >= l.layers[0].last.Number+uint64(l.checkpointAfter()) || l.mustMerge(l.head.Writers)
 }
 
 // fewSegments is after how many a checkpoint is made of a small disk.
@@ -91,20 +99,23 @@ const fewSegments = 16
 // checkpointAfter returns after how many segments a checkpoint is made. Space is freed by checkpoints only, so that is a quarter of what the
 // disk holds, within limits.
 func (l *Layout) checkpointAfter() int {
-	quarter := int(l.sum.alive / 4 / uint64(l.o.SegmentBlocks))
+	quarter := int(l.sum.used / 4 / uint64(l.o.SegmentBlocks))
 	return min(l.o.CheckpointSegments, max(quarter, fewSegments))
 }
 
 // gain returns how many blocks of the store the next checkpoint can free, at most, if it frees some of what the last one knows.
 func (l *Layout) gain(known uint64) uint64 {
-	n := known + min(l.newExtents.blocks, l.sum.alive)
+	blocks, data := uint64(0), uint64(0)
+	for _, y := range l.layers {
+		blocks, data = blocks+y.blocks, data+y.data
+	}
 	behind := blocksOf(l.newSegments)
-	return n + behind - min(behind, l.newExtents.data)
+	return known + min(blocks, l.sum.used) + behind - min(behind, data)
 }
 
 // Merged takes a checkpoint that has been stored. The next head names it.
 func (l *Layout) Merged(name format.Number, m *Merge) {
-	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped}
+	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, awaited: m.IsAwaited()}
 }
 
 // NewBlocks is how many blocks the new segments have.
@@ -125,10 +136,14 @@ const spareTime = 3_600_000
 
 // Start copies the last checkpoint, and adds the new segments to its table of objects. now is in milliseconds since 1970.
 func (m *Merge) Start(now int64) {
+	size := cmp.Or(m.size, m.old.Size)
 	m.Top = &format.Checkpoint{
-		Version: m.version, Size: m.old.Size, Time: now, LastSegment: m.last, LastTerm: m.lastTerm, Upto: m.upto, LastObject: m.old.LastObject,
-		Pages: slices.Clone(m.old.Pages), Objects: slices.Clone(m.old.Objects), Authors: slices.Clone(m.old.Authors),
+		Version: m.version, Size: size, Time: now, LastSegment: m.layer.last.Number, LastTerm: m.layer.last.Term, Upto: m.layer.upto, LastObject: m.old.LastObject,
+		Pages: make([]format.Ref, format.PagesOf(size)), Objects: slices.Clone(m.old.Objects), Authors: slices.Clone(m.old.Authors),
 	}
+	copy(m.Top.Pages, m.old.Pages)
+	m.used = usedBlocks(m.old)
+	m.startSnapshots()
 	maps.DeleteFunc(m.spared, func(_ format.Ref, since int64) bool { return now-since > spareTime })
 	for _, o := range m.old.Objects {
 		if o.First.Kind() == format.KindPages { // a checkpoint of version 1 does not count them
@@ -152,8 +167,11 @@ func (m *Merge) sort() {
 	slices.SortFunc(m.Top.Objects, func(a, b format.Object) int { return cmp.Compare(a.First, b.First) })
 }
 
-// Drop has an object deleted when the checkpoint is committed. Its size is worked out if it is 0.
+// Drop has an object deleted when the checkpoint is committed, if it is the volume's own. Its size is worked out if it is 0.
 func (m *Merge) Drop(o Object, size int64) {
+	if o.Volume != m.o.Volume {
+		return
+	}
 	if size == 0 {
 		size = o.Offset(o.Blocks) + format.TrailerSize
 	}
@@ -186,7 +204,7 @@ type refPiece struct {
 func (m *Merge) Changes(most int, f func([]PageChange) error) error {
 	var some []PageChange
 	var err error
-	m.changes.all(func(place, blocks uint64, ref format.Ref) bool {
+	m.layer.all(func(place, blocks uint64, ref format.Ref) bool {
 		for blocks > 0 && err == nil {
 			number := place / format.PageRefs
 			n := min(blocks, (number+1)*format.PageRefs-place)
@@ -218,9 +236,9 @@ func (m *Merge) Apply(c *PageChange, page *format.Page) bool {
 	for _, p := range c.pieces {
 		for at := range p.blocks {
 			slot := &page[(p.place+at)%format.PageRefs]
-			m.count(*slot, -1)
+			m.removed(*slot)
 			*slot = p.ref.Plus(at)
-			m.count(*slot, 1)
+			m.added(*slot)
 		}
 	}
 	if *page == (format.Page{}) {
@@ -230,12 +248,33 @@ func (m *Merge) Apply(c *PageChange, page *format.Page) bool {
 	return true
 }
 
-// count notes that the map has one reference more or less to an object's blocks.
-func (m *Merge) count(ref format.Ref, by int) {
+// added notes that the map has another reference to a block.
+func (m *Merge) added(ref format.Ref) {
 	if ref.Stored() {
-		if o := findEntry(m.Top.Objects, ref); o != nil {
-			o.Alive = uint16(max(0, int(o.Alive)+by))
-		}
+		m.used++
+		m.count(ref, 1)
+	}
+}
+
+// removed notes that the map has lost a reference to a block. One that a snapshot has stays alive.
+func (m *Merge) removed(ref format.Ref) {
+	if !ref.Stored() {
+		return
+	}
+	m.used -= min(m.used, 1)
+	s := m.Top.Snapshots
+	switch newest := len(s) - 1; {
+	case newest < 0 || ref.Number() > s[newest].LastSegment:
+		m.count(ref, -1)
+	case newest == 0 || ref.Number() > s[newest-1].LastSegment:
+		s[newest].Alone++
+	}
+}
+
+// count changes how many blocks of an object are alive.
+func (m *Merge) count(ref format.Ref, by int) {
+	if o := findEntry(m.Top.Objects, ref); o != nil {
+		o.Alive = uint16(min(max(0, int(o.Alive)+by), int(o.Blocks)))
 	}
 }
 

@@ -13,12 +13,18 @@ type Segment struct {
 	pieces extents[LogRef]
 	since  int64 // when its first change came; 0 if it has none
 
+	// snapshot is what stands in the place of a segment where a snapshot is taken or deleted: such a place holds nothing, and has no number.
+	snapshot *format.SnapshotRecord
+
 	// Guarded by the lock for the Layout.
 	extents []format.Extent
 	size    int64 // of the object, in bytes
 	stored  bool
 	refused error // why the store did not take it when last asked
 }
+
+// IsStored reports whether nothing of the segment has to be stored: it only stands for the change of a snapshot.
+func (s *Segment) IsStored() bool { return s.snapshot != nil }
 
 // Pieces visits what the segment holds, in the order of the disk, until f returns false.
 func (s *Segment) Pieces(f func(place, blocks uint64, at LogRef) bool) { s.pieces.all(f) }
@@ -47,12 +53,12 @@ func (s *Segment) add(c *Change, most int) bool {
 const cutStep = 256
 
 // Cut packs some of the committed changes. It returns a segment when one is complete: when it is full, when a quarter of the ring waits
-// for it, or with all, when it has everything. It returns true if there is more to be packed.
+// for it, or with all, when it has everything. A snapshot ends a segment. It returns true if there is more to be packed.
 // now is on any clock of the caller that runs forward from above 0.
 func (l *Layout) Cut(all bool, now int64) (*Segment, bool) {
 	n := 0
 	for ; n < min(len(l.unpacked), cutStep); n++ {
-		if !l.filling.add(&l.unpacked[n], l.o.SegmentBlocks) {
+		if l.unpacked[n].Snapshot != nil || !l.filling.add(&l.unpacked[n], l.o.SegmentBlocks) {
 			break
 		}
 		if l.filling.since == 0 {
@@ -60,6 +66,9 @@ func (l *Layout) Cut(all bool, now int64) (*Segment, bool) {
 		}
 	}
 	full := n < min(len(l.unpacked), cutStep)
+	if full && n == 0 && l.filling.pieces.len() == 0 {
+		return l.cutSnapshot(now), len(l.unpacked) > 0
+	}
 	if l.unpacked = l.unpacked[n:]; len(l.unpacked) == 0 {
 		l.unpacked = nil
 	}
@@ -73,8 +82,25 @@ func (l *Layout) Cut(all bool, now int64) (*Segment, bool) {
 // cut completes the segment that is being filled.
 func (l *Layout) cut() *Segment {
 	s := l.filling
-	s.Number = l.head.LastSegment + uint64(len(l.cuts)) + 1
-	s.Before = l.segmentName(s.Number - 1)
+	s.Before = l.segmentName(l.lastCut)
+	l.lastCut++
+	s.Number = l.lastCut
+	l.cuts, l.filling = append(l.cuts, s), &Segment{First: s.End}
+	return s
+}
+
+// cutSnapshot takes the change of a snapshot, which comes next.
+func (l *Layout) cutSnapshot(now int64) *Segment {
+	c := &l.unpacked[0]
+	s := &Segment{First: c.At.LSN, End: c.End, since: now, stored: true}
+	for _, r := range l.records {
+		if r.End == c.End {
+			r.Segment, s.snapshot = l.lastCut, r
+		}
+	}
+	if l.unpacked = l.unpacked[1:]; len(l.unpacked) == 0 {
+		l.unpacked = nil
+	}
 	l.cuts, l.filling = append(l.cuts, s), &Segment{First: s.End}
 	return s
 }
@@ -82,8 +108,13 @@ func (l *Layout) cut() *Segment {
 // segmentName returns the number and the term of a segment behind the checkpoint, or of the checkpoint's last one.
 func (l *Layout) segmentName(number uint64) format.Number {
 	n := format.Number{Number: number}
+	row, isNew := l.newSegments[number]
 	switch {
 	case number == 0:
+	case isNew:
+		n.Term = row.Term
+	case number == l.top.LastSegment && l.top.LastTerm != (format.Term{}):
+		n.Term = l.top.LastTerm
 	case number > l.head.LastSegment:
 		n.Term = l.o.Term
 	case number == l.head.LastSegment && l.head.LastTerm != (format.Term{}):
@@ -118,6 +149,16 @@ func (l *Layout) RefusedBefore(s *Segment) error {
 		}
 	}
 	return nil
+}
+
+// UnstoredBefore is how many segments older than s are not stored.
+func (l *Layout) UnstoredBefore(s *Segment) (n int) {
+	for _, older := range l.cuts {
+		if !older.stored && older.Number < s.Number {
+			n++
+		}
+	}
+	return n
 }
 
 // Waiting is how many segments no head names yet.

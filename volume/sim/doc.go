@@ -8,14 +8,22 @@
 // what they have left behind has happened or never will when the next one begins. Each read is
 // checked: it returns what the newest acknowledged write has left, or one that runs at the time. After each open the
 // store alone is compared with the log's history up to the LSN that the newest head names. One of the two copies of a checkpoint is
-// damaged at times. In the end the disk rests, and the store has what it needs and nothing else.
+// damaged at times. Clones of snapshots are made, written and deleted; nothing but their own writes may change them. In the end the disk rests, and the
+// store has what it needs and nothing else.
+//
+// In some worlds, the store is a package volume/mirror with copies of each volume on the disks of agents, which run the code of package volume/copies.
+// Agents stop, lose their disks or what is on them, are drained, and have objects that rot. Requests and answers get lost, and requests arrive
+// late, also at the control plane, which has the copies on record, is away at times, and is restored to earlier states. After each such
+// event, a copy that is on record as complete has all that the newest head needs, an incomplete one still has what it had when it was
+// complete, each object that is needed is intact in some copy, and none of these is called absent.
 //
 // Most worlds have segments of a few blocks, so that checkpoints, takeovers and full logs are frequent. Others have segments of the size
 // that users have.
 //
 // # What it assumes
 //
-// The log keeps its promises: replog/sim checks these.
+// The log keeps its promises: replog/sim checks these. A disk fails only while another complete copy of all that it has works, and
+// not in the moment in which a gateway has another copy called incomplete.
 //
 // # Concurrency
 //

@@ -26,6 +26,13 @@ func (c *chance) n(n int) int {
 	return c.rng.IntN(n)
 }
 
+// perm returns the numbers below n in some order.
+func (c *chance) perm(n int) []int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.rng.Perm(n)
+}
+
 // oneIn is true once in n calls.
 func (c *chance) oneIn(n int) bool { return c.n(n) == 0 }
 
@@ -53,6 +60,8 @@ func (r *record) finish(err error) {
 type history struct {
 	*chance
 	capacity uint64
+	latency  time.Duration // of a commit, at most
+	headed   func()        // called after the commit of a head; may be nil
 
 	mu      sync.Mutex
 	records []*record
@@ -61,6 +70,8 @@ type history struct {
 	epoch   uint64
 	writer  *session
 	broken  string // a rule that the volume has broken
+
+	rollbacks []rollback
 }
 
 var errFenced = errors.New("another writer has opened the log")
@@ -70,6 +81,13 @@ func (h *history) tail() uint64 {
 		return h.records[n-1].End()
 	}
 	return 0
+}
+
+// next returns the epoch of the next open.
+func (h *history) next() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.epoch + 1
 }
 
 // open fences the writer before, and returns the next one's session. Some of the records that were not committed are
@@ -109,12 +127,23 @@ func (h *history) open() *session {
 	return s
 }
 
-// replay returns the disk after all records below an LSN.
-func (h *history) replay(size, upto uint64) []byte {
+// replay returns the disk after all records below an LSN, and after the rollbacks up to another one.
+func (h *history) replay(size, upto, now uint64) []byte {
+	h.mu.Lock()
+	rollbacks := h.rollbacks
+	h.mu.Unlock()
+	disk, from := make([]byte, size), uint64(0)
+	for _, r := range rollbacks {
+		if r.at <= now && r.at > from {
+			disk, from = h.replay(size, r.to, r.to), r.at
+		}
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	disk := make([]byte, size)
 	for _, r := range h.records {
+		if r.LSN < from {
+			continue
+		}
 		if r.LSN >= upto {
 			break
 		}
@@ -122,7 +151,7 @@ func (h *history) replay(size, upto uint64) []byte {
 		if err != nil {
 			panic(err)
 		}
-		if c.Op != format.OpHead {
+		if c.Op == format.OpWrite || c.Op == format.OpZero {
 			clear(disk[c.Offset:c.End()])
 			copy(disk[c.Offset:], r.payload)
 		}
@@ -185,8 +214,11 @@ func (s *session) Submit(_ context.Context, rec logformat.Record) (volume.Ticket
 	h.records = append(h.records, r)
 	s.mirror[r.LSN], s.tail = r, r.End()
 	go func() {
-		h.pause(200 * time.Microsecond)
+		h.pause(h.latency)
 		h.committed(s, r)
+		if c, _ := format.DecodeChange(r.Meta, r.Length); c.Op == format.OpHead && h.headed != nil {
+			h.headed()
+		}
 	}()
 	return ticket{r}, nil
 }
@@ -314,7 +346,7 @@ func (h *history) newestHead() (*history, *format.Head) {
 		if err != nil {
 			panic(err)
 		}
-		return &history{chance: h.chance, capacity: h.capacity, records: []*record{r}, commit: r.End(), trim: head.Upto, epoch: h.epoch + checker}, head
+		return &history{chance: h.chance, capacity: h.capacity, latency: h.latency, records: []*record{r}, commit: r.End(), trim: head.Upto, epoch: h.epoch + checker}, head
 	}
 	return nil, nil
 }

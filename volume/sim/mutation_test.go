@@ -1,8 +1,7 @@
 package sim
 
 import (
-	"os/exec"
-	"strings"
+	"os"
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
@@ -23,10 +22,10 @@ func mutations() []mutate.Mutation {
 		one("a head names stored segments only", "layout/head.go", "!s.stored || ", ""),
 		one("the index keeps what is newer than a segment", "layout/head.go", "return at.LSN < h.Upto", "return true"),
 		one("the log is trimmed to the head's LSN", "head.go", "v.log.Trim(h.Upto)", "v.log.Trim(v.log.Commit())"),
-		one("what is being merged is still read", "layout/layout.go", "if known || l.frozenExtents == nil {", "if true {"),
+		one("what is being merged is still read", "layout/layer.go", "case len(older) == 0:", "case true:"),
 		one("no name is used twice", "pack.go", "Number: format.Number{Number: number, Term: v.opts.Term}}", "Number: format.Number{Number: number}}"),
 		one("an open reads the records that the store lacks", "layout/layout.go", "if c.At.LSN >= head.Upto {", "if false {"),
-		one("an open reads the segments behind the checkpoint", "layout/layout.go", "for _, s := range segments {", "for _, s := range segments[:0] {"),
+		one("an open reads the segments behind the checkpoint", "layout/layer.go", "for _, s := range segments {", "for _, s := range segments[:0] {"),
 		one("a request stays within an object", "format/ref.go", "min(most, MaxBlocks-refs[0].Block())", "most"),
 		one("a merge keeps the reference of each block", "layout/merge.go", "*slot = p.ref.Plus(at)", "*slot = p.ref"),
 		one("a collection keeps the blocks to which the map leads", "layout/collect.go", "looks[0].check(read[i])", "_ = read[i]"),
@@ -34,38 +33,36 @@ func mutations() []mutate.Mutation {
 		one("objects are deleted when a head names the checkpoint that does not need them", "collect.go", "		m.Replace(g, 0)\n", "		_ = m.v.store.Delete(ctx, g.Victims[0].String())\n		m.Replace(g, 0)\n"),
 		one("a sweep keeps what is named", "free.go", "&& !named(n)", "&& (!named(n) || true)"),
 		one("a sweep leaves the own objects alone", "free.go", " && n.Epoch < v.opts.Term.Epoch", ""),
-		one("a read finds a block that was moved meanwhile", "read.go", "errors.Is(err, errMoved)", "false"),
+		one("a read finds a block that was moved meanwhile", "read.go", "errors.Is(err, errMoved) {\n			err", "false {\n			err"),
+		one("a snapshot ends a segment", "layout/segment.go", "l.unpacked[n].Snapshot != nil || ", ""),
+		one("heads name changes of snapshots that no checkpoint has", "layout/head.go", "h.Records = append(h.Records, *r)", "_ = r"),
+		one("the checkpoint of a snapshot stays", "layout/snapshots.go", "return s.Checkpoint == n })", "return false })"),
+		one("a collection asks the map of the snapshot", "collect.go", "m.tree(ctx, groups[0].Tree)", "m.tree(ctx, len(m.Top.Snapshots))"),
+		one("a snapshot stays while those behind a rollback to it do", "layout/snapshots.go", "return i+1 < len(all) && all[i+1].At <= all[i].RolledBack", "return false"),
+		one("a deleted snapshot stays while it is read", "layout/snapshots.go", "l.reading[id]++", "_ = id"),
+		one("what a clone needs stays where it is", "layout/clones.go", "n = i + 1", "n = 0"),
+		one("a deleted snapshot stays while a clone needs it", "layout/snapshots.go", "&& len(all[i].Holders) == 0 ", ""),
 	}
 }
 
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a simulation for every rule")
+	unchanged.Skip(t, "volume")
+	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim(Large)?$", "-seeds", "300"}, "violated", "deadlock", "panic")
+}
+
+// TestCopiesMutation is TestMutation for the rules of stores that are spread over agents.
+func TestCopiesMutation(t *testing.T) {
+	if os.Getenv("GRAVEN_FULL") == "" {
+		t.Skip("plays hundreds of worlds; `make test-full` runs it")
 	}
 	unchanged.Skip(t, "volume")
-	for _, m := range mutations() {
-		t.Run(strings.ReplaceAll(m.Rule, " ", "-"), func(t *testing.T) {
-			t.Parallel()
-			binary := mutate.Build(t, "../..", m)
-			out, err := exec.Command(binary, "-test.run", "^TestSim", "-seeds", "300", "-test.timeout", "5m").CombinedOutput()
-			if err == nil {
-				t.Fatalf("without the rule %q nothing was noticed", m.Rule)
-			}
-			for line := range strings.Lines(string(out)) {
-				if strings.Contains(line, "violated") || strings.Contains(line, "deadlock") || strings.Contains(line, "panic") {
-					t.Logf("without the rule %q: %s", m.Rule, strings.TrimSpace(line))
-					return
-				}
-			}
-			t.Fatalf("the simulation ended without naming a promise: %v\n%s", err, out)
-		})
-	}
+	mutate.Notice(t, "../..", copiesMutations(), []string{"-test.run", "^TestSimSpread$", "-seeds", "300"}, "violated: ", "deadlock")
 }
 
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range mutations() {
+	for _, m := range append(mutations(), copiesMutations()...) {
 		mutate.Fit(t, "../..", m)
 	}
 }

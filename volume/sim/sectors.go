@@ -27,6 +27,7 @@ type ledger struct {
 	next    uint64
 	sectors [][]*write
 	broken  string
+	failed  func() // is called with the lock held when broken is set; may be nil
 }
 
 func newLedger(size uint64) *ledger {
@@ -84,6 +85,16 @@ func (l *ledger) reopened() {
 	}
 }
 
+// become records that the disk has another content now.
+func (l *ledger) become(disk []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.tick()
+	for i := range l.sectors {
+		l.sectors[i] = []*write{{value: binary.LittleEndian.Uint64(disk[i*sector:]), begun: now, end: now, dead: never, acked: true}}
+	}
+}
+
 func (l *ledger) time() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -107,9 +118,20 @@ func (l *ledger) check(p []byte, off uint64, begun int64) {
 	}
 }
 
+// fail records that something is wrong.
+func (l *ledger) fail(text string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.breaks(text, args...)
+}
+
+// breaks is fail for those who hold the lock.
 func (l *ledger) breaks(text string, args ...any) {
 	if l.broken == "" {
 		l.broken = fmt.Sprintf(text, args...)
+		if l.failed != nil {
+			l.failed()
+		}
 	}
 }
 

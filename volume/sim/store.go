@@ -9,8 +9,42 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
+
+// shelf is where the volumes of a world have their objects.
+type shelf interface {
+	// fence says that a volume's log is about to be opened in this epoch.
+	fence(volume format.ID, epoch uint64)
+	// connect returns the store for a gateway of the volume. If it is calm, no request fails.
+	connect(volume format.ID, epoch uint64, calm bool) way
+	// alone returns the store for a gateway that looks what is stored of the world's volume, and leaves it as it is. It is nil if nobody can say that now.
+	alone(volume format.ID) objects.Store
+	// content returns an object, or "" if it is lost.
+	content(name string) string
+	names(volume format.ID) []string
+	// spoil damages one of the two copies of a checkpoint.
+	spoil(copies []string)
+	// weak is sent to at moments in which the crash of a gateway would be worst; nil if there are none.
+	weak() <-chan struct{}
+	// disaster has everything happen that may, while no gateway is there.
+	disaster()
+	// drop deletes all that a volume has.
+	drop(volume format.ID)
+	violated() string
+	// story says what has happened to the store.
+	story() string
+}
+
+// way is a gateway's connection to its store.
+type way interface {
+	objects.Store
+	// kill says that the gateway was killed: it sends nothing more.
+	kill()
+	// settle waits until the store needs no gateway.
+	settle()
+}
 
 // bucket is the modelled store. All gateways share it.
 type bucket struct {
@@ -30,6 +64,64 @@ func (b *bucket) put(name string, content []byte) {
 	b.objects[name], b.written[name] = string(content), sha256.Sum256(content)
 }
 
+func newBucket(c *chance) *bucket {
+	return &bucket{chance: c, objects: map[string]string{}, written: map[string][sha256.Size]byte{}}
+}
+
+func (b *bucket) fence(format.ID, uint64) {}
+
+func (b *bucket) connect(_ format.ID, _ uint64, calm bool) way {
+	return &connection{bucket: b, calm: calm}
+}
+
+func (b *bucket) alone(format.ID) objects.Store { return &connection{bucket: b, keeps: true} }
+
+func (b *bucket) content(name string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.objects[name]
+}
+
+func (b *bucket) names(volume format.ID) (all []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for name := range b.objects {
+		if strings.HasPrefix(name, volume.String()+"/") {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+func (b *bucket) story() string { return "" }
+
+func (b *bucket) weak() <-chan struct{} { return nil }
+
+func (b *bucket) disaster() {}
+
+func (b *bucket) spoil(copies []string) {
+	one := copies[b.n(len(copies))]
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.oneIn(2) {
+		delete(b.objects, one)
+	} else {
+		b.objects[one] = b.objects[one][:b.n(len(b.objects[one]))]
+	}
+}
+
+func (b *bucket) drop(volume format.ID) {
+	for _, name := range b.names(volume) {
+		b.remove(name)
+	}
+}
+
+func (b *bucket) violated() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.broken
+}
+
 // connection is one gateway's way to the store. It fails from time to time.
 type connection struct {
 	*bucket
@@ -46,6 +138,8 @@ func (c *connection) kill() {
 	defer c.mu.Unlock()
 	c.dead = true
 }
+
+func (c *connection) settle() {}
 
 func (c *connection) killed() bool {
 	c.mu.Lock()

@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,11 +10,13 @@ import (
 
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/move"
 )
 
 const (
 	clients = 4
-	checker = 1 << 32 // the epochs of gateways that only check the store begin here
+	checker = 1 << 32       // the epochs of gateways that only check the store begin here
+	endless = 6 * time.Hour // that a world with agents lasts; it ends after less than one
 )
 
 // scale is how large a world is.
@@ -29,30 +29,54 @@ type scale struct {
 	longest    int    // sectors of a request
 	stream     uint64 // bytes that each life writes in order before anything else
 	packAfter  time.Duration
+	think      time.Duration // how long a client rests at most between two requests
+	life       time.Duration // after which a gateway is killed or fenced, at most
+	latency    time.Duration // of the log, at most
+	spread     bool          // the store is copies on the disks of agents
 }
 
 var (
 	// small worlds reach all states often; read-only.
-	small = scale{disk: 96 * format.BlockSize, ring: 4 << 20, segment: 24, checkpoint: 5, lives: 6, requests: 60, longest: 40, packAfter: 20 * time.Millisecond}
+	small = scale{disk: 96 * format.BlockSize, ring: 4 << 20, segment: 24, checkpoint: 5, lives: 6, requests: 60, longest: 40, packAfter: 20 * time.Millisecond, think: 2 * time.Millisecond, life: 30 * time.Millisecond, latency: 200 * time.Microsecond}
 	// large worlds have segments of the size that users have, full ones that follow one another; read-only.
-	large = scale{disk: 40 << 20, ring: 64 << 20, segment: format.MaxBlocks, checkpoint: 3, lives: 4, requests: 20, longest: 600, stream: 26 << 20, packAfter: time.Second}
+	large = scale{disk: 40 << 20, ring: 64 << 20, segment: format.MaxBlocks, checkpoint: 3, lives: 4, requests: 20, longest: 600, stream: 26 << 20, packAfter: time.Second, think: 2 * time.Millisecond, life: 30 * time.Millisecond, latency: 200 * time.Microsecond}
 )
+
+// spread worlds have copies on the disks of agents. Their lives are longer, for much is decided by time there; read-only.
+var spread = scale{
+	disk: 96 * format.BlockSize, ring: 4 << 20, segment: 24, checkpoint: 5, lives: 6, requests: 60, longest: 40, packAfter: 500 * time.Millisecond,
+	think: 2 * time.Second, life: 20 * time.Second, latency: 10 * time.Millisecond, spread: true,
+}
+
+// gateway serves a volume.
+type gateway struct {
+	*volume.Volume
+	way way
+	log *session
+}
 
 // world is one run.
 type world struct {
 	*chance
 	scale
 	log    *history
-	store  *bucket
+	store  shelf
 	ledger *ledger
 	id     format.ID
 	place  format.ID // of the store
-	old    []*volume.Volume
+	old    []*gateway
 
 	version uint32 // of the disk when it was new
+	calm    func() // ends the trouble of the store
 
-	mu  sync.Mutex
-	now *volume.Volume // the one that is not fenced
+	checks uint64 // gateways that only checked the store
+	begun  func() // finds out whether a rollback has happened; nil if none was begun
+
+	mu        sync.Mutex
+	now       *volume.Volume // the one that is not fenced
+	snapshots int            // that were to be taken
+	clones    []*clone
+	recorded  string // the newest checkpoint that the control plane has on record
 }
 
 func (w *world) current(v *volume.Volume) bool {
@@ -67,12 +91,38 @@ func (w *world) setCurrent(v *volume.Volume) {
 	w.now = v
 }
 
-func (w *world) options(l volume.Log, epoch uint64, c *connection) volume.Options {
+func (w *world) options(l volume.Log, epoch uint64) volume.Options {
 	return volume.Options{
-		ID: w.id, Size: w.disk, Log: l, Term: format.Term{Epoch: epoch, Nonce: epoch * 31}, Ring: w.ring, Store: c, StoreID: w.place,
+		ID: w.id, Size: w.disk, Log: l, Term: format.Term{Epoch: epoch, Nonce: epoch * 31}, Ring: w.ring, StoreID: w.place,
 		Logger: slog.New(slog.DiscardHandler), PackAfter: w.packAfter, AbsentAfter: 10 * time.Second,
 		SegmentBlocks: w.segment, CheckpointSegments: w.checkpoint, Version: w.version, Reports: true,
 	}
+}
+
+func (w *world) newLog() *history {
+	return &history{chance: w.chance, capacity: w.ring, latency: w.latency}
+}
+
+// openLog opens the log of a volume for its next gateway.
+func (w *world) openLog(volume format.ID, l *history) *session {
+	w.store.fence(volume, l.next())
+	return l.open()
+}
+
+// openVolume opens a volume whose log is open.
+func (w *world) openVolume(ctx context.Context, s *session, o volume.Options, calm bool) (*gateway, error) {
+	to := w.store.connect(o.ID, s.epoch, calm)
+	o.Store = move.New(move.Options{Volume: o.ID, Logger: o.Logger}, move.Place{ID: o.StoreID, Store: to})
+	v, err := volume.Open(ctx, o)
+	if err != nil {
+		return nil, errors.Join(err, to.Close())
+	}
+	go func() { // the gateway's process ends after its volume
+		<-v.Done()
+		w.pause(time.Second)
+		_ = to.Close() // it has only read
+	}()
+	return &gateway{v, to, s}, nil
 }
 
 // Run plays a world and returns the promise that was broken, or "".
@@ -81,23 +131,50 @@ func Run(seed uint64) string { return run(seed, small) }
 func run(seed uint64, s scale) string {
 	c := newChance(seed)
 	w := &world{
-		chance: c, scale: s, log: &history{chance: c, capacity: s.ring}, store: &bucket{chance: c, objects: map[string]string{}, written: map[string][sha256.Size]byte{}},
-		ledger: newLedger(s.disk), id: format.ID{1}, place: format.ID{2}, version: uint32(1 + c.n(2)),
+		chance: c, scale: s, store: newBucket(c),
+		ledger: newLedger(s.disk), id: format.ID{1}, place: format.ID{2}, version: uint32(1 + c.n(2)), calm: func() {},
+	}
+	w.log = w.newLog()
+	if s.spread {
+		c := newCluster(w.chance, w.id, w.needs)
+		defer c.close()
+		stop, stopped := make(chan struct{}), make(chan struct{})
+		w.version, w.store, w.calm = format.Version2, c, sync.OnceFunc(func() {
+			close(stop)
+			<-stopped
+			c.calm()
+		})
+		w.log.headed = c.inspect
+		w.ledger.failed = func() { c.breaks("%s", w.ledger.broken) }
+		go func() {
+			defer close(stopped)
+			c.trouble(stop)
+		}()
+		ended := make(chan struct{})
+		defer close(ended)
+		go func() {
+			select {
+			case <-ended:
+			case <-time.After(endless):
+				panic("violated: the volume hangs" + c.story())
+			}
+		}()
 	}
 	defer func() {
+		w.calm()
 		w.log.open().end() // fences the last gateway, whose clients may still wait
 		for _, v := range w.old {
-			w.kill(v)
+			w.kill(v.Volume)
 		}
 		<-time.After(time.Minute) // until nothing is on its way any more
 	}()
 	for life := range w.lives {
 		if broken := w.live(); broken != "" {
-			return fmt.Sprintf("life %d: %s", life, broken)
+			return fmt.Sprintf("life %d: %s%s", life, broken, w.store.story())
 		}
 	}
 	if broken := w.rest(); broken != "" {
-		return "at rest: " + broken
+		return "at rest: " + broken + w.store.story()
 	}
 	return ""
 }
@@ -105,23 +182,37 @@ func run(seed uint64, s scale) string {
 // live opens the disk, uses it, and then stops, kills or replaces the gateway.
 func (w *world) live() string {
 	w.setCurrent(nil)
-	s, way := w.log.open(), &connection{bucket: w.store}
+	s := w.open()
 	if w.oneIn(4) {
 		w.damageCheckpoint()
 	}
-	o := w.options(s, s.epoch, way)
+	o := w.options(s, s.epoch)
 	o.Upgrade = w.oneIn(6)
-	v, err := volume.Open(context.Background(), o)
+	g, err := w.openVolume(context.Background(), s, o, false)
 	if err != nil {
 		return "open violated: " + err.Error()
 	}
-	w.old = append(w.old, v)
+	v := g.Volume
+	w.old = append(w.old, g)
 	w.ledger.reopened()
 	w.setCurrent(v)
 	if broken := w.checkStore(); broken != "" {
 		return broken
 	}
+	if broken := w.checkSnapshots(v, never); broken != "" {
+		return broken
+	}
+	if broken := w.checkClones(false); broken != "" {
+		return broken
+	}
 	go w.report(v)
+	if len(v.Snapshots()) > 0 && w.oneIn(5) {
+		return w.rollback(g) // and no other checkpoint, by which it is recognized
+	}
+	if w.oneIn(3) {
+		w.deleteClone()
+		go func() { _ = w.releaseClones(v) }() // again at rest
+	}
 	w.read(v, 0, w.disk)
 	w.writeStream(v)
 	var running sync.WaitGroup
@@ -144,13 +235,17 @@ func (w *world) live() string {
 			return broken
 		}
 	case 1: // killed: it sends nothing more
-		w.pause(30 * time.Millisecond)
-		way.kill()
+		select {
+		case <-time.After(time.Duration(w.n(int(w.life)))):
+		case <-w.store.weak():
+		}
+		g.way.kill()
 		s.end()
 		w.log.leave(s)
 		running.Wait()
+		w.store.disaster()
 	default: // fenced, while it goes on
-		w.pause(30 * time.Millisecond)
+		w.pause(w.life)
 	}
 	return w.broken()
 }
@@ -160,6 +255,11 @@ func (w *world) report(v *volume.Volume) {
 	for end := time.Now().Add(time.Hour); v.Err() == nil && time.Now().Before(end); {
 		name := v.Stats().Checkpoint
 		w.pause(100 * time.Millisecond)
+		if w.current(v) {
+			w.mu.Lock()
+			w.recorded = name
+			w.mu.Unlock()
+		}
 		v.Reported(name)
 	}
 }
@@ -167,25 +267,37 @@ func (w *world) report(v *volume.Volume) {
 // rest opens the disk once more and leaves it alone. Then the store has what the newest head needs, and nothing else.
 func (w *world) rest() string {
 	w.setCurrent(nil)
-	s := w.log.open()
+	w.calm()
+	s := w.open()
 	<-time.After(time.Minute) // until nothing of earlier gateways is on its way
-	v, err := volume.Open(context.Background(), w.options(s, s.epoch, &connection{bucket: w.store, calm: true}))
+	g, err := w.openVolume(context.Background(), s, w.options(s, s.epoch), true)
 	if err != nil {
 		return "open violated: " + err.Error()
 	}
-	w.old = append(w.old, v)
+	v := g.Volume
+	w.old = append(w.old, g)
+	w.setCurrent(v)
 	go w.report(v)
+	<-time.After(2 * time.Minute) // until no clone is being made any more
+	if err := w.releaseClones(v); err != nil {
+		return "release violated: " + err.Error()
+	}
 	<-time.After(10 * time.Minute)
 	w.ledger.reopened()
-	w.setCurrent(v)
+	if broken := w.checkClones(true); broken != "" {
+		return broken
+	}
 	w.read(v, 0, w.disk)
+	if broken := w.checkSnapshots(v, never); broken != "" {
+		return broken
+	}
+	_, head := w.log.newestHead()
+	needed := w.needed(head)
+	w.checkDeleted(head)
 	if broken := w.broken(); broken != "" {
 		return broken
 	}
-	needed := w.needed()
-	w.store.mu.Lock()
-	defer w.store.mu.Unlock()
-	for name := range w.store.objects {
+	for _, name := range w.store.names(w.id) {
 		if n, _ := format.ParseName(name); !needed[name] && n.Epoch < checker { // and not by a gateway of checkStore
 			return fmt.Sprintf("store violated: object %s is left, and nothing needs it", name)
 		}
@@ -193,80 +305,10 @@ func (w *world) rest() string {
 	return ""
 }
 
-// damageCheckpoint takes away or cuts off one of the two copies of the newest checkpoint, if both are there.
-func (w *world) damageCheckpoint() {
-	_, head := w.log.newestHead()
-	if head == nil || head.Checkpoint.Number == 0 {
-		return
-	}
-	var copies []string
-	w.store.mu.Lock()
-	defer w.store.mu.Unlock()
-	for _, kind := range []format.Kind{format.KindCheckpoint, format.KindCopy} {
-		name := format.Name{Volume: w.id, Kind: kind, Number: head.Checkpoint}
-		b := w.store.objects[name.String()]
-		name.Kind = format.KindCheckpoint
-		if _, err := format.DecodeCheckpoint([]byte(b), name); err == nil {
-			name.Kind = kind
-			copies = append(copies, name.String())
-		}
-	}
-	if len(copies) < 2 {
-		return
-	}
-	if one := copies[w.n(2)]; w.oneIn(2) {
-		delete(w.store.objects, one)
-	} else {
-		w.store.objects[one] = w.store.objects[one][:w.n(len(w.store.objects[one]))]
-	}
-}
-
-// needed returns what the newest head and its checkpoint name.
-func (w *world) needed() map[string]bool {
-	_, head := w.log.newestHead()
-	name := func(kind format.Kind, n format.Number) string {
-		return format.Name{Volume: w.id, Kind: kind, Number: n}.String()
-	}
-	needed, last := map[string]bool{}, uint64(0)
-	if head.Checkpoint.Number > 0 {
-		at := format.Name{Volume: w.id, Kind: format.KindCheckpoint, Number: head.Checkpoint}
-		w.store.mu.Lock()
-		top, err := format.DecodeCheckpoint([]byte(w.store.objects[at.String()]), at) // it has been mended
-		w.store.mu.Unlock()
-		if err != nil {
-			panic(err)
-		}
-		needed[at.String()], needed[name(format.KindCopy, head.Checkpoint)], last = true, true, top.LastSegment
-		for _, o := range top.Objects {
-			needed[name(o.Kind(), format.Number{Number: o.Number, Term: top.Authors[o.Author].Term})] = true
-		}
-	}
-	for n := last + 1; n <= head.LastSegment; n++ {
-		term, _ := head.TermOf(n)
-		needed[name(format.KindSegment, format.Number{Number: n, Term: term})] = true
-	}
-	return needed
-}
-
 func (w *world) kill(v *volume.Volume) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = v.Close(ctx) // its log belongs to another writer
-}
-
-func (w *world) broken() string {
-	w.log.mu.Lock()
-	defer w.log.mu.Unlock()
-	w.store.mu.Lock()
-	defer w.store.mu.Unlock()
-	w.ledger.mu.Lock()
-	defer w.ledger.mu.Unlock()
-	for name, broken := range map[string]string{"log": w.log.broken, "store": w.store.broken, "disk": w.ledger.broken} {
-		if broken != "" {
-			return name + " violated: " + broken
-		}
-	}
-	return ""
 }
 
 // request is one request of a client.
@@ -287,6 +329,10 @@ func (w *world) request(v *volume.Volume) {
 			cancel()
 		}()
 	}
+	if w.oneIn(25) {
+		w.snapshotRequest(ctx, v)
+		return
+	}
 	switch w.n(10) {
 	case 0, 1, 2:
 		w.read(v, off, length)
@@ -305,7 +351,7 @@ func (w *world) request(v *volume.Volume) {
 		w.end(v, w.write(ctx, v, p, off), ended)
 	}
 	if w.oneIn(4) {
-		w.pause(2 * time.Millisecond)
+		w.pause(w.think)
 	}
 }
 
@@ -351,41 +397,10 @@ func (w *world) read(v *volume.Volume, off, n uint64) {
 	}
 	switch err := v.Read(context.Background(), p, off); {
 	case errors.Is(err, volume.ErrDamaged):
-		w.ledger.mu.Lock()
-		w.ledger.breaks("a block is damaged: %v", err)
-		w.ledger.mu.Unlock()
+		w.ledger.fail("a block is damaged: %v", err)
 	case err == nil && w.current(v):
 		w.ledger.check(p, off, begun)
 	case err != nil && v.Err() == nil:
-		w.ledger.mu.Lock()
-		w.ledger.breaks("a read failed: %v", err)
-		w.ledger.mu.Unlock()
+		w.ledger.fail("a read failed: %v", err)
 	}
-}
-
-// checkStore compares what the store alone holds with the log's history.
-func (w *world) checkStore() string {
-	l, head := w.log.newestHead()
-	if l == nil {
-		return ""
-	}
-	s := l.open()
-	v, err := volume.Open(context.Background(), w.options(s, s.epoch, &connection{bucket: w.store, keeps: true}))
-	if err != nil {
-		return "store violated: " + err.Error()
-	}
-	defer w.kill(v)
-	got := make([]byte, w.disk)
-	if err := v.Read(context.Background(), got, 0); err != nil {
-		return "store violated: " + err.Error()
-	}
-	want := w.log.replay(w.disk, head.Upto)
-	if !bytes.Equal(got, want) {
-		for i := range got {
-			if got[i] != want[i] {
-				return fmt.Sprintf("store violated: block %d differs from the disk at LSN %d", i/format.BlockSize, head.Upto)
-			}
-		}
-	}
-	return ""
 }

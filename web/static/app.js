@@ -104,8 +104,8 @@ const show = (node, text) => { node.textContent = text; };
 const tone = {
   up: "good", open: "good", served: "good", deleting: "warn", present: "good", ok: "good",
   draining: "warn", recovering: "warn", allocated: "warn", learner: "warn", degraded: "warn", "read-only": "warn", volatile: "warn",
-  unfilled: "warn", behind: "warn",
-  down: "bad", missing: "bad", suspect: "bad", unreachable: "bad", damaged: "bad", unavailable: "bad",
+  unfilled: "warn", behind: "warn", incomplete: "warn",
+  failed: "bad", lost: "bad", down: "bad", missing: "bad", suspect: "bad", unreachable: "bad", damaged: "bad", unavailable: "bad",
 };
 const tag = (text) => el("span", { class: `tag ${tone[text] ?? ""}` }, text);
 
@@ -138,6 +138,13 @@ function table(caption, heads, rows) {
 const td = (props, ...children) => el("td", props, ...children);
 const labels = (m) => Object.entries(m).sort().map(([k, v]) => `${k}=${v}`).join(", ");
 
+// disk shows what a daemon offers for copies of volumes.
+function disk(s) {
+  if (!s) return "";
+  const notes = [...(s.volatile ? [" ", tag("volatile")] : []), ...(s.error ? [" ", tag("failed"), ` ${s.error}`] : []), ...(s.damaged_count ? [" ", tag("damaged"), ` ${s.damaged_count} objects`] : [])];
+  return el("div", { title: s.dir ?? "" }, `volumes: ${size(s.free_bytes)} of ${size(s.size_bytes)} free, ${s.copy_count} ${s.copy_count === 1 ? "copy" : "copies"}`, ...notes);
+}
+
 function daemonRow(d) {
   const seen = d.down_since ? ["went down ", ago(d.down_since)] : [ago(d.last_seen)];
   const space = el("meter", { min: 0, max: d.capacity_bytes || 1, value: d.free_bytes, "aria-label": "free" });
@@ -146,7 +153,7 @@ function daemonRow(d) {
     td({ class: "id" }, d.daemon_id),
     td({}, tag(d.state), ...health),
     td({}, d.media === "volatile" ? tag("volatile") : d.media),
-    td({}, `${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`, space),
+    td({}, `${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`, space, disk(d.store)),
     td({}, String(d.replica_count), d.missing.length ? el("div", {}, tag("missing"), ` ${d.missing.length}`) : ""),
     td({}, labels(d.labels) || el("span", { class: "dim" }, "none")),
     td({}, `${d.tcp_addr}:${d.tcp_port}`),
@@ -178,9 +185,37 @@ function stored(r) {
   return `${size(r.stored_bytes)} stored` + (r.freeing_bytes ? `, ${size(r.freeing_bytes)} being freed` : "");
 }
 
+// copies says how many snapshots and clones a volume has.
+function copies(v) {
+  const count = (n, what) => (n ? [`${n} ${what}${n === 1 ? "" : "s"}`] : []);
+  const all = [...count(v.snapshot_count, "snapshot"), ...count(v.clone_count, "clone")];
+  return all.length ? el("div", { class: "dim" }, all.join(", ")) : "";
+}
+
+function origin(from) {
+  return from ? el("div", { class: "dim" }, `clone of ${from.volume}@${from.snapshot}`) : "";
+}
+
+// diskCopies shows the copies of a volume on the daemons' disks, and how much the one that is being filled still lacks.
+function diskCopies(v) {
+  if (!v.copies) return "";
+  const { uncopied_bytes: left, uncopied_seconds: seconds } = v.report ?? {};
+  const time = seconds ? `, for about ${seconds < 120 ? `${seconds} s` : `${Math.ceil(seconds / 60)} min`} more` : "";
+  return el("ul", {}, ...v.copies.map((c) => diskCopy(c, v.log.epoch > 0)),
+    left ? el("li", { class: "dim" }, `${size(left)} left to copy${time}`) : "");
+}
+
+// diskCopy shows one of them. Before the volume is served for the first time, it lacks nothing.
+function diskCopy(c, served) {
+  const state = c.state === "ok" ? [] : [" ", tag(c.state)];
+  const damaged = c.damaged ? [" ", tag("damaged"), ` ${c.damaged} objects`] : [];
+  const lacks = served && !c.complete ? [" ", tag("incomplete")] : [];
+  return el("li", {}, c.daemon_id, ...state, ...lacks, ...damaged);
+}
+
 function volumeRow(v) {
   const r = v.report;
-  const store = v.stores.map((s) => s.url).join(", ");
+  const store = v.stores.map((s) => s.url).join(", moving to ");
   const notes = [];
   if (r?.store_error) notes.push(el("div", {}, tag("unavailable"), ` ${r.store_error}`));
   if (r?.format_version === 1) notes.push(el("div", { class: "dim" }, "format 1: ", el("code", {}, `graven volume upgrade ${v.name}`), " frees more space"));
@@ -189,8 +224,8 @@ function volumeRow(v) {
     td({ class: "id" }, v.name),
     td({}, tag(v.state)),
     td({}, ...writer(v.log.writer)),
-    td({}, size(v.size_bytes), r ? el("div", { class: "dim" }, `${size(r.used_bytes)} used`) : ""),
-    td({}, store, r ? el("div", { class: "dim" }, stored(r)) : "", ...notes),
+    td({}, size(v.size_bytes), r ? el("div", { class: "dim" }, `${size(r.used_bytes)} used`) : "", copies(v), origin(v.cloned_from)),
+    td({}, store, r ? el("div", { class: "dim" }, stored(r)) : "", diskCopies(v), ...notes),
     td({}, r ? size(r.unstored_bytes) : "", r?.unstored_since ? el("div", { class: "dim" }, "since ", ago(r.unstored_since)) : ""),
     td({}, tag(v.log.state)));
 }
@@ -215,7 +250,7 @@ function summary(s) {
   ];
 }
 
-const serious = new Set(["not-ready", "log-unavailable", "daemon-down", "daemon-unreachable", "replica-missing", "replica-suspect", "volume-damaged"]);
+const serious = new Set(["not-ready", "log-unavailable", "daemon-down", "daemon-unreachable", "replica-missing", "replica-suspect", "volume-damaged", "volume-unavailable"]);
 
 function drawAlarms(s) {
   const older = s.older_servers || [];

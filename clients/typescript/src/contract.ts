@@ -97,8 +97,9 @@ export interface paths {
         put?: never;
         /**
          * Drain a daemon, which moves its replicas away and places no new ones on it
-         * @description The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits; the
-         *     daemon is empty when its `reserved_bytes` is 0. Draining a draining daemon changes nothing.
+         * @description The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
+         *     volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+         *     changes nothing.
          */
         post: operations["drainDaemon"];
         delete?: never;
@@ -128,6 +129,62 @@ export interface paths {
          */
         post: operations["undrainDaemon"];
         delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/daemons/{daemon_id}/store": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Report the disk that a daemon offers for copies of volumes
+         * @description A daemon with such a disk sends it after its registration, then every `report_every_seconds`, and at once when something is wrong.
+         *     The answer repeats what is to be removed until a report no longer lists it.
+         */
+        put: operations["reportStore"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/daemons/{daemon_id}/store/copies/{copy_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+                /** @description The copy. */
+                copy_id: components["schemas"]["UUID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * Have a daemon remove a copy of a volume that no volume lists
+         * @description Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
+         *     are never removed unasked. The daemon removes the copy after its next report.
+         */
+        delete: operations["removeStoredCopy"];
         options?: never;
         head?: never;
         patch?: never;
@@ -429,7 +486,12 @@ export interface paths {
         /** List the volumes, ordered by name */
         get: operations["listVolumes"];
         put?: never;
-        /** Create a volume and its log */
+        /**
+         * Create a volume and its log
+         * @description With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
+         *     to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+         *     let `graven volume serve` open both.
+         */
         post: operations["createVolume"];
         delete?: never;
         options?: never;
@@ -458,9 +520,41 @@ export interface paths {
          * Delete a volume, in two steps
          * @description The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
          *     volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
-         *     with `emptied=true`, which deletes the volume and its log.
+         *     with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+         *
+         *     A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
+         *     those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+         *     which the same holds.
          */
         delete: operations["deleteVolume"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/retire": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Delete a volume whose clones stay
+         * @description Its name, its log and its snapshots are deleted at once. Its objects stay in the store for the clones, which say so in
+         *     `cloned_from.retired`; the client may remove those that no clone needs. The deletion of the last clone removes the rest. The request
+         *     may be repeated with the volume's ID.
+         */
+        post: operations["retireVolume"];
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -483,10 +577,39 @@ export interface paths {
         /**
          * Record where a volume's store is now
          * @description For a store that has moved with all its objects, such as to another address, bucket or folder. Its ID stays; the client checks
-         *     the marker there. A gateway uses the new URL from its next start on.
+         *     the marker there. A gateway uses the new URL from its next start on. Another ID is for a volume that was moved to another store
+         *     before etcd was restored to an earlier state; no gateway opens the volume with a store that its log does not name.
          */
         put: operations["moveVolumeStore"];
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/log": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Give a volume a new, empty log
+         * @description For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
+         *     The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+         *     that command without `--new-log` loses less. The new log's epochs follow those of the old one.
+         */
+        post: operations["replaceVolumeLog"];
         delete?: never;
         options?: never;
         head?: never;
@@ -513,6 +636,207 @@ export interface paths {
          * @description The volume's gateway sends a report when one of these values has changed, at most every few seconds.
          */
         post: operations["reportVolume"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/copies": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Get access to a volume's copies on the cluster's own disks, and change their list
+         * @description The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
+         *     log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
+         *     delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+         */
+        post: operations["changeCopies"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/move": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Move a volume to another store while it is used
+         * @description From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
+         *     waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
+         *     move back. A volume that was cloned, or has clones, can't be moved.
+         */
+        post: operations["moveVolume"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/arrived": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Say that a volume has arrived in the store to which it moves
+         * @description The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
+         *     sends it again when that one has been emptied.
+         */
+        post: operations["volumeArrived"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/resize": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Make a served volume larger
+         * @description The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+         *     new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+         *     and use `graven volume resize --shrink`.
+         */
+        post: operations["resizeVolume"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/snapshots": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        /**
+         * List the snapshots of a volume, the oldest first
+         * @description As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+         */
+        get: operations["listSnapshots"];
+        put?: never;
+        /**
+         * Take a snapshot of a volume
+         * @description The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+         *     the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
+         */
+        post: operations["createSnapshot"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/snapshots/{snapshot}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /**
+                 * @description A snapshot's `snapshot_id` or its name.
+                 * @example monday
+                 */
+                snapshot: components["parameters"]["SnapshotRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * Delete a snapshot of a volume
+         * @description The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+         */
+        delete: operations["deleteSnapshot"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/snapshot-tasks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report a volume's snapshots, and wait for the next task
+         * @description The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
+         *     deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
+         *     request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+         */
+        post: operations["nextSnapshotTask"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1631,6 +1955,171 @@ export interface components {
              * @description Since when the daemon is down; null while it has a valid lease.
              */
             down_since: string | null;
+            store?: components["schemas"]["DaemonStore"];
+        };
+        /** @description The disk that a daemon offers for copies of volumes, as last reported. */
+        DaemonStore: {
+            disk_id: components["schemas"]["UUID"];
+            /**
+             * @description Host and port at which gateways reach it.
+             * @example 10.0.0.1:7072
+             */
+            address?: string;
+            /** @description Its folder on the daemon's host. A gateway there reads from the folder. */
+            dir?: string;
+            /** @description What kind of file system it is on. */
+            place?: string;
+            /** @description Whether it is lost when the host restarts. */
+            volatile?: boolean;
+            /**
+             * Format: int64
+             * @description What copies may take in all.
+             */
+            size_bytes: number;
+            /**
+             * Format: int64
+             * @description What they take.
+             */
+            used_bytes: number;
+            /**
+             * Format: int64
+             * @description What can still be stored.
+             */
+            free_bytes: number;
+            /** @description Why nothing can be stored there at present; absent if it can. */
+            error?: string;
+            /** @description Which other daemons can't connect to the address, and why; absent if they can. If none can, volumes get no more copies there. */
+            unreachable?: string;
+            /**
+             * Format: int32
+             * @description How many copies are on the disk, also those that are no longer needed.
+             */
+            copy_count: number;
+            /**
+             * Format: int32
+             * @description How many volumes have a copy there on record. Before the daemon can be removed, they get other copies.
+             */
+            volume_count?: number;
+            /**
+             * Format: int32
+             * @description How many copies no volume lists. They stay until an operator has them removed.
+             */
+            unlisted_count?: number;
+            /**
+             * Format: int64
+             * @description What these copies take.
+             */
+            unlisted_bytes?: number;
+            /** @description Up to 100 of these copies. */
+            unlisted?: components["schemas"]["UnlistedCopy"][];
+            /**
+             * Format: int32
+             * @description How many objects are damaged. The gateways of their volumes replace them.
+             */
+            damaged_count: number;
+            /**
+             * Format: date-time
+             * @description When the daemon has first reported this.
+             */
+            reported_at: string;
+        };
+        ReportStoreRequest: {
+            incarnation: components["schemas"]["Incarnation"];
+            disk_id: components["schemas"]["UUID"];
+            /**
+             * @description Host and port at which gateways reach it.
+             * @example 10.0.0.1:7072
+             */
+            address: string;
+            /** @description Its folder on the daemon's host. A gateway there reads from the folder. */
+            dir?: string;
+            /** @description What kind of file system it is on. */
+            place?: string;
+            /** @description Whether it is lost when the host restarts. */
+            volatile?: boolean;
+            /**
+             * Format: int64
+             * @description What copies may take in all.
+             */
+            size_bytes: number;
+            /**
+             * Format: int64
+             * @description What they take.
+             */
+            used_bytes: number;
+            /**
+             * Format: int64
+             * @description What can still be stored.
+             */
+            free_bytes: number;
+            /** @description Why nothing can be stored there at present; absent if it can. */
+            error?: string;
+            /** @description Other daemons shall not test whether they can connect to the address, such as when only clients can. */
+            untested?: boolean;
+            /** @description All copies on the disk. */
+            copies: components["schemas"]["StoredCopy"][];
+            /** @description The disks that the daemon was asked to test, and to which it can't connect. */
+            unreachable?: components["schemas"]["UnreachableStore"][];
+        };
+        /** @description Where a daemon's disk can be reached. */
+        StoreAddress: {
+            daemon_id: components["schemas"]["ID"];
+            disk_id: components["schemas"]["UUID"];
+            /**
+             * @description Host and port at which gateways reach it.
+             * @example 10.0.0.1:7072
+             */
+            address: string;
+        };
+        UnreachableStore: {
+            daemon_id: components["schemas"]["ID"];
+            /**
+             * @description Host and port at which gateways reach it.
+             * @example 10.0.0.1:7072
+             */
+            address: string;
+            /** @example dial tcp 10.0.0.2:7073: i/o timeout */
+            error: string;
+        };
+        StoredCopy: {
+            copy_id: components["schemas"]["UUID"];
+            volume_id: components["schemas"]["UUID"];
+            /**
+             * Format: int64
+             * @description What its objects take.
+             */
+            bytes: number;
+            /**
+             * Format: int32
+             * @description How many of its objects are damaged.
+             */
+            damaged?: number;
+        };
+        /** @description A copy on a daemon's disk that no volume lists. */
+        UnlistedCopy: {
+            copy_id: components["schemas"]["UUID"];
+            volume_id: components["schemas"]["UUID"];
+            /**
+             * Format: int64
+             * @description What its objects take.
+             */
+            bytes: number;
+        };
+        StoreTasks: {
+            /** @description Copies that are no longer needed. The daemon removes them with all their objects. */
+            remove: components["schemas"]["UUID"][];
+            /**
+             * @description Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
+             *     any client.
+             */
+            tend: components["schemas"]["UUID"][];
+            /**
+             * @description Disks of other daemons. The daemon connects to each, to find out whether other hosts can, and its next reports name those that it
+             *     can't reach.
+             */
+            test?: components["schemas"]["StoreAddress"][];
+            /** Format: double */
+            report_every_seconds: number;
         };
         DaemonList: {
             items: components["schemas"]["Daemon"][];
@@ -1693,6 +2182,7 @@ export interface components {
             transport?: components["schemas"]["Transport"];
             media?: components["schemas"]["Media"];
             labels?: components["schemas"]["Labels"];
+            /** @description Daemons that are not chosen now. They may be later, when a replica or a copy has to be replaced. */
             exclude?: components["schemas"]["ID"][];
         };
         Log: {
@@ -1787,17 +2277,31 @@ export interface components {
             /** @description The UUID in the store's marker `graven-store`, by which a gateway recognizes the store. */
             store_id: components["schemas"]["UUID"];
             /**
-             * @description `file:///FOLDER` on the gateway's host, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`, without keys.
+             * @description `file:///FOLDER` on the gateway's host, `s3://BUCKET/PREFIX?endpoint=URL&region=REGION` without keys, or `cluster://` for the
+             *     disks of the cluster's own daemons.
              * @example s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
              */
             url: string;
+        };
+        FormerStore: {
+            /** @description The UUID in the store's marker `graven-store`, by which a gateway recognizes the store. */
+            store_id: components["schemas"]["UUID"];
+            /**
+             * @description `file:///FOLDER` on the gateway's host, `s3://BUCKET/PREFIX?endpoint=URL&region=REGION` without keys, or `cluster://` for the
+             *     disks of the cluster's own daemons.
+             * @example s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
+             */
+            url: string;
+            /** @description Nothing of the volume is left there. Otherwise its gateway removes that. */
+            emptied: boolean;
         };
         /** @description A `VolumeStore` in a request, which takes no other members. */
         NewVolumeStore: {
             /** @description The UUID in the store's marker `graven-store`, by which a gateway recognizes the store. */
             store_id: components["schemas"]["UUID"];
             /**
-             * @description `file:///FOLDER` on the gateway's host, or `s3://BUCKET/PREFIX?endpoint=URL&region=REGION`, without keys.
+             * @description `file:///FOLDER` on the gateway's host, `s3://BUCKET/PREFIX?endpoint=URL&region=REGION` without keys, or `cluster://` for the
+             *     disks of the cluster's own daemons.
              * @example s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
              */
             url: string;
@@ -1810,9 +2314,11 @@ export interface components {
         VolumeSize: number;
         CreateVolumeRequest: {
             name: components["schemas"]["ID"];
-            size_bytes: components["schemas"]["VolumeSize"];
-            /** @description One store; later versions may take more. */
-            stores: components["schemas"]["NewVolumeStore"][];
+            from?: components["schemas"]["SnapshotOf"];
+            /** @description Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized. */
+            size_bytes?: components["schemas"]["VolumeSize"];
+            /** @description One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's. */
+            stores?: components["schemas"]["NewVolumeStore"][];
             /**
              * Format: int32
              * @description Number of replicas of the volume's log, each on another daemon; 3 if absent.
@@ -1830,13 +2336,81 @@ export interface components {
              */
             log_capacity_bytes?: number;
             placement?: components["schemas"]["PlacementRules"];
+            /**
+             * Format: int32
+             * @description With the store `cluster://`: how many copies must have a write before the log forgets it, while no other host has room for a second one. 1,
+             *     the default, goes on with an alarm; 2 lets writes wait.
+             */
+            min_copies?: number;
+        };
+        /** @description What is absent is as in the old log. */
+        ReplaceVolumeLogRequest: {
+            /** @description The log that is to be replaced, so that a new one never is by mistake. */
+            log_id: components["schemas"]["UUID"];
+            /**
+             * Format: int32
+             * @description Number of replicas, each on another daemon.
+             */
+            replicas?: number;
+            /**
+             * Format: int32
+             * @description How many replicas must persist a write before it is acknowledged: at least a majority, at most all. If it is absent, but
+             *     `replicas` is not, it is a majority.
+             */
+            ack_quorum?: number;
+            /**
+             * Format: int64
+             * @description Size of the log's ring.
+             */
+            log_capacity_bytes?: number;
+            placement?: components["schemas"]["PlacementRules"];
+        };
+        /** @description A snapshot of a volume, each by its ID or name. */
+        SnapshotOf: {
+            volume: components["schemas"]["ID"];
+            snapshot: components["schemas"]["SnapshotName"];
+        };
+        /** @description The snapshot as which a clone began. */
+        ClonedFrom: {
+            volume_id: components["schemas"]["UUID"];
+            snapshot_id: components["schemas"]["UUID"];
+            /** @description The volume's name. */
+            volume: string;
+            /** @description The snapshot's name. It may have been deleted; the store keeps what clones need of it. */
+            snapshot: string;
+            /** @description Whether the volume's gateway keeps the snapshot for the clone. The first gateway of the clone waits for that. */
+            held: boolean;
+            /** @description Why it can't. A clone that no gateway has opened has to be deleted then. */
+            error?: string;
+            retired?: components["schemas"]["RetiredVolume"];
+        };
+        /** @description What is left of a volume that was deleted before its clones. Absent while the volume exists. */
+        RetiredVolume: {
+            /** @description The name of its last checkpoint, which says what the clones need. */
+            checkpoint: string;
+            /** @description The IDs of the clones that are left. */
+            clones: components["schemas"]["UUID"][];
+        };
+        Clone: {
+            volume_id: components["schemas"]["UUID"];
+            /** @description The clone's name, or the one that it had, if it was deleted before its own clones. */
+            name: string;
+            snapshot_id: components["schemas"]["UUID"];
+            /** @description Whether the volume's gateway keeps the snapshot for it. */
+            held: boolean;
         };
         Volume: {
             volume_id: components["schemas"]["UUID"];
             name: components["schemas"]["ID"];
             state: components["schemas"]["VolumeState"] | string;
             size_bytes: components["schemas"]["VolumeSize"];
+            /** @description One store; two while the volume is being moved from the first to the second. */
             stores: components["schemas"]["VolumeStore"][];
+            /**
+             * @description Folders and buckets that the volume has left, or gave up on its way there. It can't be moved to them again, because a gateway that was
+             *     stopped while it removed the volume's objects there may go on later.
+             */
+            former_stores?: components["schemas"]["FormerStore"][];
             /** @description The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's. */
             log: components["schemas"]["Log"];
             /**
@@ -1847,8 +2421,109 @@ export interface components {
             initial_format?: number;
             /** @description The last gateway's last report; null if there is none yet. */
             report: (components["schemas"]["VolumeReport"] | (never | null)) | null;
+            /**
+             * Format: int32
+             * @description How many snapshots the volume has; absent if it has none, and from servers of older releases.
+             */
+            snapshot_count?: number;
+            cloned_from?: components["schemas"]["ClonedFrom"];
+            /**
+             * Format: int32
+             * @description How many volumes were cloned from this one, and need its objects. Absent if there are none.
+             */
+            clone_count?: number;
+            /** @description These volumes, by name. Only in the answer of `getVolume`. */
+            clones?: components["schemas"]["Clone"][];
+            /** @description Its copies on the cluster's own disks; absent if the volume's store is elsewhere. */
+            copies?: components["schemas"]["VolumeCopy"][];
             /** Format: date-time */
             created_at: string;
+        };
+        /**
+         * @description `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
+         *     its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
+         * @enum {string}
+         */
+        VolumeCopyState: "ok" | "draining" | "down" | "failed" | "lost";
+        /** @description A copy of a volume's objects on a daemon's disk. */
+        VolumeCopy: {
+            copy_id: components["schemas"]["UUID"];
+            volume_id: components["schemas"]["UUID"];
+            daemon_id: components["schemas"]["ID"];
+            disk_id: components["schemas"]["UUID"];
+            /** @description Whether it has everything that the volume needs. */
+            complete: boolean;
+            state: components["schemas"]["VolumeCopyState"] | string;
+            /**
+             * Format: double
+             * @description For how long the daemon has been down, or its disk has failed; absent while both work.
+             */
+            away_seconds?: number;
+            /**
+             * Format: int64
+             * @description What the copy takes, as the daemon has last reported.
+             */
+            bytes?: number;
+            /**
+             * Format: int32
+             * @description How many of its objects are damaged.
+             */
+            damaged?: number;
+            /**
+             * @description Host and port at which gateways reach it.
+             * @example 10.0.0.1:7072
+             */
+            address?: string;
+            /** @description Its folder on the daemon's host. A gateway there reads from the folder. */
+            dir?: string;
+        };
+        /** @description Without a change, only the list and the grant are wanted. */
+        ChangeCopiesRequest: {
+            /** @description The writer of the volume's log, with its epoch and nonce; required for a change. */
+            writer_id?: components["schemas"]["WriterID"];
+            epoch?: components["schemas"]["Epoch"];
+            nonce?: components["schemas"]["Nonce"];
+            client_key?: components["schemas"]["ClientKey"];
+            /**
+             * Format: int64
+             * @description The number of the list that the change is for.
+             */
+            number?: number;
+            /**
+             * @description Copies that lack something from now on. Each such change gives the list another number, also if they are incomplete already: then an
+             *     earlier request to call one complete can't take effect any more.
+             */
+            incomplete?: components["schemas"]["UUID"][];
+            /** @description Copies that lack nothing. */
+            complete?: components["schemas"]["UUID"][];
+            /** @description Copies that are no longer needed. The last complete one is never removed. */
+            remove?: components["schemas"]["UUID"][];
+            /**
+             * @description Copies that the volume's log names, and that are not in the list, since etcd was restored to an earlier state. Those that a daemon
+             *     has reported are added as incomplete.
+             */
+            adopt?: components["schemas"]["UUID"][];
+            /** @description Another copy is wanted, on a host that has none. It is incomplete. */
+            add?: boolean;
+        };
+        CopySet: {
+            /**
+             * Format: int64
+             * @description Each change of the list gives it another one.
+             */
+            number: number;
+            /**
+             * Format: int32
+             * @description How many copies must have a write before the log forgets it, also while no other host has room.
+             */
+            min_copies: number;
+            copies: components["schemas"]["VolumeCopy"][];
+            /** @description Copies of the volumes from which this one was cloned, and whose objects it reads. */
+            origins?: components["schemas"]["VolumeCopy"][];
+            /** @description Why no copy was added although one is wanted. */
+            no_disk?: string;
+            /** @description JSON Web Token, signed with Ed25519, that the client presents to the daemons. */
+            grant: string;
         };
         VolumeReport: {
             /** Format: date-time */
@@ -1896,6 +2571,19 @@ export interface components {
              *     which nothing is needed are deleted; `graven volume upgrade` changes that.
              */
             format_version?: number;
+            /**
+             * Format: int64
+             * @description While the volume is being moved: what its new store still lacks. Otherwise, with the store `cluster://`: what the copy that is being
+             *     filled still lacks. 0 if nothing is being copied, or while the gateway finds out what is missing.
+             */
+            uncopied_bytes?: number;
+            /**
+             * Format: int64
+             * @description How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
+             */
+            uncopied_seconds?: number;
+            /** @description Why the move of the volume does not go on; absent if it does. The gateway tries again. */
+            copy_error?: string;
         };
         ReportVolumeRequest: {
             writer_id: components["schemas"]["WriterID"];
@@ -1944,6 +2632,126 @@ export interface components {
              *     which nothing is needed are deleted; `graven volume upgrade` changes that.
              */
             format_version?: number;
+            /**
+             * Format: int64
+             * @description While the volume is being moved: what its new store still lacks. Otherwise, with the store `cluster://`: what the copy that is being
+             *     filled still lacks. 0 if nothing is being copied, or while the gateway finds out what is missing.
+             */
+            uncopied_bytes?: number;
+            /**
+             * Format: int64
+             * @description How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
+             */
+            uncopied_seconds?: number;
+            /** @description Why the move of the volume does not go on; absent if it does. The gateway tries again. */
+            copy_error?: string;
+        };
+        VolumeArrivedRequest: {
+            writer_id: components["schemas"]["WriterID"];
+            epoch: components["schemas"]["Epoch"];
+            nonce: components["schemas"]["Nonce"];
+            /** @description The ID of the last one of `stores`, or, with `emptied`, of a former one. */
+            store_id: components["schemas"]["UUID"];
+            /** @description The store has nothing of the volume any more. */
+            emptied?: boolean;
+        };
+        ResizeVolumeRequest: {
+            size_bytes: components["schemas"]["VolumeSize"];
+        };
+        /**
+         * @description Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+         * @example monday
+         */
+        SnapshotName: string;
+        /** @description What a volume's disk was at one moment. */
+        Snapshot: {
+            snapshot_id: components["schemas"]["UUID"];
+            name: components["schemas"]["SnapshotName"];
+            /** Format: date-time */
+            created_at: string;
+            size_bytes: components["schemas"]["VolumeSize"];
+            /**
+             * Format: int64
+             * @description What the store keeps for this snapshot alone; deleting it frees that.
+             */
+            alone_bytes: number;
+        };
+        SnapshotList: {
+            items: components["schemas"]["Snapshot"][];
+        };
+        CreateSnapshotRequest: {
+            name: components["schemas"]["SnapshotName"];
+        };
+        /** @description A snapshot as the gateway knows it. */
+        ReportedSnapshot: {
+            snapshot_id: components["schemas"]["UUID"];
+            name: components["schemas"]["SnapshotName"];
+            /**
+             * Format: int64
+             * @description How long ago it was taken. Of a snapshot that is on record already, the server keeps the time.
+             */
+            age_seconds: number;
+            size_bytes: components["schemas"]["VolumeSize"];
+            /**
+             * Format: int64
+             * @description What the store keeps for this snapshot alone; deleting it frees that.
+             */
+            alone_bytes: number;
+        };
+        NextSnapshotTaskRequest: {
+            writer_id: components["schemas"]["WriterID"];
+            epoch: components["schemas"]["Epoch"];
+            nonce: components["schemas"]["Nonce"];
+            /**
+             * Format: int32
+             * @description How long to wait for a task if there is none; 0 to get the answer at once.
+             */
+            wait_seconds?: number;
+            /** @description All snapshots of the volume, the oldest first; absent if they are as last reported. */
+            snapshots?: components["schemas"]["ReportedSnapshot"][];
+            /** @description Size of the disk; counts only with `snapshots`. */
+            size_bytes?: components["schemas"]["VolumeSize"];
+            /**
+             * Format: int64
+             * @description Counts the different lists and sizes that this gateway has reported. Those with a lower number than the recorded one were
+             *     delayed on their way, and are ignored.
+             */
+            list_number?: number;
+            /** @description Name of the snapshot to which the disk was rolled back just now; for the journal. */
+            rolled_back_to?: string;
+            /** @description Hand out no task of the kind `release`. The last one has failed, and others should not wait for it. */
+            no_releases?: boolean;
+            /** @description What became of the task that the gateway got last; absent if it got none. */
+            result?: components["schemas"]["SnapshotTaskResult"];
+        };
+        /** @description What became of the task that the gateway got last. */
+        SnapshotTaskResult: {
+            task_id: components["schemas"]["UUID"];
+            /** @description The task's kind. A clone's tasks `hold` and `release` have the same ID. */
+            kind?: components["schemas"]["SnapshotTaskKind"] | string;
+            /** @description Another snapshot has the name. */
+            name_taken?: boolean;
+            /** @description Why the gateway could not carry out the task; absent if it did. */
+            error?: string;
+        };
+        /**
+         * @description `create` and `delete` a snapshot, `resize` the disk, `move` the volume as `stores` on record say; `hold` a snapshot for a clone, of which `task_id` is the volume ID, and
+         *     `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
+         * @enum {string}
+         */
+        SnapshotTaskKind: "create" | "delete" | "resize" | "move" | "hold" | "release";
+        /** @description What a client wants the gateway to do. */
+        SnapshotTask: {
+            task_id: components["schemas"]["UUID"];
+            kind: components["schemas"]["SnapshotTaskKind"] | string;
+            snapshot_id?: components["schemas"]["UUID"];
+            name?: components["schemas"]["SnapshotName"];
+            /** @description The new size of the disk; only for `resize`. */
+            size_bytes?: components["schemas"]["VolumeSize"];
+        };
+        NextSnapshotTask: {
+            /** @description Absent if no client wants anything. */
+            task?: components["schemas"]["SnapshotTask"];
         };
         VolumeList: {
             items: components["schemas"]["Volume"][];
@@ -2146,6 +2954,11 @@ export interface components {
          *     | `log-created`, `log-deleted` | a log was created or deleted |
          *     | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
          *     | `volume-store-moved` | a volume's store has another address or path |
+         *     | `volume-log-replaced` | a volume got a new, empty log; what only the old one had is lost |
+         *     | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
+         *     | `volume-resized` | a volume's disk has another size; `detail` has both |
+         *     | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+         *     | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
          *     | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
          *     | `log-opened` | a writer opened a log, in the next epoch |
          *     | `log-taken-over` | a writer opened a log that another writer had open; the replicas refuse the old writer |
@@ -2164,7 +2977,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.
@@ -2244,7 +3057,7 @@ export interface components {
             version: string;
             /**
              * @description API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: one from
-             *     before volumes lets commands for logs destroy them.
+             *     before volumes lets commands for logs destroy them, and one from before clones keeps volumes from being cloned.
              */
             older_servers?: string[];
             /** @description Whether `/readyz` answers 200. */
@@ -2314,7 +3127,7 @@ export interface components {
             volume_id?: string;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-store" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -2336,7 +3149,7 @@ export interface components {
          */
         EventKind: "daemon" | "log" | "volume" | "operator" | "journal";
         /** @enum {string} */
-        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable";
+        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable";
         /**
          * @description An error (RFC 9457).
          * @example {
@@ -2487,6 +3300,11 @@ export interface components {
          * @example v1
          */
         VolumeRef: components["schemas"]["ID"];
+        /**
+         * @description A snapshot's `snapshot_id` or its name.
+         * @example monday
+         */
+        SnapshotRef: components["schemas"]["SnapshotName"];
         /** @description Maximum number of items in the answer. */
         Limit: number;
         /** @description The value of `continue` in the previous page. */
@@ -2671,7 +3489,7 @@ export interface operations {
                 /**
                  * @description Delete the daemon although it holds replicas, because its host will never return. The daemon must still be
                  *     down. Its replicas are given up, and their logs are degraded until each has a new replica. The request is
-                 *     refused if a log could not be opened without this daemon. If the daemon does return with this pool, it is
+                 *     refused if a log or a volume could not be opened without this daemon. If the daemon does return with this pool, it is
                  *     refused with `daemon-gone`, and the pool keeps its data.
                  */
                 lost?: boolean;
@@ -2704,7 +3522,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description The daemon is live, has reserved or condemned replicas, or a log could not be opened without it. */
+            /** @description The daemon is live, has reserved or condemned replicas, or a log or a volume could not be opened without it. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -2870,6 +3688,105 @@ export interface operations {
                 };
             };
             412: components["responses"]["PreconditionFailed"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    reportStore: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReportStoreRequest"];
+            };
+        };
+        responses: {
+            /** @description Recorded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["StoreTasks"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            /** @description The daemon has no lease (register first), or never registered. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A newer process of this daemon has registered, or another daemon has the disk. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The daemon was deleted. */
+            410: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    removeStoredCopy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+                /** @description The copy. */
+                copy_id: components["schemas"]["UUID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The daemon has to remove it. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description A volume lists the copy, or may need it since etcd was restored. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -3616,7 +4533,10 @@ export interface operations {
                 };
             };
             400: components["responses"]["BadRequest"];
-            /** @description The name is taken, or too few daemons meet the placement rules. */
+            /**
+             * @description The name is taken, too few daemons meet the placement rules, or a volume can't be cloned (conflict), because it is being
+             *     deleted or an API server is of an older release.
+             */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -3666,6 +4586,11 @@ export interface operations {
             query?: {
                 /** @description The volume's objects have been removed from its store, or are to stay there. */
                 emptied?: boolean;
+                /**
+                 * @description The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. It has to be
+                 *     `deleting`, and stays so. Not together with `emptied`.
+                 */
+                emptied_origin?: components["schemas"]["UUID"];
             };
             header?: {
                 /**
@@ -3695,7 +4620,60 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description A gateway serves the volume, it was changed at the same time, or it is not `deleting` yet. */
+            /**
+             * @description A gateway serves the volume, it has clones, it was changed at the same time, it is not `deleting` yet, or objects of a retired
+             *     volume have to be removed first.
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            412: components["responses"]["PreconditionFailed"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    retireVolume: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
+                 *     every version; a weak tag (`W/"42"`) matches none.
+                 * @example "42"
+                 */
+                "If-Match"?: components["parameters"]["IfMatch"];
+            };
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The volume is deleted, and its objects are kept. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RetiredVolume"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /**
+             * @description A gateway serves the volume, it has no clones, no gateway keeps the snapshot for one of them yet, it was changed at the same time, or
+             *     an API server is of an older release.
+             */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -3742,7 +4720,7 @@ export interface operations {
                 };
                 content?: never;
             };
-            /** @description The request is invalid, or the volume has no store with this ID. */
+            /** @description The request is invalid, or the volume is being moved and has no store with this ID. */
             400: {
                 headers: {
                     [name: string]: unknown;
@@ -3752,7 +4730,7 @@ export interface operations {
                 };
             };
             404: components["responses"]["NotFound"];
-            /** @description The volume was changed at the same time, or is being deleted. */
+            /** @description The volume was changed at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -3762,6 +4740,69 @@ export interface operations {
                 };
             };
             412: components["responses"]["PreconditionFailed"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    replaceVolumeLog: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+            };
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReplaceVolumeLogRequest"];
+            };
+        };
+        responses: {
+            /** @description The volume with its new log, whose space is reserved on every daemon. */
+            201: {
+                headers: {
+                    ETag: components["headers"]["ETag"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Volume"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /**
+             * @description A writer has the old log open, too few daemons meet the placement rules, or the volume is being deleted, was changed at the
+             *     same time, or an API server is of an older release (conflict).
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The volume has another log than `log_id`, for example because that one has been replaced. */
+            412: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            422: components["responses"]["IdempotencyMismatch"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };
@@ -3791,6 +4832,373 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            /** @description The volume was deleted (not-found), or this gateway has closed its log (lease-expired). */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /**
+             * @description Another gateway has opened the volume since (superseded), or the epoch is above the one in etcd, so etcd was rolled
+             *     back (conflict).
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    changeCopies: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ChangeCopiesRequest"];
+            };
+        };
+        responses: {
+            /** @description The list as it is now, after the change. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CopySet"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            /** @description There is no such volume, its store is elsewhere (not-found), or this gateway has closed its log (lease-expired). */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /**
+             * @description Another gateway has opened the volume since (superseded), or the list has another number than the request names, or does not
+             *     allow the change (conflict).
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    moveVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewVolumeStore"];
+            };
+        };
+        responses: {
+            /** @description The volume is on its way, or there. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /**
+             * @description The volume can't be moved now, its gateway can't reach the store, or API servers of an older release are running (conflict); its
+             *     gateway did not answer (gateway-silent); or there is no place for its copies on the daemons' disks (no-placement).
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    volumeArrived: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["VolumeArrivedRequest"];
+            };
+        };
+        responses: {
+            /** @description Recorded. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            /** @description The volume was deleted (not-found), or this gateway has closed its log (lease-expired). */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Another gateway has opened the volume since (superseded), or it shall be in another store by now (conflict). */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    resizeVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ResizeVolumeRequest"];
+            };
+        };
+        responses: {
+            /** @description The disk has the size. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listSnapshots: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The snapshots. */
+            200: {
+                headers: {
+                    "Graven-Revision": components["headers"]["Revision"];
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SnapshotList"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            default: components["responses"]["Other"];
+        };
+    };
+    createSnapshot: {
+        parameters: {
+            query?: never;
+            header?: {
+                /**
+                 * @description A string that the client chooses for this request. Repeating the request with the same key within an hour returns
+                 *     the first answer again; another request with the same key is refused.
+                 */
+                "Idempotency-Key"?: components["parameters"]["IdempotencyKey"];
+            };
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["CreateSnapshotRequest"];
+            };
+        };
+        responses: {
+            /** @description The snapshot is in the volume's log. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Snapshot"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /**
+             * @description Another snapshot of the volume has the name, no gateway serves the volume, its gateway did not answer, or it can't take a
+             *     snapshot (conflict), for example because the volume has 1024 or is of an old format.
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            422: components["responses"]["IdempotencyMismatch"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    deleteSnapshot: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /**
+                 * @description A snapshot's `snapshot_id` or its name.
+                 * @example monday
+                 */
+                snapshot: components["parameters"]["SnapshotRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Deleted. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description No gateway serves the volume, its gateway did not answer, or it can't delete the snapshot (conflict). */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    nextSnapshotTask: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NextSnapshotTaskRequest"];
+            };
+        };
+        responses: {
+            /** @description The oldest task, if there is one. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NextSnapshotTask"];
+                };
             };
             400: components["responses"]["BadRequest"];
             /** @description The volume was deleted (not-found), or this gateway has closed its log (lease-expired). */

@@ -52,6 +52,39 @@ test("a log is placed, created, followed and deleted", async () => {
   }
 });
 
+test("a snapshot is taken by the volume's gateway", async () => {
+  const volume = `ts-${process.pid}`, name = "2026-03-02T06:00+01";
+  await client.call("put", "/v1/daemons/{daemon_id}", { ...daemon, body: { ...registration, incarnation: 3 } });
+  const { log } = await client.call("post", "/v1/volumes", {
+    body: {
+      name: volume, size_bytes: 4096, replicas: 1, log_capacity_bytes: 2 ** 26, placement: { media: "volatile", labels: { host: "ts" } },
+      stores: [{ store_id: randomUUID(), url: "file:///srv" }],
+    },
+  });
+  const { writer_id, epoch, nonce } = await client.call("post", "/v1/logs/{log}/open", { path: { log: log.log_id }, body: { writer: { host: "ts", pid: 1 }, volume: true } });
+  const gateway = { path: { volume }, body: { writer_id, epoch, nonce, wait_seconds: 5 } };
+  const next = async () => (await client.call("post", "/v1/volumes/{volume}/snapshot-tasks", gateway)).task;
+
+  const taken = client.call("post", "/v1/volumes/{volume}/snapshots", { path: { volume }, body: { name } });
+  let task = await next();
+  assert(task?.kind === "create" && task.name === name);
+  const { task_id, snapshot_id } = task;
+  Object.assign(gateway.body, {
+    wait_seconds: 0, result: { task_id }, list_number: 1, snapshots: [{ snapshot_id, name, age_seconds: 0, size_bytes: 4096, alone_bytes: 0 }],
+  });
+  assert.equal(await next(), undefined);
+  assert.equal((await taken).snapshot_id, snapshot_id);
+  assert.deepEqual((await client.call("get", "/v1/volumes/{volume}/snapshots", { path: { volume } })).items, [await taken]);
+
+  gateway.body = { writer_id, epoch, nonce, wait_seconds: 5 };
+  const deleted = client.call("delete", "/v1/volumes/{volume}/snapshots/{snapshot}", { path: { volume, snapshot: name } });
+  task = await next();
+  assert.equal(task?.kind, "delete");
+  Object.assign(gateway.body, { wait_seconds: 0, result: { task_id: task?.task_id }, list_number: 2, snapshots: [] });
+  await next();
+  assert.equal(await deleted, undefined);
+});
+
 test("a token is sent only encrypted or to this machine", () => {
   const token = "x";
   for (const servers of ["http://h1:7070", "http://localhost.example.com", "http://127.0.0.1@h1"]) {

@@ -1,0 +1,218 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/copies"
+)
+
+// diskPatience times Options.slow is how long the store disk may take for a small write before it counts as failed.
+const diskPatience = 15
+
+// errOpening is why a disk can't be used yet.
+var errOpening = errors.New("the agent is reading the disk")
+
+// storeDisk keeps copies of volumes on a disk, and serves them. Nothing else waits for the disk: one that fails, or is not mounted, is
+// reported and tried again, and the replicas are served all the same.
+type storeDisk struct {
+	a       *Agent
+	dir     string
+	options copies.Options
+	address string                       // at which gateways reach it
+	serving atomic.Pointer[http.Handler] // nil while the disk can't be used
+	removes chan struct{}                // there is something to remove
+	news    chan struct{}                // there is something to report
+	looked  chan struct{}                // closed after the first attempt to open the disk
+	tests   *diskTests                   // of other daemons' disks
+
+	mu       sync.Mutex // never held during I/O
+	disk     *copies.Disk
+	stop     func()        // ends the scrub of disk, and waits for it
+	status   copies.Status // when the disk was last looked at
+	err      error         // why it can't be used
+	reported []openapi.StoredCopy
+	damaged  int             // objects
+	asked    time.Time       // since when the disk owes an answer; zero if it doesn't
+	unneeded map[string]bool // copies that the control plane wants to be removed
+}
+
+// newStoreDisk returns nil if the options name no disk, and an error if they name a wrong one.
+func newStoreDisk(a *Agent) (*storeDisk, error) {
+	if a.opts.StoreDir == "" {
+		return nil, nil
+	}
+	d := &storeDisk{
+		a: a, dir: absolute(a.opts.StoreDir), err: errOpening,
+		removes: make(chan struct{}, 1), news: make(chan struct{}, 1), looked: make(chan struct{}),
+	}
+	d.tests = newDiskTests(a, d.news)
+	var err error
+	d.status.Incarnation, err = loadDisk(a.opts.Dir, d.dir)
+	if err != nil {
+		a.log.Warn("the record of the store disk can't be read; an older image of the disk is not detected", "err", err)
+	}
+	d.options = copies.Options{Daemon: a.id, Size: uint64(a.opts.StoreSize), Known: d.status.Incarnation, Spare: a.spare, Log: a.logPart}
+	if err := d.createFirst(); err != nil {
+		return nil, bad("StoreDir", "%v", err)
+	}
+	return d, examineStore(d.dir, &d.options)
+}
+
+// createFirst creates the disk if the daemon has never had one, and it should be in the daemon's own folder.
+func (d *storeDisk) createFirst() error {
+	if d.status.Disk != "" || !CreatesStore(d.a.opts.Dir, d.dir) {
+		return nil
+	}
+	unfinished := d.dir + ".new"
+	err := errors.Join(os.RemoveAll(unfinished), os.Mkdir(unfinished, 0o700))
+	if err == nil {
+		_, err = copies.Format(unfinished)
+	}
+	if err == nil {
+		err = os.Rename(unfinished, d.dir)
+	}
+	return errors.Join(err, syncDir(filepath.Dir(d.dir)))
+}
+
+// run serves the disk until ctx ends. The disk is closed after the last request.
+func (d *storeDisk) run(ctx context.Context, ln net.Listener) error {
+	apart, stop := context.WithCancel(context.WithoutCancel(ctx))
+	var wg sync.WaitGroup
+	for _, part := range []func(context.Context){d.watch, d.remove, d.report, d.tests.run} {
+		wg.Go(func() { part(apart) })
+	}
+	err := d.serve(ctx, ln)
+	stop()
+	wg.Wait()
+	return err
+}
+
+// watch opens the disk, and looks after it until ctx ends.
+func (d *storeDisk) watch(ctx context.Context) {
+	first := sync.OnceFunc(func() { close(d.looked) })
+	for {
+		d.look(ctx)
+		first()
+		if sleep(ctx, 2*d.a.opts.slow, nil) != nil {
+			break
+		}
+	}
+	if disk := d.now(); disk != nil {
+		d.close(disk)
+	}
+}
+
+// look opens the disk if it is not open, tries to write to it, and has changes reported.
+func (d *storeDisk) look(ctx context.Context) {
+	disk := d.now()
+	var err error
+	if disk == nil {
+		if disk, err = d.open(ctx); err != nil {
+			d.found(nil, err)
+			return
+		}
+	}
+	d.ask(time.Now())
+	err = disk.Probe()
+	s := disk.Status()
+	d.ask(time.Time{})
+	d.found(&s, cmp.Or(err, s.Err))
+	if errors.Is(err, copies.ErrNoDisk) { // it was unmounted, or covered
+		d.close(disk)
+	}
+}
+
+func (d *storeDisk) ask(since time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.asked = since
+}
+
+// found records how the disk is, and logs and reports what has changed. s is nil if the disk could not be opened.
+func (d *storeDisk) found(s *copies.Status, err error) {
+	damaged := 0
+	if disk := d.now(); disk != nil {
+		for _, c := range disk.Copies() {
+			damaged += len(c.Damaged)
+		}
+	}
+	d.mu.Lock()
+	was, more := d.err, damaged > d.damaged
+	d.err, d.damaged = err, damaged
+	if s != nil {
+		d.status = *s
+	}
+	d.mu.Unlock()
+	switch {
+	case err != nil && (was == nil || was.Error() != err.Error()):
+		d.a.log.Error("the store disk can't be used; the agent tries again, and serves its replicas meanwhile", "dir", d.dir, "err", err)
+	case err == nil && was != nil && !errors.Is(was, errOpening):
+		d.a.log.Info("the store disk can be used again", "dir", d.dir)
+	case more:
+		d.a.log.Error("objects on the store disk are damaged; the gateways of their volumes replace them", "dir", d.dir, "objects", damaged)
+	default:
+		return
+	}
+	signal(d.news)
+}
+
+// open opens the disk and starts to serve and to scrub it.
+func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
+	disk, err := copies.Open(d.dir, d.options)
+	if err != nil {
+		return nil, err
+	}
+	s := disk.Status()
+	d.options.Known = s.Incarnation
+	if err := saveDisk(d.a.opts.Dir, d.dir, s.Incarnation); err != nil {
+		d.a.log.Warn("can't store the record of the store disk; an older image of it would not be detected", "err", err)
+	}
+	log := d.a.log.With("dir", d.dir, "disk", s.Disk, "addr", d.address, "place", s.Place.Text, "copies", len(disk.Copies()), "free_bytes", s.Free, "size_bytes", s.Size)
+	if log.Info("serving copies of volumes"); s.Volatile() {
+		log.Warn("the store disk is volatile: all copies on it are lost when the machine restarts; give the agent a folder on a disk")
+	}
+	scrubbing, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		disk.Scrub(scrubbing)
+	}()
+	d.mu.Lock()
+	d.status = s
+	d.disk, d.stop = disk, func() { cancel(); <-done }
+	d.mu.Unlock()
+	h := copies.Guarded(disk, d.a.storeTrust)
+	d.serving.Store(&h)
+	signal(d.removes) // those that were cut off
+	return disk, nil
+}
+
+// close stops using the disk. The next look opens it again.
+func (d *storeDisk) close(disk *copies.Disk) {
+	d.serving.Store(nil)
+	d.mu.Lock()
+	stop := d.stop
+	d.disk = nil
+	d.mu.Unlock()
+	stop()
+	if err := disk.Close(); err != nil {
+		d.a.log.Warn("can't close the store disk", "dir", d.dir, "err", err)
+	}
+}
+
+// now returns the disk, or nil if it is not open.
+func (d *storeDisk) now() *copies.Disk {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.disk
+}

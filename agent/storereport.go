@@ -1,0 +1,138 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/copies"
+)
+
+const (
+	firstReports = 30 * time.Second // between reports, until a server says how often
+	retryReport  = 5 * time.Second  // after one that has failed
+	retryOld     = time.Minute      // after one that the server does not know
+
+	// Bytes of texts in a report.
+	maxDiskError = 512
+	maxPlace     = 256
+	maxStoreDir  = 4096
+)
+
+// report tells the control plane how the store disk is: after each registration, regularly, and when something has changed. It hands on what
+// the answers ask for.
+func (d *storeDisk) report(ctx context.Context) {
+	select {
+	case <-d.looked:
+	case <-ctx.Done():
+		return
+	}
+	api, every, said := d.a.api.Apart(), firstReports, ""
+	for next := time.Duration(0); sleep(ctx, next, d.news) == nil; {
+		next = every
+		if !d.a.metrics.lease.Load() {
+			continue // a registration is news
+		}
+		tasks, err := d.send(ctx, api)
+		if err == nil {
+			if tasks.ReportEverySeconds > 0 {
+				every = max(time.Duration(tasks.ReportEverySeconds*float64(time.Second)), leastRenewal)
+			}
+			next, said = every, ""
+			d.unneed(tasks.Remove)
+			d.a.tends.asked(tasks.Tend)
+			d.tests.asked(tasks.Test)
+			continue
+		}
+		next = retryReport
+		what := "the control plane refuses the report of the store disk; the agent tries again"
+		var problem *openapi.ProblemError
+		switch {
+		case ctx.Err() != nil || !errors.As(err, &problem) || openapi.IsProblem(err, openapi.ProblemLeaseExpired):
+			continue // the lease's log says more
+		case openapi.IsProblem(err, openapi.ProblemNotFound):
+			next, what = retryOld, "this API server does not know store disks: no volume gets a copy here until all servers have the agent's release"
+		}
+		if said != what {
+			said = what
+			d.a.log.Warn(what, "api", api.URL(), "err", err)
+		}
+	}
+}
+
+func (d *storeDisk) send(ctx context.Context, api *apiclient.Client) (*openapi.StoreTasks, error) {
+	body := d.state()
+	r, err := ask(ctx, callTimeout, func(ctx context.Context) (*openapi.ReportStoreResponse, error) {
+		return api.API().ReportStoreWithResponse(ctx, d.a.id, body)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("report the store disk: %w", err)
+	}
+	if r.JSON200 == nil {
+		return nil, fmt.Errorf("report the store disk: %s answered %s without an answer", api.URL(), r.Status())
+	}
+	return r.JSON200, nil
+}
+
+// state returns the report. It does not wait for I/O.
+func (d *storeDisk) state() openapi.ReportStoreRequest {
+	err, disk := d.failure(), d.now()
+	d.mu.Lock()
+	s := d.status
+	d.mu.Unlock()
+	out := openapi.ReportStoreRequest{
+		Incarnation: int64(d.a.Incarnation()), Address: d.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
+		Untested: d.a.opts.AdvertiseUntried,
+		DiskID:   cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
+	}
+	if err != nil {
+		out.Error = cut(err.Error(), maxDiskError)
+	}
+	out.Copies, out.Unreachable = d.copies(disk), d.tests.unreachable()
+	return out
+}
+
+// copies returns the copies on the disk, or those that it had when it was open last.
+func (d *storeDisk) copies(disk *copies.Disk) []openapi.StoredCopy {
+	all := []openapi.StoredCopy{}
+	if disk != nil {
+		for _, c := range disk.Copies() {
+			if !c.Removing { // that goes on by itself
+				all = append(all, openapi.StoredCopy{CopyID: c.ID, VolumeID: c.Volume, Bytes: int64(c.Bytes), Damaged: int32(len(c.Damaged))})
+			}
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if disk != nil {
+		d.reported = all
+	}
+	return append(all[:0:0], d.reported...)
+}
+
+// noDisk is the disk ID in the reports of a daemon that has never had a disk.
+func noDisk(daemon string) string {
+	return uuid.NewSHA1(uuid.NameSpaceURL, []byte("graven:no-disk:"+daemon)).String()
+}
+
+// failure returns why the disk can't be used, or nil.
+func (d *storeDisk) failure() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if limit := diskPatience * d.a.opts.slow; !d.asked.IsZero() && time.Since(d.asked) > limit {
+		return fmt.Errorf("the disk at %s has not answered for more than %v; see whether the kernel reports errors of the disk", d.dir, limit)
+	}
+	return d.err
+}
+
+// cut shortens a text to at most so many bytes.
+func cut(text string, most int) string {
+	return strings.ToValidUTF8(text[:min(len(text), most)], "")
+}

@@ -1,0 +1,195 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
+)
+
+// snapshots changes the snapshots of one volume. Only the writer of the volume's log can do that: while a gateway serves the volume, the
+// control plane has the gateway do it, and otherwise this process opens the volume.
+type snapshots struct {
+	*app
+	fl     serveFlags
+	api    *openapi.ClientWithResponses
+	volume openapi.Volume
+	reads  bool // the volume is opened to read a snapshot, and other commands may change it meanwhile
+}
+
+func (a *app) snapshotsOf(ctx context.Context, fl serveFlags, name string) (*snapshots, error) {
+	api, err := a.client()
+	if err != nil {
+		return nil, err
+	}
+	v, err := findVolume(ctx, api, name)
+	return &snapshots{app: a, fl: fl, api: api, volume: v}, err
+}
+
+func (c *snapshots) create(ctx context.Context, name string) (openapi.Snapshot, error) {
+	if c.volume.State == openapi.VolumeServed {
+		key := uuid.NewString()
+		rsp, err := checked(c.api.CreateSnapshotWithResponse(ctx, c.volume.VolumeID,
+			&openapi.CreateSnapshotParams{IdempotencyKey: &key}, openapi.CreateSnapshotRequest{Name: name}))
+		if err == nil {
+			return decoded[openapi.Snapshot](rsp.Body)
+		}
+		if !openapi.IsProblem(err, openapi.ProblemNotServed) {
+			return openapi.Snapshot{}, olderServer(err)
+		}
+	}
+	var made volume.SnapshotInfo
+	err := c.open(ctx, "", func(v *volume.Volume) (err error) {
+		made, err = v.TakeSnapshot(ctx, format.ID(uuid.New()), name)
+		return err
+	})
+	return openapi.Snapshot{
+		SnapshotID: made.ID.String(), Name: made.Name, CreatedAt: made.Time.UTC(), SizeBytes: int64(made.Size), AloneBytes: int64(made.Alone),
+	}, err
+}
+
+// remove deletes snapshots, and calls removed after each. If one does not exist, it deletes none.
+func (c *snapshots) remove(ctx context.Context, names []string, removed func(name string)) error {
+	var left []*openapi.Snapshot
+	for _, name := range names {
+		s, err := c.find(ctx, name)
+		if err != nil {
+			return err
+		}
+		left = append(left, s)
+	}
+	for ; len(left) > 0 && c.volume.State == openapi.VolumeServed; left = left[1:] {
+		_, err := checked(c.api.DeleteSnapshotWithResponse(ctx, c.volume.VolumeID, left[0].SnapshotID))
+		if openapi.IsProblem(err, openapi.ProblemNotServed) {
+			break
+		}
+		if err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) { // deleted already, by this request if its first answer was lost
+			return c.explain(err, left[0].Name)
+		}
+		removed(left[0].Name)
+	}
+	if len(left) == 0 {
+		return nil
+	}
+	return c.open(ctx, "", func(v *volume.Volume) error {
+		for _, s := range left {
+			id, _ := format.ParseID(s.SnapshotID)
+			if err := v.DeleteSnapshot(ctx, id); err != nil {
+				return c.explain(err, s.Name)
+			}
+			removed(s.Name)
+		}
+		return nil
+	})
+}
+
+// mayRollBack returns an error while a gateway serves the volume: its guest would go on with what it has in memory.
+func (c *snapshots) mayRollBack() error {
+	if c.volume.State != openapi.VolumeServed || c.volume.Log.Writer == nil {
+		return nil
+	}
+	w := c.volume.Log.Writer
+	return withHint(fmt.Errorf("volume %s is served by %s since %s, and can't be rolled back meanwhile", c.volume.Name, writerText(w), stamp(w.Since)),
+		"stop the guest, then that gateway; after the rollback, start the gateway and the guest again")
+}
+
+func (c *snapshots) rollBack(ctx context.Context, to *openapi.Snapshot) error {
+	err := c.open(ctx, to.Name, func(v *volume.Volume) error {
+		id, _ := format.ParseID(to.SnapshotID)
+		return v.Rollback(ctx, id)
+	})
+	return c.explain(err, to.Name)
+}
+
+// find returns the snapshot of this name or ID.
+func (c *snapshots) find(ctx context.Context, name string) (*openapi.Snapshot, error) {
+	rsp, err := checked(c.api.ListSnapshotsWithResponse(ctx, c.volume.VolumeID))
+	if err != nil {
+		return nil, olderServer(err)
+	}
+	list, err := decoded[openapi.SnapshotList](rsp.Body)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(list.Items, func(s openapi.Snapshot) bool { return s.Name == name || s.SnapshotID == name })
+	if i < 0 {
+		return nil, c.explain(volume.ErrNoSnapshot, name)
+	}
+	return &list.Items[i], nil
+}
+
+// open opens the volume in this process for a change, and reports the new list. rolledBackTo is for the journal.
+func (c *snapshots) open(ctx context.Context, rolledBackTo string, change func(*volume.Volume) error) error {
+	log, err := newLogger(c.logTo(), "warn")
+	if err != nil {
+		return err
+	}
+	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true}
+	return g.with(ctx, c.volume.VolumeID, func(net.Listener, *volumeMetrics) error {
+		stop := func() {}
+		if c.reads {
+			stop = g.doTasks(ctx)
+		}
+		err := change(g.vol)
+		stop()
+		if err == nil {
+			if rerr := g.snaps.Report(ctx, rolledBackTo); rerr != nil {
+				log.Warn("the control plane does not know of this yet; the volume's next gateway reports it", "err", rerr)
+			}
+		}
+		return errors.Join(err, g.close(context.WithoutCancel(ctx)))
+	})
+}
+
+// explain adds what to do to the error of a change of a snapshot.
+func (c *snapshots) explain(err error, name string) error {
+	v := c.volume.Name
+	old := c.volume.Report != nil && c.volume.Report.FormatVersion > 0 && c.volume.Report.FormatVersion < newestFormat
+	switch {
+	case errors.Is(err, volume.ErrNoSnapshot):
+		return withHint(fmt.Errorf("volume %s has no snapshot %s", v, name), "`graven volume snapshot ls %s` lists them", v)
+	case errors.Is(err, volume.ErrSnapshotExists), openapi.IsProblem(err, openapi.ProblemNameTaken):
+		return withHint(fmt.Errorf("volume %s has a snapshot %s already", v, name), "choose another name, or delete that one with `graven volume snapshot rm %s@%s`", v, name)
+	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
+		return withHint(err, "if its gateway, or the API server that the gateway uses, is of an older release, upgrade and restart it; if the gateway has crashed, repeat the command when its lease has expired")
+	case old && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):
+		return withHint(err, "the volume has the format of an older release: stop its gateway, run `graven volume upgrade %s`, and start it again", v)
+	case c.volume.SnapshotCount >= volume.MaxSnapshots && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):
+		return withHint(err, "delete some first: `graven volume snapshot ls %s` lists them, and `graven volume snapshot rm` takes several", v)
+	}
+	return err
+}
+
+// olderServer explains why a server does not find what is there.
+func olderServer(err error) error {
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return withHint(err, "if the volume is still there, the API server is too old for this command: upgrade it")
+	}
+	return err
+}
+
+// snapshotNames returns how a begun argument VOLUME@SNAPSHOT can go on.
+func snapshotNames(ctx context.Context, api *openapi.ClientWithResponses, begun snapshotName, named bool) (names []string) {
+	if !named {
+		for _, v := range volumeNames(ctx, api) {
+			names = append(names, v+"@")
+		}
+		return names
+	}
+	rsp, err := checked(api.ListSnapshotsWithResponse(ctx, begun.volume))
+	if err != nil {
+		return nil
+	}
+	list, _ := decoded[openapi.SnapshotList](rsp.Body)
+	for _, s := range list.Items {
+		names = append(names, snapshotName{begun.volume, s.Name}.String())
+	}
+	return names
+}

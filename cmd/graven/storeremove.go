@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+func newStoreRemove(a *app) *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "remove DAEMON COPY",
+		Short: "Have an agent remove a copy that no volume lists",
+		Long: `Have an agent remove a copy that no volume lists, with all its data.
+` + "`graven daemon show`" + ` lists such copies. They are left when etcd was restored,
+or when a disk was away while its volume was deleted.
+
+Keep a copy while you may still restore etcd from a backup in which its volume
+exists. The command asks for the copy's ID.`,
+		Example: `  graven store remove d4 4f1c0e6a-2b51-4f0e-8a57-0d2f0f6f8b11`,
+		Args:    exactly("DAEMON", "COPY"),
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !yes && !isTerminal(a.in) {
+			return usagef("the command asks for the copy's ID, but standard input is not a terminal: confirm with --yes")
+		}
+		api, err := a.client()
+		if err != nil {
+			return err
+		}
+		if !yes {
+			rsp, err := checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
+			if err != nil {
+				return err
+			}
+			d, err := decoded[openapi.Daemon](rsp.Body)
+			if err != nil {
+				return err
+			}
+			if d.Store != nil {
+				if i := slices.IndexFunc(d.Store.Unlisted, func(c openapi.UnlistedCopy) bool { return c.CopyID == args[1] }); i >= 0 {
+					c := &d.Store.Unlisted[i]
+					note(a.err, "This deletes a copy of volume %s (%s) on %s.", c.VolumeID, humanSize(c.Bytes), args[0])
+				}
+			}
+			if err := a.confirm(cmd.Context(), "copy's ID", args[1]); err != nil {
+				return err
+			}
+		}
+		if _, err := checked(api.RemoveStoredCopyWithResponse(cmd.Context(), args[0], args[1])); err != nil {
+			return err
+		}
+		return a.showValue(map[string]any{"daemon_id": args[0], "copy_id": args[1]}, func(t *table) {
+			t.row(fmt.Sprintf("%s removes copy %s after its next report", args[0], args[1]))
+		})
+	}
+	return cmd
+}

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/format"
+)
+
+// Objects are damaged in one copy, and in both at different blocks. Reads are right, and the objects become whole again.
+func TestVolumeCopiesDamaged(t *testing.T) {
+	skipShort(t)
+	h := newCopiesLoad(t, 3, 2)
+	h.putObjects()
+	h.awaitCopies("v1", "d1", "d2")
+	v := shown[openapi.Volume](h.site, "volume", "show", "v1")
+	var dirs []string
+	for _, c := range v.Copies {
+		dirs = append(dirs, copies.Folder(h.disk(c.DaemonID), c.CopyID))
+	}
+	paths, err := filepath.Glob(filepath.Join(dirs[0], v.VolumeID, "s", "*"))
+	h.ok(err)
+	if len(paths) < 3 {
+		t.Fatalf("the volume has the objects %q, want some", paths)
+	}
+	whole := map[string][]byte{}
+	for i, path := range paths {
+		object := strings.TrimPrefix(path, dirs[0]+"/")
+		name, ok := format.ParseName(object)
+		b, err := os.ReadFile(path)
+		if !ok || errors.Is(err, fs.ErrNotExist) { // it is just being stored, or was needed no longer
+			continue
+		}
+		h.ok(err)
+		trailer, extents, err := format.DecodeTail(b, name)
+		h.ok(err)
+		var used []int // blocks that stay as they are
+		for _, e := range extents {
+			if e.Place*blockSectors >= h.filled.first {
+				used = append(used, int(e.Index), int(e.Index+e.Blocks-1))
+			}
+		}
+		if len(used) == 0 {
+			continue
+		}
+		for k, dir := range dirs {
+			if i%3 != 2 && i%3 != k { // one of them, the other, or both
+				continue
+			}
+			block := []int{slices.Min(used), slices.Max(used)}[k]
+			damaged := bytes.Clone(b)
+			damaged[format.BlockOffset(trailer.Version, trailer.Kind, int(trailer.Blocks), block)+7] ^= 1
+			path := filepath.Join(dir, object)
+			h.ok(os.WriteFile(path, damaged, 0o600))
+			whole[path] = b
+		}
+	}
+	h.until("all objects are whole", func() bool {
+		h.compareStored() // a copy's damage is found when that copy is read
+		for path, b := range whole {
+			if now, err := os.ReadFile(path); err == nil && !bytes.Equal(now, b) { // without a file, nothing needs it any more
+				return false
+			}
+		}
+		return true
+	})
+	h.compareStored()
+}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// All that can be done with a volume works on the daemons' disks, also with certificates.
+func TestVolumeCopiesInUse(t *testing.T) {
+	skipShort(t)
+	for name, args := range map[string][]string{"without certificates": nil, "with certificates": {"--tls"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startDev(t, t.TempDir(), append([]string{"--ttl", "2s", "--pool-size", "512MiB"}, args...)...)
+			as := []string{"--api", c.api}
+			if len(args) > 0 {
+				as = c.as("admin")
+			}
+			run := func(args ...string) string { return must(t, append(args, as...)...) }
+			image, out := filepath.Join(t.TempDir(), "image"), filepath.Join(t.TempDir(), "out")
+			content := randomBytes(2, 24<<20)
+			if err := os.WriteFile(image, content, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			exported := func(volume string, want []byte) {
+				t.Helper()
+				run("volume", "snapshot", "create", volume+"@now")
+				run("volume", "export", volume+"@now", "--format", "raw", "--out", out)
+				got, err := os.ReadFile(out)
+				if err != nil {
+					t.Fatal(err)
+				}
+				compare(t, got, want)
+				run("volume", "snapshot", "rm", volume+"@now")
+				if err := os.Remove(out); err != nil {
+					t.Fatal(err)
+				}
+			}
+			run("volume", "create", "v1", "--size", "24MiB", "--capacity", "64MiB", "--store", "cluster://")
+			run("volume", "import", "v1", image)
+			run("volume", "snapshot", "create", "v1@s")
+			run("volume", "create", "v2", "--from", "v1@s", "--capacity", "64MiB")
+			run("volume", "resize", "v2", "32MiB")
+			run("volume", "check", "v1")
+			run("volume", "check", "v2")
+			exported("v1", content)
+			run("volume", "rm", "v1", "--snapshots", "--yes")
+			exported("v2", append(content, make([]byte, 8<<20)...))
+			run("volume", "create", "v3", "--from", image, "--store", "cluster://", "--capacity", "64MiB")
+			exported("v3", content)
+			run("volume", "recover", "v3", "--yes")
+			exported("v3", content)
+			run("volume", "rm", "v2", "--snapshots", "--yes")
+			run("volume", "rm", "v3", "--yes")
+			eventually(t, func() string { return "copies of deleted volumes are left" }, func() bool {
+				left, err := filepath.Glob(filepath.Join(c.data, "*", "store", "copies", "*"))
+				return err == nil && len(left) == 0
+			})
+		})
+	}
+}

@@ -1,0 +1,157 @@
+package main
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/rbddiff"
+)
+
+// Formats of `volume export`.
+const (
+	formatDiff = "diff"
+	formatRaw  = "raw"
+)
+
+// exporter writes a snapshot to a file.
+type exporter struct {
+	*snapshots
+	from, to    string // names of snapshots; from is "" for all that the disk holds
+	out, format string
+	copied      atomic.Uint64
+}
+
+func newVolumeExport(a *app) *cobra.Command {
+	e := exporter{format: formatDiff}
+	fl := serveFlags{replaceAfter: defaultReplaceAfter}
+	cmd := &cobra.Command{
+		Use:   "export VOLUME@SNAPSHOT",
+		Short: "Write a snapshot, or what has changed since another, to a file",
+		Long: `Write a snapshot to standard output or a file: all that the disk holds, or with
+--from only what has changed since an older snapshot. ` + "`graven volume import`" + `
+reads the file, on another cluster, too.
+
+The format is that of ` + "`rbd export-diff`" + `, which tools for Ceph read. With
+--format raw, it is a disk image.
+
+The snapshot is read from the volume's gateway if that runs on this host. A
+volume that no gateway serves is opened for this, so its store must be reachable
+from this host.`,
+		Example: `  graven volume export v1@monday --out monday.diff
+  graven volume export v1@tuesday --from monday --out tuesday.diff
+  graven volume export v1@tuesday --from monday | ssh h2 graven volume import v1
+  graven volume export v1@monday --format raw --out disk.raw`,
+		Args: exactly("VOLUME@SNAPSHOT"),
+	}
+	f := cmd.Flags()
+	f.StringVar(&e.from, "from", "", "write only what has changed since this older `SNAPSHOT`")
+	f.StringVar(&e.out, "out", "", "write to this new `FILE` instead")
+	f.StringVar(&e.format, "format", e.format, "`FORMAT` of the file: diff or raw")
+	f.StringVar(&fl.socket, "socket", "", "`PATH` of the gateway's unix socket (default where `graven volume serve` makes it)")
+	fl.way.register(f, verbs.Auto)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		n, err := parseSnapshotName(args[0])
+		if err == nil {
+			err = e.check(a, n)
+		}
+		if err != nil {
+			return err
+		}
+		if e.snapshots, err = a.snapshotsOf(cmd.Context(), fl, n.volume); err != nil {
+			return err
+		}
+		e.reads = true
+		signal.Ignore(syscall.SIGPIPE) // a reader that has gone is an error, after which the volume is closed
+		return e.run(cmd.Context(), n.snapshot)
+	}
+	return cmd
+}
+
+// check says what is wrong with the flags.
+func (e *exporter) check(a *app, n snapshotName) error {
+	e.from = strings.TrimPrefix(e.from, n.volume+"@")
+	if e.out == "-" {
+		e.out = ""
+	}
+	switch {
+	case e.from != "" && !format.IsSnapshotName(e.from):
+		return usagef("--from is %q: must be a snapshot of the same volume, such as --from monday", e.from)
+	case e.from == n.snapshot:
+		return usagef("--from is the snapshot itself: name an older one")
+	case e.from != "" && e.format == formatRaw:
+		return usagef("a raw image has the whole disk: leave out --from, or --format raw")
+	case e.out == "" && isTerminal(a.out):
+		return usagef("the standard output is a terminal: write to a file with --out FILE, or pipe it to a program")
+	}
+	return oneOf("format", e.format, formatDiff, formatRaw)
+}
+
+func (e *exporter) run(ctx context.Context, name string) error {
+	to, err := e.find(ctx, name)
+	if err != nil {
+		return err
+	}
+	e.to = to.Name
+	if e.from != "" {
+		older, err := e.find(ctx, e.from)
+		if err != nil {
+			return err
+		}
+		e.from = older.Name
+	}
+	if e.out != "" { // before it takes long
+		if err := wantNoFile(e.out); err != nil {
+			return err
+		}
+	}
+	if err := e.read(ctx, e.write); err != nil || e.out == "" {
+		return err
+	}
+	result := map[string]any{"volume": e.volume.Name, "snapshot": e.to, "from": e.from, "file": e.out, "format": e.format, "data_bytes": e.copied.Load()}
+	return e.showValue(result, func(t *table) {
+		t.row("snapshot", snapshotName{e.volume.Name, e.to})
+		if e.from != "" {
+			t.row("changes since", e.from)
+		}
+		t.row("data", humanSize(e.copied.Load()))
+		t.row("file", e.out)
+	})
+}
+
+// write writes the snapshot to the file or standard output.
+func (e *exporter) write(ctx context.Context, s past) error {
+	stop := e.showCopying(func() string { return humanSize(e.copied.Load()) + " exported" })
+	defer stop()
+	if e.out == "" {
+		return e.writeTo(ctx, s, e.app.out)
+	}
+	return writeWhole(e.out, func(f *os.File) error { return e.writeTo(ctx, s, f) })
+}
+
+func (e *exporter) writeTo(ctx context.Context, s past, out io.Writer) error {
+	if e.format == formatRaw {
+		return copyParts(ctx, s, "", newRawWriter(out, s.Size()), &e.copied)
+	}
+	w, err := rbddiff.NewWriter(out, rbddiff.Header{From: e.from, To: e.to, Size: s.Size()})
+	if err != nil {
+		return err
+	}
+	return copyParts(ctx, s, e.from, w, &e.copied)
+}
+
+// showCopying is showWhile for what can take hours: it shows nothing in the log of a script.
+func (a *app) showCopying(text func() string) (stop func()) {
+	if !isTerminal(a.err) {
+		return func() {}
+	}
+	return a.showWhile(text)
+}

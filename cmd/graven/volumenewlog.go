@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/core"
+)
+
+// answerTime is how long the replicas of a log may take to answer before they count as lost: several attempts to connect.
+const answerTime = 10 * time.Second
+
+// Why the search for a replica has ended, besides an open log.
+var (
+	errReplicaLeft = errors.New("a replica of the volume's log is left")
+	errNoneOfUse   = errors.New("the log can't go on with the replicas that are left")
+	errNoAnswer    = errors.New("no replica answers")
+)
+
+// replaceLog gives the volume a new log if no replica of the present one is left.
+func (r *volumeRecovery) replaceLog(ctx context.Context, g *gateway) error {
+	if err := r.searchReplicas(ctx, g); err != nil {
+		return err
+	}
+	old := &g.record.Log
+	var daemons []string
+	for _, m := range members(old) {
+		daemons = append(daemons, m.DaemonID)
+	}
+	note(g.err, "The volume's log, with replicas on %s, can't be opened any more. A new log takes its place. Writes that only the old one had are lost for good, even if its replicas return.",
+		listed(daemons))
+	if !r.yes {
+		if err := r.person.confirm(ctx, "replace its log", "changed", "volume's name", g.record.Name); err != nil {
+			return err
+		}
+	}
+	key := uuid.NewString()
+	rsp, err := checked(g.api.ReplaceVolumeLogWithResponse(ctx, g.record.VolumeID, &openapi.ReplaceVolumeLogParams{IdempotencyKey: &key}, openapi.ReplaceVolumeLogRequest{LogID: old.LogID}))
+	if err != nil {
+		return fmt.Errorf("replace the log of volume %s: %w", g.record.Name, err)
+	}
+	if g.record, err = decoded[openapi.Volume](rsp.Body); err != nil {
+		return err
+	}
+	r.replaced = true
+	return nil
+}
+
+// searchReplicas returns an error if the volume can be recovered with a replica of its log, or if that can't be known.
+func (r *volumeRecovery) searchReplicas(ctx context.Context, g *gateway) error {
+	defer g.showWhile(func() string { return "looking for replicas of the volume's log" })()
+	searching, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	var silent []string // the replicas that have not answered
+	for _, m := range members(&g.record.Log) {
+		silent = append(silent, m.ReplicaID)
+	}
+	o := replog.Options{ReplaceAfter: -1, Log: g.log, AcceptLoss: func(_ context.Context, l core.Loss) bool {
+		if l.Trim <= l.Last.LSN {
+			end(errReplicaLeft)
+			return false
+		}
+		silent = nil
+		for _, u := range l.Unknown {
+			if u.Reason != nil {
+				silent = append(silent, u.ID.String())
+			}
+		}
+		end(errNoneOfUse)
+		return false
+	}}
+	c := timedOpen{g.reach.Control(g.api, "volume recover"), func() { time.AfterFunc(answerTime, func() { end(errNoAnswer) }) }}
+	req := replog.OpenRequest{Log: g.record.Log.Name, Volume: true, TakeoverFrom: g.lock.predecessor(g.record.VolumeID)}
+	w, err := replog.Open(searching, c, req, g.reach.Options(o))
+	if err == nil {
+		err = errors.Join(errReplicaLeft, w.Close())
+	}
+	switch cause := context.Cause(searching); {
+	case errors.Is(err, errReplicaLeft), errors.Is(cause, errReplicaLeft):
+		return withHint(fmt.Errorf("%w: nothing was changed", errReplicaLeft), "`graven volume recover %s` without --new-log loses less", g.record.Name)
+	case errors.Is(err, replog.ErrInUse):
+		return g.inUse(ctx, err)
+	case errors.Is(err, core.ErrSetBehind): // replicas have answered that know a newer set
+	case errors.Is(cause, errNoneOfUse), errors.Is(cause, errNoAnswer):
+		return g.areAway(ctx, silent)
+	}
+	return fmt.Errorf("look for replicas of the log of volume %s: %w", g.record.Name, err)
+}
+
+// timedOpen calls granted when the control plane has granted the log, and the replicas are asked.
+type timedOpen struct {
+	replog.Control
+	granted func()
+}
+
+// Open implements replog.Control.
+func (c timedOpen) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, error) {
+	grant, err := c.Control.Open(ctx, r)
+	if err == nil {
+		c.granted()
+	}
+	return grant, err
+}
+
+// areAway returns an error if the control plane hears of one of these replicas, which do not answer this host.
+func (g *gateway) areAway(ctx context.Context, replicas []string) error {
+	v, err := findVolume(ctx, g.api, g.record.VolumeID)
+	if err != nil {
+		return err
+	}
+	var here []string
+	for _, m := range members(&v.Log) {
+		if slices.Contains(replicas, m.ReplicaID) && !isAway(&m) {
+			here = append(here, m.DaemonID)
+		}
+	}
+	if len(here) == 0 {
+		return nil
+	}
+	return withHint(fmt.Errorf("the replicas of the volume's log on %s do not answer this host, but their daemons are up: nothing was changed", listed(here)),
+		"check the network between them and this host; if these replicas are lost for good, stop their daemons")
+}

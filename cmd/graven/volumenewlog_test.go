@@ -1,0 +1,93 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// All replicas of a volume's log are lost. With a new log, the disk is what the store has of it, and a gateway can serve it again.
+func TestVolumeNewLog(t *testing.T) {
+	skipShort(t)
+	c := volumeCluster(t)
+	store := t.TempDir()
+	must(t, "volume", "create", "v1", "--size", "64MiB", "--capacity", "64MiB", "--store", store, "--api", c.api)
+	for i, write := range []string{"write -P 1 0 16M", "write -P 2 8M 16M"} { // by gateways of two epochs
+		s := c.serveVolume(t, "v1")
+		s.must(write)
+		s.stop()
+		if _, errs, status := graven(t, nil, "volume", "recover", "v1", "--new-log", "--yes", "--api", c.api); status != 1 || !strings.Contains(errs, "without --new-log") {
+			t.Fatalf("with all replicas, round %d: %d, %s", i, status, errs)
+		}
+	}
+	// What follows is only in the log: the store can't be written.
+	s := c.serveVolume(t, "v1")
+	objects, err := filepath.Glob(filepath.Join(store, "*", "s"))
+	if err != nil || len(objects) != 1 {
+		t.Fatalf("%v, %v", objects, err)
+	}
+	hidden := objects[0] + ".away"
+	if err := os.Rename(objects[0], hidden); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(objects[0], nil, 0o400); err != nil { // a file where the folder was
+		t.Fatal(err)
+	}
+	s.must("write -P 3 32M 4M", "read -P 3 32M 4M")
+	s.gateway.signal(t, syscall.SIGKILL)
+	s.gateway.exit(t)
+	if err := os.Remove(objects[0]); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(hidden, objects[0]); err != nil {
+		t.Fatal(err)
+	}
+
+	eventually(t, func() string { return "the lease of the killed gateway does not end" }, func() bool { return c.volume("v1").State == openapi.VolumeIdle })
+
+	old := c.volume("v1").Log
+	c.wipe("d1")
+	c.wipe("d2")
+	if _, errs, status := graven(t, nil, "volume", "recover", "v1", "--new-log", "--yes", "--api", c.api); status != 1 || !strings.Contains(errs, "without --new-log") {
+		t.Errorf("with one replica left: %d, %s", status, errs)
+	}
+	c.wipe("d3")
+	waiting := start(t, nil, "volume", "recover", "v1", "--yes", "--api", c.api)
+	waiting.await(t, "graven volume recover v1 --new-log")
+	waiting.signal(t, syscall.SIGINT)
+	waiting.exit(t)
+	for _, id := range []string{"d4", "d5", "d6"} {
+		c.join(id)
+	}
+	if _, errs, status := graven(t, nil, "volume", "recover", "v1", "--new-log", "--yes", "--api", c.api); status != 0 || !strings.Contains(errs, "lost for good") || !strings.Contains(errs, "The store has the disk") {
+		t.Fatalf("recover: %d, %s", status, errs)
+	}
+	now := c.volume("v1").Log
+	if now.LogID == old.LogID || now.Epoch <= old.Epoch {
+		t.Errorf("the log was %+v, and is %+v", old, now)
+	}
+	s = c.serveVolume(t, "v1")
+	s.must("read -P 1 0 8M", "read -P 2 8M 16M", "read -P 0 24M 40M", "write -P 4 4M 8M")
+	s.stop()
+	s = c.serveVolume(t, "v1")
+	s.must("read -P 1 0 4M", "read -P 4 4M 8M", "read -P 2 12M 12M", "read -P 0 24M 40M")
+	s.stop()
+	must(t, "volume", "check", "v1", "--api", c.api)
+}
+
+// A recovery asks about the log and then about the disk. What is typed ahead is the second answer.
+func TestTwoConfirmations(t *testing.T) {
+	t.Parallel()
+	q := question{in: strings.NewReader("v1\nv2\n"), out: io.Discard}
+	if err := q.confirm(t.Context(), "replace its log", "changed", "volume's name", "v1"); err != nil {
+		t.Error(err)
+	}
+	if err := q.confirm(t.Context(), "recover it", "recovered", "volume's name", "v1"); err == nil || !strings.Contains(err.Error(), "nothing was recovered") {
+		t.Errorf("another name: %v", err)
+	}
+}

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/mirror"
+)
+
+// originsEvery is how often a gateway looks whether a volume from which its own was cloned has been deleted.
+const originsEvery = 5 * time.Minute
+
+// origins are the copies of deleted volumes from which a gateway's volume was cloned. They have no gateway any more, so this one replaces those that are lost.
+type origins struct {
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu     sync.Mutex
+	looked bool
+	stores map[format.ID]*mirror.Store
+}
+
+func (o *origins) start(g *gateway, own *mirror.Store, who control.Gateway) {
+	var ctx context.Context
+	ctx, o.cancel = context.WithCancel(context.Background())
+	o.stores = map[format.ID]*mirror.Store{}
+	o.running.Go(func() {
+		every := time.NewTicker(originsEvery)
+		defer every.Stop()
+		for {
+			for _, id := range own.Origins() {
+				o.serve(ctx, g, who, id)
+			}
+			o.mu.Lock()
+			o.looked = true
+			o.mu.Unlock()
+			select {
+			case <-every.C:
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+}
+
+// serve looks after the copies of a volume, unless it still has a gateway of its own.
+func (o *origins) serve(ctx context.Context, g *gateway, who control.Gateway, id format.ID) {
+	o.mu.Lock()
+	known := o.stores[id] != nil
+	o.mu.Unlock()
+	if known {
+		return
+	}
+	key, config := g.reach.Proof()
+	c := control.NewCopies(g.api, id.String(), key)
+	c.Serve(who)
+	store, err := mirror.New(ctx, mirror.Options{Volume: id, Control: c, Logger: g.log, TLS: config, Grace: g.grace(), Rate: int(g.copyRate)})
+	if err != nil { // it exists, and only its own gateway may do this
+		g.log.Debug("the copies of the volume from which this one was cloned are not this gateway's", "volume", id, "err", err)
+		return
+	}
+	o.mu.Lock()
+	o.stores[id] = store
+	o.mu.Unlock()
+	if err := store.Begin(ctx, nil, false, func() { store.Named(store.ToName()) }, func() {}); err != nil && ctx.Err() == nil {
+		g.log.Warn("the copies of a deleted volume that this one needs can't be kept up", "volume", id, "err", err)
+	}
+}
+
+func (o *origins) isSettled() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, s := range o.stores {
+		if !s.Settled() {
+			return false
+		}
+	}
+	return o.looked
+}
+
+func (o *origins) stop() {
+	if o.cancel == nil {
+		return
+	}
+	o.cancel()
+	o.running.Wait()
+	for _, s := range o.stores {
+		_ = s.Close() // what it has done is durable
+	}
+}

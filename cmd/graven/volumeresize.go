@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume"
+)
+
+func newVolumeResize(a *app) *cobra.Command {
+	var shrink, yes bool
+	fl := serveFlags{replaceAfter: defaultReplaceAfter}
+	cmd := &cobra.Command{
+		Use:   "resize NAME SIZE",
+		Short: "Give a volume's disk another size",
+		Long: `Make a volume's disk larger, while it is used, too. What is new reads as zeroes.
+Clients that connect from then on see the new size, and a running guest after
+its next start, because QEMU learns a disk's size only when it connects. Then
+enlarge the partition and the file system in the guest.
+
+With --shrink, the disk can become smaller: what lies beyond the new end is
+lost, except in snapshots. Shrink the file system first, and stop the guest and
+the volume's gateway.
+
+A volume that no gateway serves is opened for this, so its store must be
+reachable from this host.`,
+		Example: `  graven volume resize v1 20GiB
+  graven volume resize v1 10GiB --shrink
+  graven volume resize v1 10GiB --shrink --yes  # in a script`,
+		Args: exactly("NAME", "SIZE"),
+	}
+	cmd.Flags().BoolVar(&shrink, "shrink", false, "allow a smaller size")
+	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
+	fl.way.register(cmd.Flags(), verbs.Auto)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx := cmd.Context()
+		to, err := parseVolumeSize(args[1])
+		if err != nil {
+			return err
+		}
+		c, err := a.snapshotsOf(ctx, fl, args[0])
+		if err != nil {
+			return err
+		}
+		if err := c.mayResize(to, shrink); err != nil {
+			return err
+		}
+		if int64(to) < c.volume.SizeBytes && !yes {
+			if err := c.confirmShrink(ctx, to); err != nil {
+				return err
+			}
+		}
+		if int64(to) == c.volume.SizeBytes {
+			note(a.err, "Volume %s has %s already. Nothing was changed.", c.volume.Name, humanSize(to))
+		} else if err := c.resize(ctx, to); err != nil {
+			return err
+		} else if c.volume.State == openapi.VolumeServed {
+			note(a.err, "Clients that connect from now on see the new size. A running guest sees it after its next start: QEMU learns a size only when it connects.")
+		}
+		return a.showValue(map[string]any{"volume": c.volume.Name, "size_bytes": to}, func(t *table) {
+			t.row("volume", c.volume.Name)
+			t.row("size", humanSize(to))
+		})
+	}
+	return cmd
+}
+
+// parseVolumeSize reads the size of a disk from an argument.
+func parseVolumeSize(text string) (size, error) {
+	bytes, err := parseSize(text)
+	if err != nil {
+		return 0, usagef("the size is %q: %s", text, err)
+	}
+	if bytes < 4096 && fmt.Sprint(bytes) == text {
+		return 0, usagef("the size %s has no unit: write %sGiB, for example", text, text)
+	}
+	return size(bytes), checkVolumeSize("the size", size(bytes))
+}
+
+// checkVolumeSize says what is wrong with the size of a disk, which the user knows as what.
+func checkVolumeSize(what string, bytes size) error {
+	if bytes < 4096 || bytes%4096 != 0 || bytes > 16<<40 {
+		return usagef("%s is %s: must be a multiple of 4KiB, from 4KiB to 16TiB", what, &bytes)
+	}
+	return nil
+}
+
+func (c *snapshots) mayResize(to size, shrink bool) error {
+	v, now := &c.volume, size(c.volume.SizeBytes)
+	switch {
+	case to < now && !shrink:
+		return withHint(fmt.Errorf("volume %s has %s, and %s is smaller", v.Name, humanSize(now), humanSize(to)),
+			"name the new size of the whole disk; to make it smaller and lose what lies beyond, add --shrink")
+	case to < now && v.State == openapi.VolumeServed && v.Log.Writer != nil:
+		return withHint(fmt.Errorf("volume %s is served by %s since %s, and can't shrink meanwhile", v.Name, writerText(v.Log.Writer), stamp(v.Log.Writer.Since)),
+			"shrink the file system in the guest, stop the guest, then that gateway")
+	}
+	return nil
+}
+
+func (c *snapshots) confirmShrink(ctx context.Context, to size) error {
+	if !isTerminal(c.in) {
+		return usagef("shrinking a volume needs a confirmation: run the command at a terminal, or with --yes")
+	}
+	note(c.err, "This shrinks the disk %s from %s to %s. What lies beyond is lost, except in snapshots.", c.volume.Name, humanSize(c.volume.SizeBytes), humanSize(to))
+	return c.confirmTo(ctx, "shrink it", "changed", "volume's name", c.volume.Name)
+}
+
+func (c *snapshots) resize(ctx context.Context, to size) error {
+	if c.volume.State == openapi.VolumeServed {
+		_, err := checked(c.api.ResizeVolumeWithResponse(ctx, c.volume.VolumeID, openapi.ResizeVolumeRequest{SizeBytes: int64(to)}))
+		if !openapi.IsProblem(err, openapi.ProblemNotServed) {
+			return c.explain(olderServer(err), "")
+		}
+		c.volume.State = openapi.VolumeIdle
+	}
+	return c.open(ctx, "", func(v *volume.Volume) error {
+		if size(v.Size()) > to && int64(to) > c.volume.SizeBytes { // the control plane did not know its size
+			return errors.New("the disk is larger than its record says: repeat the command")
+		}
+		return v.Resize(ctx, uint64(to))
+	})
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+func TestResizeErrors(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		args   string
+		idle   bool
+		status int
+		want   string
+	}{
+		{"v1", false, exitUsage, "SIZE is missing"},
+		{"v1 20", false, exitUsage, "has no unit: write 20GiB"},
+		{"v1 -1", false, exitUsage, ""},
+		{"v1 much", false, exitUsage, "must be a number of bytes"},
+		{"v1 5000", false, exitUsage, "must be a multiple of 4KiB"},
+		{"v1 17TiB", false, exitUsage, "4KiB to 16TiB"},
+		{"v1 1GiB", false, exitOK, "has 1 GiB already"},
+		{"v1 512MiB", false, exitFailed, "add --shrink"},
+		{"v1 512MiB --shrink --yes", false, exitFailed, "served by volume serve (process 7 on h1)"},
+		{"v1 512MiB --shrink", true, exitUsage, "or with --yes"},
+		{"v2 2GiB", false, exitFailed, "`graven volume ls` lists the volumes"},
+		{"v1 2GiB", false, exitOK, "QEMU learns a size only when it connects"},
+		{"v1 2GiB -o json", false, exitOK, `"size_bytes": 2147483648`},
+	} {
+		s := newSnapshotServer()
+		if c.idle {
+			s.volume.State, s.volume.Log.Writer = openapi.VolumeIdle, nil
+		}
+		if status, said := s.graven(t, append([]string{"volume", "resize"}, strings.Fields(c.args)...)...); status != c.status || !strings.Contains(said, c.want) {
+			t.Errorf("%s: %d\n%s\nwant %d, %s", c.args, status, said, c.status, c.want)
+		}
+		if want := c.status == exitOK && !strings.Contains(c.want, "already"); want != (len(s.got) == 1 && s.got[0] == "POST /resize") {
+			t.Errorf("%s: requested %q", c.args, s.got)
+		}
+	}
+}
+
+// A disk grows under its gateway and without one, and shrinks without one.
+func TestVolumeResize(t *testing.T) {
+	skipShort(t)
+	c := volumeCluster(t)
+	must(t, "volume", "create", "v1", "--size", "16MiB", "--capacity", "64MiB", "--api", c.api)
+	sized := func(s *served, mib string) {
+		t.Helper()
+		if out, err := s.io("length"); err != nil || !strings.Contains(out, mib+" MiB") {
+			t.Errorf("%v, %s, want %s MiB", err, out, mib)
+		}
+		if n := c.volume("v1").SizeBytes >> 20; mib != fmt.Sprint(n) {
+			t.Errorf("on record are %d MiB, want %s", n, mib)
+		}
+	}
+	s := c.serveVolume(t, "v1")
+	s.must("write -P 1 0 16M")
+	must(t, "volume", "resize", "v1", "32MiB", "--api", c.api)
+	sized(s, "32")
+	s.must("read -P 1 0 16M", "read -P 0 16M 16M", "write -P 2 16M 16M")
+	s.stop()
+	must(t, "volume", "resize", "v1", "48MiB", "--api", c.api)
+	must(t, "volume", "resize", "v1", "24MiB", "--shrink", "--yes", "--api", c.api)
+	must(t, "volume", "resize", "v1", "40MiB", "--api", c.api)
+	s = c.serveVolume(t, "v1")
+	sized(s, "40")
+	s.must("read -P 1 0 16M", "read -P 2 16M 8M", "read -P 0 24M 16M")
+	s.stop()
+}

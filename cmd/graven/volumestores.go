@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/mirror"
+	"github.com/gravenio/graven/volume/move"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// openStores opens the stores that the volume's record names: two while the volume is being moved.
+func (g *gateway) openStores(ctx context.Context) error {
+	id, _ := format.ParseID(g.record.VolumeID) // it is checked when the volume is opened
+	var places []move.Place
+	for i := range g.record.Stores {
+		p, err := g.openPlace(ctx, &g.record.Stores[i], len(g.record.Stores) > 1)
+		if err != nil {
+			for _, p := range places {
+				_ = p.Store.Close() // it was not used
+			}
+			return err
+		}
+		places = append(places, p)
+	}
+	g.store = move.New(move.Options{Volume: id, Logger: g.log, Rate: int(g.copyRate), Control: move.Control{
+		Arrived: func(ctx context.Context, id format.ID) error { return g.who.Arrived(ctx, g.api, id, false) },
+		Emptied: func(ctx context.Context, id format.ID) error { return g.who.Arrived(ctx, g.api, id, true) },
+	}}, places...)
+	return nil
+}
+
+// emptyFormer removes what crashes have left in stores that the volume has left.
+func (g *gateway) emptyFormer(ctx context.Context) {
+	for i := range g.record.FormerStores {
+		f := &g.record.FormerStores[i]
+		if f.Emptied {
+			continue
+		}
+		p, err := g.openPlace(ctx, &openapi.VolumeStore{StoreID: f.StoreID, URL: f.URL}, true)
+		if err == nil {
+			g.store.Empty(p)
+		}
+	}
+}
+
+// openPlace opens one of the volume's stores. With later, one that can't be reached now is opened later: the volume may not need it.
+func (g *gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later bool) (move.Place, error) {
+	id, ok := format.ParseID(at.StoreID)
+	if !ok {
+		return move.Place{}, fmt.Errorf("a store of volume %s has the ID %q, which is no UUID", g.record.Name, at.StoreID)
+	}
+	if at.URL != clusterStore {
+		open := func(ctx context.Context) (objects.Store, error) { return openStoreAt(ctx, &g.record, at) }
+		store, err := open(ctx)
+		if err != nil && later {
+			g.log.Warn("a store of the volume, which is being moved or was, can't be opened yet; retrying", "store", at.URL, "err", err)
+			store, err = move.Later(err, open), nil
+		}
+		return move.Place{ID: id, Store: store}, err
+	}
+	o := mirror.Options{Logger: g.log, Grace: g.grace(), Rate: int(g.copyRate)}
+	if g.recovery != nil {
+		o.GiveUp = g.recovery.giveUpCopies(g)
+	}
+	store, c, err := g.openCopies(ctx, g.api, g.reach, g.record.VolumeID, o)
+	if err != nil {
+		return move.Place{}, err
+	}
+	if g.copies = append(g.copies, c); g.who != (control.Gateway{}) {
+		c.Serve(g.who)
+	}
+	return move.Place{ID: id, Store: store, Kept: true}, nil
+}
+
+// own returns the volume's copies on the daemons' disks, or nil if it is elsewhere.
+func (g *gateway) own() *mirror.Store {
+	m, _ := g.store.Current().Store.(*mirror.Store)
+	return m
+}
+
+// follow has the volume move to the last store on record. The control plane has it called when a client has changed that.
+func (g *gateway) follow(ctx context.Context) error {
+	now, err := findVolume(ctx, g.api, g.record.VolumeID)
+	if err != nil {
+		return err
+	}
+	p, err := g.openPlace(ctx, &now.Stores[len(now.Stores)-1], false)
+	if err != nil {
+		return err
+	}
+	return g.store.MoveTo(p)
+}
+
+// progress says what is being copied: to the store to which the volume moves, or else to a copy that lacks something.
+func (g *gateway) progress() mirror.Progress {
+	if p := g.store.Progress(); p.Moving {
+		return mirror.Progress{Bytes: p.Bytes, Left: p.Left, Err: p.Err}
+	}
+	if own := g.own(); own != nil {
+		return own.Progress()
+	}
+	return mirror.Progress{}
+}

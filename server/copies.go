@@ -1,0 +1,108 @@
+package server
+
+import (
+	"context"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+// ReportStore implements openapi.StrictServerInterface.
+func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestObject) (openapi.ReportStoreResponseObject, error) {
+	b := r.Body
+	copies := make([]store.StoredCopy, len(b.Copies))
+	for i, c := range b.Copies {
+		copies[i] = store.StoredCopy{CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes, Damaged: int(c.Damaged)}
+	}
+	var unreachable []store.UnreachableDisk
+	for _, u := range b.Unreachable {
+		unreachable = append(unreachable, store.UnreachableDisk{DaemonID: u.DaemonID, Address: u.Address, Error: u.Error})
+	}
+	got, err := s.store.ReportDisk(ctx, store.ReportDiskRequest{
+		DaemonID: r.DaemonID, Incarnation: uint64(b.Incarnation), Copies: copies, Unreachable: unreachable,
+		Disk: store.Disk{
+			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested,
+			SizeBytes: b.SizeBytes, UsedBytes: b.UsedBytes, FreeBytes: b.FreeBytes, Error: b.Error,
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	test := make([]openapi.StoreAddress, len(got.Test))
+	for i, d := range got.Test {
+		test[i] = openapi.StoreAddress{DaemonID: d.DaemonID, DiskID: d.DiskID, Address: d.Address}
+	}
+	return openapi.ReportStore200JSONResponse{
+		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, ReportEverySeconds: got.ReportEvery.Seconds(),
+	}, nil
+}
+
+// ChangeCopies implements openapi.StrictServerInterface.
+func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequestObject) (openapi.ChangeCopiesResponseObject, error) {
+	b := r.Body
+	got, err := s.store.ChangeCopies(ctx, r.Volume, store.ChangeCopiesRequest{
+		Writer: store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: clientKey(ctx, b.ClientKey)},
+		Number: b.Number, Adopt: b.Adopt, Incomplete: b.Incomplete, Complete: b.Complete, Remove: b.Remove, Add: b.Add,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return openapi.ChangeCopies200JSONResponse{
+		Number: got.Number, MinCopies: int32(got.MinCopies), Copies: volumeCopies(got.Copies), Origins: volumeCopies(got.Origins),
+		NoDisk: got.NoDisk, Grant: got.Grant,
+	}, nil
+}
+
+func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
+	if cs == nil {
+		return nil
+	}
+	out := make([]openapi.VolumeCopy, len(cs))
+	for i, c := range cs {
+		out[i] = openapi.VolumeCopy{
+			CopyID: c.CopyID, VolumeID: c.VolumeID, DaemonID: c.DaemonID, DiskID: c.DiskID, Complete: c.Complete,
+			State: openapi.VolumeCopyState(c.State), AwaySeconds: c.Away.Seconds(), Bytes: c.Bytes, Damaged: int32(c.Damaged),
+			Address: c.Address, Dir: c.Dir,
+		}
+	}
+	return out
+}
+
+// RemoveStoredCopy implements openapi.StrictServerInterface.
+func (s *Server) RemoveStoredCopy(ctx context.Context, r openapi.RemoveStoredCopyRequestObject) (openapi.RemoveStoredCopyResponseObject, error) {
+	if err := s.store.RemoveCopy(ctx, r.DaemonID, r.CopyID); err != nil {
+		return nil, err
+	}
+	return openapi.RemoveStoredCopy204Response{}, nil
+}
+
+// shownUnlisted is how many copies that no volume lists are shown of a daemon.
+const shownUnlisted = 100
+
+func daemonStore(d *store.DaemonDisk) *openapi.DaemonStore {
+	if d == nil {
+		return nil
+	}
+	var unlisted []openapi.UnlistedCopy
+	var bytes int64
+	for _, c := range d.Unlisted {
+		bytes += c.Bytes
+		if len(unlisted) < shownUnlisted {
+			unlisted = append(unlisted, openapi.UnlistedCopy{CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes})
+		}
+	}
+	return &openapi.DaemonStore{
+		Unlisted: unlisted, UnlistedCount: int32(len(d.Unlisted)), UnlistedBytes: bytes,
+		DiskID: d.DiskID, Address: d.Address, Dir: d.Dir, Place: d.Place, Volatile: d.Volatile,
+		SizeBytes: d.SizeBytes, UsedBytes: d.UsedBytes, FreeBytes: d.FreeBytes, Error: d.Error, Unreachable: d.Unreachable,
+		CopyCount: int32(d.Copies), VolumeCount: int32(d.Volumes), DamagedCount: int32(d.Damaged), ReportedAt: d.ReportedAt.UTC(),
+	}
+}
+
+// defaultStore returns where clients create volumes when the user names no store.
+func (s *Server) defaultStore() string {
+	if s.o.VolumeStore == "" && s.store.View().HasDisks() {
+		return store.ClusterStore
+	}
+	return s.o.VolumeStore
+}

@@ -1,0 +1,110 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+// copyAlarms returns the alarms about volumes with fewer than two complete copies on the cluster's own disks: unavailable has those without any.
+func copyAlarms(view *store.View) (unavailable, weak []openapi.Alarm) {
+	for _, w := range view.WeakCopies() {
+		var at, others []string
+		filling := false
+		for i := range w.Copies {
+			c := &w.Copies[i]
+			filling = filling || c.AtHand() && !c.Complete
+			if c.AtHand() && c.Complete {
+				at = append(at, c.DaemonID)
+			} else {
+				others = append(others, copyText(c))
+			}
+		}
+		alarm := openapi.Alarm{Kind: openapi.AlarmVolumeCopies, VolumeID: w.VolumeID, LogID: w.LogID}
+		why := strings.Join(others, "; ")
+		switch {
+		case !w.Known:
+			alarm.Detail = fmt.Sprintf("%s: none of its copies is known to be complete (%s): a gateway, or an agent with a copy, checks them as soon as it serves the volume", w.Title, why)
+		case len(at) == 0:
+			alarm.Kind = openapi.AlarmVolumeUnavailable
+			alarm.Detail = fmt.Sprintf("%s: no complete copy can be read (%s): start these agents again, or let others have their disks (`graven store release`)", w.Title, why)
+			unavailable = append(unavailable, alarm)
+			continue
+		default:
+			alarm.Detail = fmt.Sprintf("%s has only one complete copy, on %s%s: %s", w.Title, at[0], prefixed(" (", why, ")"), copyRemedy(&w, filling))
+		}
+		weak = append(weak, alarm)
+	}
+	return unavailable, weak
+}
+
+// copyRemedy says what gives the volume a second copy.
+func copyRemedy(w *store.WeakCopies, filling bool) string {
+	switch {
+	case w.LogID == "":
+		return "start the other agent again, or let another one have its disk (`graven store release`)"
+	case filling:
+		return "another one is being filled"
+	case w.NoDisk != "":
+		return "start the other agent again, or make room for another copy: " + w.NoDisk
+	}
+	return "its gateway adds another one if the other agent does not return"
+}
+
+func prefixed(before, text, after string) string {
+	if text == "" {
+		return ""
+	}
+	return before + text + after
+}
+
+// copyText says why a copy does not count.
+func copyText(c *store.VolumeCopy) string {
+	switch c.State {
+	case store.CopyDown:
+		return c.DaemonID + " is down"
+	case store.CopyFailed:
+		return "the disk of " + c.DaemonID + " has failed"
+	case store.CopyLost:
+		return "the copy on " + c.DaemonID + " is lost"
+	}
+	return "the copy on " + c.DaemonID + " is incomplete"
+}
+
+// nearlyFull is the part of a disk that is free when an alarm is due, as a divisor.
+const nearlyFull = 20
+
+// diskAlarms returns the alarms about the disk that a daemon offers for volumes.
+func diskAlarms(d *store.Daemon) []openapi.Alarm {
+	if d.Disk == nil || d.State == store.DaemonDown {
+		return nil
+	}
+	var out []openapi.Alarm
+	add := func(format string, args ...any) {
+		out = append(out, openapi.Alarm{
+			Kind: openapi.AlarmStoreDisk, DaemonID: d.DaemonID, Detail: fmt.Sprintf("the disk for volumes of daemon %s%s ", d.DaemonID, prefixed(" (", d.Disk.Dir, ")")) + fmt.Sprintf(format, args...),
+		})
+	}
+	switch free := d.Disk.FreeBytes; {
+	case d.Disk.Error != "":
+		add("can't be used: %s; volumes get other copies if that lasts and other disks have room", d.Disk.Error)
+	case free < d.Disk.SizeBytes/nearlyFull:
+		add("is nearly full: %d of %d bytes are free; raise --store-size if its file system has room, start agents with other disks, or delete snapshots and volumes", free, d.Disk.SizeBytes)
+	}
+	if d.Disk.Unreachable != "" {
+		add("can't be reached by all hosts: %s; open the port between the hosts, or correct --store-advertise", d.Disk.Unreachable)
+	}
+	if n := len(d.Disk.Unlisted); n > 0 {
+		bytes := int64(0)
+		for _, c := range d.Disk.Unlisted {
+			bytes += c.Bytes
+		}
+		add("has copies that no volume lists: %d, with %d bytes; they stay, since an etcd from an older backup may need them: `graven daemon show %s` names them, and `graven store remove` removes them", n, bytes, d.DaemonID)
+	}
+	if n := d.Disk.Damaged; n > 0 {
+		add("has %d damaged objects; the gateways of their volumes replace them; if more follow, replace the disk", n)
+	}
+	return out
+}

@@ -1,0 +1,119 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+// snapshotTasksPath is the route on which gateways wait for tasks.
+const snapshotTasksPath = "/v1/volumes/{volume}/snapshot-tasks"
+
+// ListSnapshots implements openapi.StrictServerInterface.
+func (s *Server) ListSnapshots(_ context.Context, r openapi.ListSnapshotsRequestObject) (openapi.ListSnapshotsResponseObject, error) {
+	view := s.store.View()
+	rev := view.Revision()
+	all, ok := view.Snapshots(r.Volume)
+	if !ok {
+		return nil, &notFoundError{"volume", r.Volume}
+	}
+	body := openapi.SnapshotList{Items: make([]openapi.Snapshot, len(all))}
+	for i := range all {
+		body.Items[i] = volumeSnapshot(&all[i])
+	}
+	return openapi.ListSnapshots200JSONResponse{
+		Body:    body,
+		Headers: openapi.ListSnapshots200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
+	}, nil
+}
+
+// CreateSnapshot implements openapi.StrictServerInterface.
+func (s *Server) CreateSnapshot(ctx context.Context, r openapi.CreateSnapshotRequestObject) (openapi.CreateSnapshotResponseObject, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
+	defer cancel()
+	made, err := s.store.CreateSnapshot(ctx, r.Volume, r.Body.Name, deref(r.Params.IdempotencyKey))
+	if err != nil {
+		return nil, err
+	}
+	return openapi.CreateSnapshot201JSONResponse(volumeSnapshot(made)), nil
+}
+
+// DeleteSnapshot implements openapi.StrictServerInterface.
+func (s *Server) DeleteSnapshot(ctx context.Context, r openapi.DeleteSnapshotRequestObject) (openapi.DeleteSnapshotResponseObject, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
+	defer cancel()
+	if err := s.store.DeleteSnapshot(ctx, r.Volume, r.Snapshot); err != nil {
+		return nil, err
+	}
+	return openapi.DeleteSnapshot204Response{}, nil
+}
+
+// ResizeVolume implements openapi.StrictServerInterface.
+func (s *Server) ResizeVolume(ctx context.Context, r openapi.ResizeVolumeRequestObject) (openapi.ResizeVolumeResponseObject, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
+	defer cancel()
+	if err := s.store.ResizeVolume(ctx, r.Volume, r.Body.SizeBytes); err != nil {
+		return nil, err
+	}
+	return openapi.ResizeVolume204Response{}, nil
+}
+
+// NextSnapshotTask implements openapi.StrictServerInterface.
+func (s *Server) NextSnapshotTask(ctx context.Context, r openapi.NextSnapshotTaskRequestObject) (openapi.NextSnapshotTaskResponseObject, error) {
+	b := r.Body
+	w := store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}
+	if err := s.store.ReportSnapshots(ctx, r.Volume, w, snapshotReport(b)); err != nil {
+		return nil, err
+	}
+	view := s.store.View()
+	v, ok := view.Volume(r.Volume)
+	if !ok {
+		return nil, &notFoundError{"volume", r.Volume}
+	}
+	ctx, cancel := s.held(ctx, time.Duration(b.WaitSeconds)*time.Second)
+	defer cancel()
+	var answer openapi.NextSnapshotTask200JSONResponse
+	if t := view.NextSnapshotTask(ctx, v.VolumeID, !b.NoReleases); t != nil {
+		answer.Task = &openapi.SnapshotTask{TaskID: t.TaskID, Kind: openapi.SnapshotTaskKind(t.Kind), SnapshotID: t.SnapshotID, Name: t.Name, SizeBytes: t.SizeBytes}
+	}
+	return answer, nil
+}
+
+// held returns the context of a request that is held open: it ends in time for the answer to be written, and when the server stops.
+func (s *Server) held(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, min(most, s.o.WriteTimeout/2))
+	go func() {
+		select {
+		case <-s.stopping:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+func snapshotReport(b *openapi.NextSnapshotTaskRequest) store.SnapshotReport {
+	out := store.SnapshotReport{Number: b.ListNumber, SizeBytes: b.SizeBytes, RolledBackTo: b.RolledBackTo}
+	if b.Snapshots != nil {
+		out.Snapshots = make([]store.Snapshot, len(*b.Snapshots))
+		now := time.Now().UTC()
+		for i, one := range *b.Snapshots {
+			out.Snapshots[i] = store.Snapshot{
+				SnapshotID: one.SnapshotID, Name: one.Name, SizeBytes: one.SizeBytes, AloneBytes: one.AloneBytes,
+				CreatedAt: now.Add(-time.Duration(one.AgeSeconds) * time.Second),
+			}
+		}
+	}
+	if b.Result != nil {
+		out.Result = &store.SnapshotTaskResult{TaskID: b.Result.TaskID, Kind: store.SnapshotTaskKind(b.Result.Kind), NameTaken: b.Result.NameTaken, Error: b.Result.Error}
+	}
+	return out
+}
+
+func volumeSnapshot(s *store.Snapshot) openapi.Snapshot {
+	return openapi.Snapshot{
+		SnapshotID: s.SnapshotID, Name: s.Name, CreatedAt: s.CreatedAt.UTC(), SizeBytes: s.SizeBytes, AloneBytes: s.AloneBytes,
+	}
+}

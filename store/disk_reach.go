@@ -1,0 +1,120 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+)
+
+// testedDisks is how many disks of other daemons each daemon tests, and how many test each disk.
+const testedDisks = 3
+
+// maxUnreachable is how many disks a report may call unreachable.
+const maxUnreachable = 16
+
+// DiskAddress is where gateways reach a daemon's disk.
+type DiskAddress struct{ DaemonID, DiskID, Address string }
+
+// UnreachableDisk is a disk of another daemon to which the reporting one could not connect.
+type UnreachableDisk struct {
+	DaemonID string `json:"daemon_id"`
+	Address  string `json:"address"`
+	Error    string `json:"error"`
+}
+
+func checkUnreachable(ds []UnreachableDisk) error {
+	if len(ds) > maxUnreachable {
+		return invalid("unreachable", "must be at most %d, not %d", maxUnreachable, len(ds))
+	}
+	for _, d := range ds {
+		if err := checkID("unreachable.daemon_id", d.DaemonID); err != nil {
+			return err
+		}
+		if len(d.Address) > maxDiskAddress || len(d.Error) > maxDiskError {
+			return invalid("unreachable", "must have an address of at most %d and an error of at most %d bytes", maxDiskAddress, maxDiskError)
+		}
+	}
+	return nil
+}
+
+// toTest returns the disks to which a daemon has to connect: those of the next daemons in the order of IDs.
+func (t *tables) toTest(daemonID string) (out []DiskAddress) {
+	var ids []string
+	for id := range t.disks {
+		if id != daemonID && t.offers(id) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	next, _ := slices.BinarySearch(ids, daemonID)
+	for i := range min(testedDisks, len(ids)) {
+		id := ids[(next+i)%len(ids)]
+		if d := t.disks[id].rec; !d.Untested && d.Error == "" { // with an error, it may not answer
+			out = append(out, DiskAddress{id, d.DiskID, d.Address})
+		}
+	}
+	return out
+}
+
+// testedChanged notes that the daemons may be shown differently whose disks this one could not reach.
+func (t *tables) testedChanged(daemonID string) {
+	if row := t.disks[daemonID]; row != nil {
+		for _, u := range row.rec.Unreachable {
+			t.daemonChanged(u.DaemonID)
+		}
+	}
+}
+
+// failure returns what the daemon's last report says about another one's disk, or nil if it says nothing.
+func (d *diskRecord) failure(daemonID, address string) *UnreachableDisk {
+	i := slices.IndexFunc(d.Unreachable, func(u UnreachableDisk) bool { return u.DaemonID == daemonID && u.Address == address })
+	if i < 0 {
+		return nil
+	}
+	return &d.Unreachable[i]
+}
+
+// unreachableFrom returns the daemons that can't connect to another one's disk. all says that these are all that have to test it.
+func (t *tables) unreachableFrom(daemonID string) (from []string, all bool) {
+	row, others := t.disks[daemonID], 0
+	if row == nil {
+		return nil, false
+	}
+	for id, other := range t.disks {
+		if id == daemonID || !t.offers(id) {
+			continue
+		}
+		others++
+		if other.rec.failure(daemonID, row.rec.Address) != nil {
+			from = append(from, id)
+		}
+	}
+	slices.Sort(from)
+	return from, len(from) > 0 && len(from) >= min(testedDisks, others)
+}
+
+// cutOff returns the daemons whose disks no other one can reach that has to test them. They get no more copies.
+func (t *tables) cutOff() (ids []string) {
+	suspects := make(map[string]bool)
+	for _, row := range t.disks {
+		for _, u := range row.rec.Unreachable {
+			suspects[u.DaemonID] = true
+		}
+	}
+	for id := range suspects {
+		if _, all := t.unreachableFrom(id); all {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// unreachableText says which daemons can't connect to a disk, and why; "" if none is known.
+func (t *tables) unreachableText(daemonID string) string {
+	from, _ := t.unreachableFrom(daemonID)
+	if len(from) == 0 {
+		return ""
+	}
+	address := t.disks[daemonID].rec.Address
+	return fmt.Sprintf("%s can't connect to %s: %s", named(from), address, t.disks[from[0]].rec.failure(daemonID, address).Error)
+}

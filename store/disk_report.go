@@ -1,0 +1,135 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// ReportDiskRequest is a daemon's report about its disk.
+type ReportDiskRequest struct {
+	DaemonID    string
+	Incarnation uint64
+	Disk
+	// Copies has all copies on the disk.
+	Copies []StoredCopy
+	// Unreachable has the disks that the daemon was to test, and could not connect to.
+	Unreachable []UnreachableDisk
+}
+
+// DiskTasks are what the daemon has to do with its disk.
+type DiskTasks struct {
+	// Remove has the IDs of copies that are no longer needed.
+	Remove []string
+	// Tend has the IDs of volumes that the daemon has to serve until their copies are complete.
+	Tend []string
+	// Test has disks of other daemons to which the daemon has to connect, to find out whether that is possible.
+	Test        []DiskAddress
+	ReportEvery time.Duration
+}
+
+// ReportDisk records what a daemon reports about its disk. An unchanged report writes nothing.
+//
+// Errors: ErrInvalid; ErrLeaseExpired, ErrStaleIncarnation and ErrGone, as for Heartbeat; ErrConflict if another daemon that is up has the
+// disk; ErrUnavailable.
+func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks, error) {
+	if err := checkID("daemon_id", r.DaemonID); err != nil {
+		return nil, err
+	}
+	if err := r.check(); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(checkStoredCopies(r.Copies), checkUnreachable(r.Unreachable)); err != nil {
+		return nil, err
+	}
+	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b StoredCopy) int { return strings.Compare(a.CopyID, b.CopyID) })
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	err := retry(ctx, fmt.Errorf("disk of %s: %w", r.DaemonID, ErrConflict), func() (bool, error) { return s.tryReportDisk(ctx, &r) })
+	if err != nil {
+		return nil, err
+	}
+	return s.view.diskTasks(r.DaemonID, s.opts), nil
+}
+
+func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, error) {
+	live, err := s.readLive(ctx, r.DaemonID, r.Incarnation)
+	if err != nil {
+		return false, err
+	}
+	if other := s.view.otherHolder(r.DiskID, r.DaemonID); other != "" {
+		return false, &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, has the disk %s, too: give each daemon a folder of its own", other, r.DiskID)}
+	}
+	es, _, err := s.read(ctx, prefixStores+r.DaemonID)
+	if err != nil {
+		return false, err
+	}
+	before, err := decodeIf[diskRecord](es[0])
+	if err != nil {
+		return false, err
+	}
+	gone, unsure := s.view.removedCopies(r, es[0].mod)
+	next := r.record(&before)
+	if next.equal(&before) && !unsure && len(gone) == 0 {
+		return true, nil
+	}
+	ops := []clientv3.Op{put(es[0].key, next)}
+	for _, id := range gone {
+		ops = append(ops, clientv3.OpDelete(unneededKey(r.DaemonID, id)))
+	}
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(prefixLive+r.DaemonID), "=", live.mod)}, ops)
+	return ok, err
+}
+
+func (r *ReportDiskRequest) record(before *diskRecord) diskRecord {
+	next := diskRecord{version: current(), Disk: r.Disk, Incarnation: r.Incarnation, Copies: r.Copies, Unreachable: r.Unreachable, ReportedAt: time.Now().UTC()}
+	if r.Error != "" {
+		next.FailingSince = next.ReportedAt
+		if before.DiskID == r.DiskID && before.Error != "" {
+			next.FailingSince = before.FailingSince
+		}
+	}
+	return next
+}
+
+// equal says whether both reports say the same.
+func (d *diskRecord) equal(o *diskRecord) bool {
+	return d.Disk == o.Disk && d.Incarnation == o.Incarnation && slices.Equal(d.Copies, o.Copies) && slices.Equal(d.Unreachable, o.Unreachable)
+}
+
+// removedCopies returns the copies that were no longer needed when the daemon's last report was recorded, with this revision, and that the
+// new one does not list. unsure says that there are newer ones: the report may have been made before, so only the next one counts. A disk that does not work
+// may still have them.
+func (v *View) removedCopies(r *ReportDiskRequest, last int64) (gone []string, unsure bool) {
+	if r.Error != "" {
+		return nil, false
+	}
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for id, since := range v.t.unneeded[r.DaemonID] {
+		_, listed := slices.BinarySearchFunc(r.Copies, id, func(c StoredCopy, id string) int { return strings.Compare(c.CopyID, id) })
+		switch {
+		case listed:
+		case since < last:
+			gone = append(gone, id)
+		default:
+			unsure = true
+		}
+	}
+	return gone[:min(len(gone), resultsPerTxn)], unsure
+}
+
+// diskTasks returns what the daemon has to do with its disk. It follows from the records; nothing is written.
+func (v *View) diskTasks(daemonID string, o Options) *DiskTasks {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return &DiskTasks{
+		Remove: slices.Sorted(maps.Keys(v.t.unneeded[daemonID])), Tend: v.t.tend(daemonID, o.RecoverAfter), Test: v.t.toTest(daemonID), ReportEvery: o.ReportEvery,
+	}
+}

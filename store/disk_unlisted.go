@@ -1,0 +1,104 @@
+package store
+
+import (
+	"context"
+	"fmt"
+)
+
+// unlisted returns the copies on a daemon's disk that no volume lists, and that are not to be removed. They come from a restore of etcd, or from a disk that was
+// away while their volume was deleted. They stay until an operator has them removed: an etcd from an older backup may need them.
+func (t *tables) unlisted(daemonID string) (out []StoredCopy) {
+	row := t.disks[daemonID]
+	if row == nil || t.diskOwners[row.rec.DiskID] != daemonID {
+		return nil
+	}
+	for _, c := range row.rec.Copies {
+		_, removed := t.unneeded[daemonID][c.CopyID]
+		if set := t.sets[c.VolumeID]; !removed && (set == nil || set.find(c.CopyID) == nil) {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// RemoveCopy has a daemon remove a copy that no volume lists. It may be repeated.
+//
+// Errors: ErrInvalid; ErrNotFound if the daemon has not reported the copy; ErrConflict if a volume lists it, or may need it; ErrUnavailable.
+func (s *Store) RemoveCopy(ctx context.Context, daemonID, copyID string) error {
+	if err := checkID("daemon_id", daemonID); err != nil {
+		return err
+	}
+	if err := checkUUID("copy_id", copyID); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return retry(ctx, fmt.Errorf("remove copy %s: %w", copyID, ErrConflict), func() (bool, error) { return s.tryRemoveCopy(ctx, daemonID, copyID) })
+}
+
+func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (bool, error) {
+	c := s.view.storedCopy(daemonID, copyID)
+	if c == nil {
+		return false, fmt.Errorf("daemon %s has no copy %s on its disk: %w", daemonID, copyID, ErrNotFound)
+	}
+	es, rev, err := s.read(ctx, prefixDaemons+daemonID, prefixCopies+c.VolumeID)
+	if err != nil {
+		return false, err
+	}
+	if err := s.view.WaitRevision(ctx, rev); err != nil {
+		return false, err
+	}
+	if removing, err := s.view.mayRemove(daemonID, c); removing || err != nil {
+		return removing, err
+	}
+	cmps, ops, err := s.discard(ctx, c.VolumeID, []copyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: s.view.diskOf(daemonID)}})
+	if err != nil {
+		return false, err
+	}
+	told, err := s.entry(ctx, signed(ctx, JournalEntry{
+		Kind: JournalVolumeCopies, DaemonID: daemonID, Detail: fmt.Sprintf("removed: %s on %s, which no volume lists; it was one of volume %s", copyID, daemonID, c.VolumeID),
+	}))
+	if err != nil {
+		return false, err
+	}
+	_, ok, err := s.commit(ctx, append(cmps, es[0].unchanged(), es[1].unchanged()), append(ops, told))
+	return ok, err
+}
+
+func (v *View) storedCopy(daemonID, copyID string) *StoredCopy {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if row := v.t.disks[daemonID]; row != nil {
+		return row.copies[copyID]
+	}
+	return nil
+}
+
+func (v *View) diskOf(daemonID string) string {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if row := v.t.disks[daemonID]; row != nil {
+		return row.rec.DiskID
+	}
+	return ""
+}
+
+// mayRemove returns an error if a volume needs the copy, or may need it. removing says that it is to be removed already.
+func (v *View) mayRemove(daemonID string, c *StoredCopy) (removing bool, err error) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if _, removing = v.t.unneeded[daemonID][c.CopyID]; removing {
+		return true, nil
+	}
+	rec, title := v.t.sets[c.VolumeID], v.t.titleOfVolume(c.VolumeID)
+	if rec == nil {
+		return false, nil
+	}
+	if rec.find(c.CopyID) != nil {
+		return false, fmt.Errorf("copy %s is one of %s: drain the daemon to move it: %w", c.CopyID, title, ErrConflict)
+	}
+	if set := rec.in(v.t.life); set.complete() == 0 && v.t.mayHaveObjects(c.VolumeID) {
+		return false, fmt.Errorf("copy %s may have the only data of %s: since etcd was restored, it is not known which copies are complete. Start all agents with copies, and wait until `graven volume show` lists a complete one: %w", c.CopyID, title, ErrConflict)
+	}
+	return false, nil
+}

@@ -1,0 +1,185 @@
+package store
+
+import (
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/placement"
+)
+
+// diskTables is the view's content about disks and the copies of volumes on them.
+type diskTables struct {
+	disks      map[string]*diskRow         // by daemon ID
+	diskOwners map[string]string           // the daemon that offers each disk, by disk ID
+	sets       map[string]*copySetRecord   // by volume ID
+	onDisk     map[string]map[string]bool  // the IDs of the volumes whose sets have a copy on a disk, by disk ID
+	unneeded   map[string]map[string]int64 // by daemon ID and copy ID, since which revision
+	room       *placement.Index            // the daemons, with the space on their disks
+}
+
+type diskRow struct {
+	rec    *diskRecord
+	mod    int64
+	copies map[string]*StoredCopy // by ID
+}
+
+func newDiskTables() diskTables {
+	return diskTables{
+		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*copySetRecord),
+		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]int64), room: placement.NewIndex(),
+	}
+}
+
+func (t *tables) setDisk(daemonID string, rec *diskRecord, mod int64) {
+	if old := t.disks[daemonID]; old != nil && old.rec.DiskID != rec.DiskID {
+		t.removeDisk(daemonID)
+	}
+	t.testedChanged(daemonID)
+	row := &diskRow{rec: rec, mod: mod, copies: make(map[string]*StoredCopy, len(rec.Copies))}
+	for i := range rec.Copies {
+		row.copies[rec.Copies[i].CopyID] = &rec.Copies[i]
+	}
+	t.disks[daemonID] = row
+	if other := t.disks[t.diskOwners[rec.DiskID]]; other == nil || other.mod < mod { // the disk may have been moved to this daemon
+		t.diskOwners[rec.DiskID] = daemonID
+	}
+	t.refresh(daemonID)
+}
+
+func (t *tables) removeDisk(daemonID string) {
+	row := t.disks[daemonID]
+	if row == nil {
+		return
+	}
+	delete(t.disks, daemonID)
+	if t.diskOwners[row.rec.DiskID] == daemonID {
+		delete(t.diskOwners, row.rec.DiskID)
+		for id, other := range t.disks {
+			if other.rec.DiskID == row.rec.DiskID {
+				t.diskOwners[row.rec.DiskID] = id
+			}
+		}
+	}
+	t.refresh(daemonID)
+}
+
+func (t *tables) setCopies(volumeID string, rec *copySetRecord) {
+	t.removeCopies(volumeID)
+	t.sets[volumeID] = rec
+	for _, c := range rec.Copies {
+		if t.onDisk[c.DiskID] == nil {
+			t.onDisk[c.DiskID] = make(map[string]bool)
+		}
+		t.onDisk[c.DiskID][volumeID] = true
+		t.daemonChanged(t.diskOwners[c.DiskID])
+	}
+}
+
+func (t *tables) removeCopies(volumeID string) {
+	if rec := t.sets[volumeID]; rec != nil {
+		for _, c := range rec.Copies {
+			delete(t.onDisk[c.DiskID], volumeID)
+			t.daemonChanged(t.diskOwners[c.DiskID])
+		}
+		delete(t.sets, volumeID)
+	}
+}
+
+// setUnneeded adds a copy that is no longer needed. key is its key without the table.
+func (t *tables) setUnneeded(key string, mod int64) {
+	daemonID, copyID, _ := strings.Cut(key, "/")
+	if t.unneeded[daemonID] == nil {
+		t.unneeded[daemonID] = make(map[string]int64)
+	}
+	t.unneeded[daemonID][copyID] = mod
+	t.daemonChanged(daemonID)
+}
+
+func (t *tables) removeUnneeded(key string) {
+	daemonID, copyID, _ := strings.Cut(key, "/")
+	if delete(t.unneeded[daemonID], copyID); len(t.unneeded[daemonID]) == 0 {
+		delete(t.unneeded, daemonID)
+	}
+}
+
+// offers says whether the daemon's present process offers the disk that is on record.
+func (t *tables) offers(daemonID string) bool {
+	d, row := t.daemons[daemonID], t.disks[daemonID]
+	return d != nil && d.live != nil && row != nil && row.rec.Incarnation == d.live.rec.Incarnation
+}
+
+// placeDisk updates the index of the disks after a change of a daemon or its disk.
+func (t *tables) placeDisk(daemonID string) {
+	d, row := t.daemons[daemonID], t.disks[daemonID]
+	if d == nil || d.rec == nil || row == nil {
+		t.room.Delete(daemonID)
+		return
+	}
+	media := mediaLasting
+	if row.rec.Volatile {
+		media = placement.MediaVolatile
+	}
+	t.room.Put(placement.Daemon{
+		ID: daemonID, Labels: d.rec.Labels, Media: media, FreeBytes: row.rec.FreeBytes, CapacityBytes: row.rec.SizeBytes,
+		Up: t.offers(daemonID) && d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining, ReadOnly: row.rec.Error != "",
+	})
+}
+
+// mediaLasting is what the index of the disks calls all that survive a restart of the host.
+const mediaLasting = "disk"
+
+// disk returns the public form of a daemon's disk, or nil.
+func (t *tables) disk(daemonID string) *DaemonDisk {
+	row := t.disks[daemonID]
+	if row == nil {
+		return nil
+	}
+	out := DaemonDisk{Disk: row.rec.Disk, Copies: len(row.rec.Copies), Offered: t.offers(daemonID), Unreachable: t.unreachableText(daemonID), Unlisted: t.unlisted(daemonID), ReportedAt: row.rec.ReportedAt}
+	for _, c := range row.rec.Copies {
+		out.Damaged += c.Damaged
+	}
+	if t.diskOwners[row.rec.DiskID] == daemonID {
+		out.Volumes = len(t.onDisk[row.rec.DiskID])
+	}
+	if d := t.daemons[daemonID]; d != nil && d.live != nil && out.Error == "" && !out.Offered {
+		out.Error = notOffered
+	}
+	return &out
+}
+
+// notOffered is the error of a disk that a daemon's earlier process has offered.
+const notOffered = "the daemon has not offered the disk since it was started again: start it with --store-dir"
+
+// otherHolder returns another daemon that is up and offers the disk, or "".
+func (v *View) otherHolder(diskID, daemonID string) string {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for id, row := range v.t.disks {
+		if id != daemonID && row.rec.DiskID == diskID && v.t.offers(id) {
+			return id
+		}
+	}
+	return ""
+}
+
+// failingFor returns for how long nothing could be stored on the daemon's disk, and zero while it works.
+func (t *tables) failingFor(daemonID string) time.Duration {
+	d, row := t.daemons[daemonID], t.disks[daemonID]
+	var since time.Time
+	switch {
+	case d == nil || d.rec == nil || row == nil:
+		return 0
+	case d.live == nil:
+		if since = d.downAt; !d.rec.DownSince.IsZero() {
+			since = d.rec.DownSince
+		}
+	case !t.offers(daemonID):
+		since = d.rec.RegisteredAt
+	default:
+		since = row.rec.FailingSince
+	}
+	if since.IsZero() {
+		return 0
+	}
+	return max(0, time.Since(since))
+}

@@ -1,0 +1,109 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"strings"
+)
+
+// snapshotTaskRow is a snapshot task in the view. made is the etcd revision at which it was created.
+type snapshotTaskRow struct {
+	rec  *snapshotTaskRecord
+	made int64
+}
+
+// setSnapshotTask adds a task. key is its key without the table.
+func (t *tables) setSnapshotTask(key string, rec *snapshotTaskRecord, made int64) {
+	volumeID, taskID, _ := strings.Cut(key, "/")
+	v := t.volumeRow(volumeID)
+	if v.tasks == nil {
+		v.tasks = make(map[string]*snapshotTaskRow)
+	}
+	rec.TaskID = taskID
+	v.tasks[taskID] = &snapshotTaskRow{rec: rec, made: made}
+	t.snapshotsChanged(volumeID)
+}
+
+func (t *tables) removeSnapshotTask(key string) {
+	volumeID, taskID, _ := strings.Cut(key, "/")
+	if v := t.volumes[volumeID]; v != nil {
+		delete(v.tasks, taskID)
+	}
+	t.snapshotsChanged(volumeID)
+}
+
+// snapshotsChanged wakes the calls that wait for a change of a volume's snapshot tasks, or of its gateway.
+func (t *tables) snapshotsChanged(volumeID string) {
+	if c := t.snapshotWaits[volumeID]; c != nil {
+		close(c)
+		delete(t.snapshotWaits, volumeID)
+	}
+}
+
+// awaitSnapshots calls look with the volume's row, which may be nil, now and after each change of the volume's snapshot tasks or of its
+// gateway, until look returns true. It returns false if ctx ends first. A volume has one channel for all that wait, so a change of one
+// volume wakes nobody else.
+func (v *View) awaitSnapshots(ctx context.Context, volumeID string, look func(*tables, *volumeRow) bool) bool {
+	for {
+		changed := v.lookAtSnapshots(volumeID, look)
+		if changed == nil {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// lookAtSnapshots returns nil if look is satisfied, and otherwise a channel that is closed at the next change.
+func (v *View) lookAtSnapshots(volumeID string, look func(*tables, *volumeRow) bool) <-chan struct{} {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if look(v.t, v.t.volumes[volumeID]) {
+		return nil
+	}
+	if v.t.snapshotWaits[volumeID] == nil {
+		v.t.snapshotWaits[volumeID] = make(chan struct{})
+	}
+	return v.t.snapshotWaits[volumeID]
+}
+
+// NextSnapshotTask waits for a snapshot task of a volume and returns the oldest that has no result, or nil when ctx ends. If no client waits for one,
+// it is one for a clone; without releases, for a new one only.
+func (v *View) NextSnapshotTask(ctx context.Context, volumeID string, releases bool) *SnapshotTask {
+	var next *snapshotTaskRow
+	var clone *SnapshotTask
+	v.awaitSnapshots(ctx, volumeID, func(_ *tables, row *volumeRow) bool {
+		if row == nil {
+			return true
+		}
+		for _, task := range row.tasks {
+			if task.rec.Result == nil && (next == nil || task.made < next.made) {
+				next = task
+			}
+		}
+		clone = row.cloneTask(releases)
+		return next != nil || clone != nil
+	})
+	if next == nil {
+		return clone
+	}
+	task := next.rec.SnapshotTask
+	return &task
+}
+
+// Snapshots returns the snapshots of the volume of this ID or name, the oldest first, and false if there is no such volume.
+func (v *View) Snapshots(idOrName string) ([]Snapshot, bool) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if !isUUID(idOrName) {
+		idOrName, _ = v.t.volumeNames.Get(idOrName)
+	}
+	row := v.t.volumes[idOrName]
+	if row == nil || row.rec == nil {
+		return nil, false
+	}
+	return slices.Clone(row.snapshots), true
+}

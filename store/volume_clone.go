@@ -1,0 +1,210 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// SnapshotOf names a snapshot of a volume, each by its ID or name.
+type SnapshotOf struct{ Volume, Snapshot string }
+
+// VolumeOrigin is the snapshot as which a clone began, with the names at that time.
+type VolumeOrigin struct {
+	VolumeID   string `json:"volume_id"`
+	SnapshotID string `json:"snapshot_id"`
+	Volume     string `json:"volume"`
+	Snapshot   string `json:"snapshot"`
+}
+
+// ClonedFrom is the origin of a clone, and whether the gateway of the first volume keeps the snapshot for it.
+type ClonedFrom struct {
+	VolumeOrigin
+	Held  bool
+	Error string // why it can't; "" if it does, or has not tried yet
+	// Retired is nil while the first volume exists.
+	Retired *RetiredVolume
+}
+
+// Clone is a clone as its origin knows it.
+type Clone struct {
+	VolumeID   string
+	Name       string
+	SnapshotID string
+	Held       bool
+	Error      string // see ClonedFrom
+}
+
+// cloneState is what a volume's gateway has to do about a clone.
+type cloneState string
+
+const (
+	cloneWanted  cloneState = "wanted"  // it shall keep the snapshot, unless it has reported that it can't
+	cloneHeld    cloneState = "held"    // it keeps the snapshot
+	cloneDeleted cloneState = "deleted" // it shall no longer keep the snapshot, and then the record goes
+)
+
+// cloneRecord stands by the volume of which the clone is. Only a deletion of the clone ends its need for the snapshot, never a missing record:
+// after a restore of etcd, the records of clones may be missing that still live.
+type cloneRecord struct {
+	version
+	Name       string     `json:"name"` // the clone's
+	SnapshotID string     `json:"snapshot_id"`
+	Snapshot   string     `json:"snapshot"`
+	State      cloneState `json:"state"`
+	Error      string     `json:"error,omitempty"`
+}
+
+func cloneKey(volumeID, cloneID string) string { return prefixClones + volumeID + "/" + cloneID }
+
+func (o *VolumeOrigin) clone(name string, state cloneState) cloneRecord {
+	return cloneRecord{version: current(), Name: name, SnapshotID: o.SnapshotID, Snapshot: o.Snapshot, State: state}
+}
+
+// addClone completes the record of a clone, and returns the comparisons and writes that keep its origin from being deleted.
+func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp, []clientv3.Op, error) {
+	if err := s.view.noOlderServers(); err != nil {
+		return nil, nil, err
+	}
+	parent, err := s.readForSnapshot(ctx, v.from.Volume)
+	if err != nil {
+		return nil, nil, err
+	}
+	if parent.rec.isMoving() {
+		return nil, nil, fmt.Errorf("volume %s is being moved to another store: clone it when that is done: %w", parent.rec.Name, ErrConflict)
+	}
+	from := findSnapshot(parent.snapshots, v.from.Snapshot)
+	if from == nil {
+		return nil, nil, fmt.Errorf("snapshot %s of volume %s: %w", clip(v.from.Snapshot), parent.rec.Name, ErrNotFound)
+	}
+	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.rec.Stores
+	v.rec.Origin = &VolumeOrigin{VolumeID: parent.id, SnapshotID: from.SnapshotID, Volume: parent.rec.Name, Snapshot: from.Name}
+	return []clientv3.Cmp{parent.volume.unchanged()}, []clientv3.Op{put(cloneKey(parent.id, v.id), v.rec.Origin.clone(v.rec.Name, cloneWanted))}, nil
+}
+
+// mayEnd returns an error if the volume has clones, and otherwise the comparison that none is being created. l is its log.
+func (s *Store) mayEnd(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
+	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // else it may show clones that are gone
+		return clientv3.Cmp{}, err
+	}
+	clones, seen := s.view.Clones(v.id)
+	clones = slices.DeleteFunc(clones, func(c Clone) bool { return !c.Held && c.Error != "" }) // they never had its snapshot
+	if len(clones) > 0 {
+		return clientv3.Cmp{}, fmt.Errorf("volume %s has %d clones, such as %s, which need its objects: retire it, which keeps them: %w", v.rec.Name, len(clones), clones[0].Name, ErrConflict)
+	}
+	return noNewerClone(v.id, seen), nil
+}
+
+// noNewerClone compares that no clone of a volume has changed since a revision.
+func noNewerClone(volumeID string, seen int64) clientv3.Cmp {
+	return clientv3.Compare(clientv3.ModRevision(cloneKey(volumeID, "")), "<", seen+1).WithPrefix()
+}
+
+// answered returns the write after a gateway's result for a clone, and false if it changes nothing.
+func (c cloneRecord) answered(key string, r *SnapshotTaskResult) (clientv3.Op, bool) {
+	switch {
+	case r.Kind == SnapshotHold && c.State == cloneWanted && r.Error == "":
+		c.State, c.Error = cloneHeld, ""
+	case r.Kind == SnapshotHold && c.State == cloneWanted:
+		c.Error = r.Error
+	case r.Kind == SnapshotRelease && c.State == cloneDeleted && r.Error == "":
+		return clientv3.OpDelete(key), true
+	default:
+		return clientv3.Op{}, false
+	}
+	return put(key, c), true
+}
+
+// task returns what the volume's gateway has to do for a clone, or nil.
+func (c *cloneRecord) task(cloneID string) *SnapshotTask {
+	t := SnapshotTask{TaskID: cloneID, SnapshotID: c.SnapshotID, Name: c.Snapshot}
+	switch {
+	case c.State == cloneWanted && c.Error == "":
+		t.Kind = SnapshotHold
+	case c.State == cloneDeleted:
+		t.Kind = SnapshotRelease
+	default:
+		return nil
+	}
+	return &t
+}
+
+// Clones returns the clones of the volume with this ID, sorted by name, and the revision. Those that were deleted before their own clones are among them.
+func (v *View) Clones(volumeID string) (all []Clone, seen int64) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if row := v.t.volumes[volumeID]; row != nil {
+		for id, c := range row.clones {
+			if c.State != cloneDeleted {
+				all = append(all, Clone{VolumeID: id, Name: c.Name, SnapshotID: c.SnapshotID, Held: c.State == cloneHeld, Error: c.Error})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Clone) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.VolumeID, b.VolumeID)) })
+	return all, v.revision
+}
+
+// cloneCount returns how many clones are not deleted.
+func (v *volumeRow) cloneCount() (n int) {
+	for _, c := range v.clones {
+		if c.State != cloneDeleted {
+			n++
+		}
+	}
+	return n
+}
+
+// cloneTask returns a task for one of the volume's clones, or nil: first what a new clone waits for.
+func (v *volumeRow) cloneTask(releases bool) (next *SnapshotTask) {
+	for id, c := range v.clones {
+		t := c.task(id)
+		if t == nil || t.Kind == SnapshotRelease && !releases {
+			continue
+		}
+		if next = t; t.Kind == SnapshotHold {
+			break
+		}
+	}
+	return next
+}
+
+// setClone adds a clone. key is its key without the table.
+func (t *tables) setClone(key string, rec *cloneRecord) {
+	volumeID, cloneID, _ := strings.Cut(key, "/")
+	v := t.volumeRow(volumeID)
+	if v.clones == nil {
+		v.clones = make(map[string]*cloneRecord)
+	}
+	v.clones[cloneID] = rec
+	t.snapshotsChanged(volumeID)
+}
+
+func (t *tables) removeClone(key string) {
+	volumeID, cloneID, _ := strings.Cut(key, "/")
+	if v := t.volumes[volumeID]; v != nil {
+		delete(v.clones, cloneID)
+	}
+}
+
+// clonedFrom returns the origin of a clone, or nil for another volume.
+func (t *tables) clonedFrom(id string, o *VolumeOrigin) *ClonedFrom {
+	if o == nil {
+		return nil
+	}
+	out := &ClonedFrom{VolumeOrigin: *o}
+	rec, parent := t.retired[o.VolumeID], t.volumes[o.VolumeID]
+	switch {
+	case rec != nil && slices.Contains(rec.Clones, id):
+		out.Held, out.Retired = true, &rec.RetiredVolume
+	case parent == nil || parent.rec == nil:
+		out.Error = "the volume was deleted before"
+	case parent.clones[id] != nil:
+		c := parent.clones[id]
+		out.Held, out.Error = c.State == cloneHeld, c.Error
+	}
+	return out
+}

@@ -1,0 +1,187 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gravenio/graven/grant"
+)
+
+// CopySet answers ChangeCopies.
+type CopySet struct {
+	Number    int64
+	MinCopies int
+	Copies    []VolumeCopy
+	// Origins has the copies of the volumes from which this one was cloned.
+	Origins []VolumeCopy
+	// NoDisk says why no copy was added although one was wanted; "" if none was, or it was added.
+	NoDisk string
+	// Grant allows the use of the copies at their daemons; "" if there are none.
+	Grant string
+}
+
+// ChangeCopies returns a volume's copies on the cluster's own disks and the right to use them, after the change if the request has one. The
+// volume is also found by its ID if it was deleted before its clones.
+//
+// Errors: ErrInvalid; ErrNotFound, also if the volume's store is elsewhere; ErrForeignLog; ErrSuperseded, as a SupersededError; ErrEpochAhead;
+// ErrWriterClosed; ErrConflict if the set has another number or does not allow the change; ErrUnavailable.
+func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopiesRequest) (*CopySet, error) {
+	if err := r.check(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	use := copyUse{key: r.Writer.ClientKey}
+	var c *copyChange
+	err := retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		switch {
+		case errors.Is(err, ErrNotFound) && isUUID(idOrName):
+			c, err = s.retiredCopiesFor(ctx, idOrName, &r, &use)
+		case err == nil:
+			c, err = s.copiesFor(ctx, v, &r, &use)
+		}
+		return c != nil, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s.copySet(c, &use)
+}
+
+// copyUse is what a client may do with the copies of a volume.
+type copyUse struct {
+	ident    *identity
+	volumeID string
+	logID    string // "" if it was deleted
+	origin   *VolumeOrigin
+	write    bool
+	key      string // the client's, or ""
+}
+
+// copiesFor checks the client's rights, and changes the copies of a volume if that is wanted. It returns nil if the change has to be tried again.
+func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
+	if !v.rec.onDisks() {
+		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w", v.rec.Name, ErrNotFound)
+	}
+	l, err := s.readLog(ctx, v.rec.LogID, prefixCopies+v.id)
+	if err != nil {
+		return nil, err
+	}
+	gateway := r.Writer.WriterID != ""
+	if gateway {
+		err = errors.Join(s.mayWrite(ctx, l, l.rec.recovering()), l.checkWriter(r.Writer))
+	} else {
+		err = l.mayOwn(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if use.ident, err = s.identityIn(ctx, l.asOf); err != nil {
+		return nil, err
+	}
+	use.volumeID, use.logID, use.origin, use.write = v.id, v.rec.LogID, v.rec.Origin, gateway || !v.rec.DeletingSince.IsZero()
+	rec, err := decodeIf[copySetRecord](l.extra[0]) // there is none if a server of an older release has cloned the volume
+	if err != nil {
+		return nil, err
+	}
+	set := rec.in(use.ident.life)
+	if !r.changes() {
+		return &copyChange{set: &set}, nil
+	}
+	return s.tryChangeCopies(ctx, v, l, &set, r)
+}
+
+// copySet returns the answer for a client with these rights.
+func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
+	g, err := s.view.granting()
+	if err != nil {
+		return nil, err
+	}
+	out := &CopySet{Number: c.set.Number, MinCopies: c.set.MinCopies, NoDisk: c.noDisk}
+	out.Copies, out.Origins = s.view.copiesWithOrigins(use.volumeID, c.set, use.origin)
+	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), ClientKey: use.key}
+	if own := idsOfCopies(out.Copies); use.write {
+		claims.Write, claims.LogID = own, use.logID
+	} else {
+		claims.Read = append(own, claims.Read...)
+	}
+	if len(claims.Write)+len(claims.Read) > 0 {
+		out.Grant, err = g.store(claims)
+	}
+	return out, err
+}
+
+func idsOfCopies(cs []VolumeCopy) []string {
+	ids := make([]string, len(cs))
+	for i := range cs {
+		ids[i] = cs[i].CopyID
+	}
+	return ids
+}
+
+// copiesWithOrigins returns the copies of a volume, and those of the volumes from which it was cloned, the nearest first. If these are too many for
+// a grant, each volume is left with its best ones.
+func (v *View) copiesWithOrigins(id string, set *copySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	own = v.t.shownCopies(id, set)
+	var sets [][]VolumeCopy
+	for seen := map[string]bool{id: true}; o != nil && !seen[o.VolumeID]; o = v.t.originOf(o.VolumeID) {
+		seen[o.VolumeID] = true
+		if cs := v.t.volumeCopies(o.VolumeID); len(cs) > 0 {
+			slices.SortStableFunc(cs, func(a, b VolumeCopy) int { return b.rank() - a.rank() })
+			sets = append(sets, cs)
+		}
+	}
+	most := maxCopies
+	for ; most > 1 && len(own)+len(sets)*most > grant.MaxCopies; most-- {
+	}
+	for _, cs := range sets {
+		origins = append(origins, cs[:min(most, len(cs))]...)
+	}
+	return own, origins[:min(len(origins), grant.MaxCopies-len(own))]
+}
+
+// maxOrigins is from how many volumes one may have been cloned, each from the next. A grant names a copy of each, and those of the volume itself.
+const maxOrigins = grant.MaxCopies - maxCopies - 1
+
+// checkOrigins returns an error if a clone's gateway could not read all volumes from which it was cloned.
+func (v *View) checkOrigins(o *VolumeOrigin) error {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	n := 0
+	seen := map[string]bool{}
+	for at := o; at != nil && !seen[at.VolumeID]; at = v.t.originOf(at.VolumeID) {
+		seen[at.VolumeID] = true
+		n++
+	}
+	if n > maxOrigins {
+		return invalid("from", "must not be a clone of a clone, and so on, over more than %d volumes: copy the snapshot (`graven volume export %s@%s | graven volume create NAME --from -`)", maxOrigins, o.Volume, o.Snapshot)
+	}
+	return nil
+}
+
+// rank is higher the more a reader can expect of the copy.
+func (c *VolumeCopy) rank() (n int) {
+	if c.State == CopyOK || c.State == CopyDraining {
+		n++
+	}
+	if c.Complete {
+		n += 2
+	}
+	return n
+}
+
+// originOf returns the snapshot from which a volume was cloned, or nil. The volume may have been deleted before its clones.
+func (t *tables) originOf(volumeID string) *VolumeOrigin {
+	if v := t.volumes[volumeID]; v != nil && v.rec != nil {
+		return v.rec.Origin
+	}
+	if left := t.retired[volumeID]; left != nil {
+		return left.Origin
+	}
+	return nil
+}

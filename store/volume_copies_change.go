@@ -1,0 +1,225 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// ChangeCopiesRequest changes a volume's copies on behalf of its gateway. Without a change it only asks for them.
+type ChangeCopiesRequest struct {
+	// Writer is the writer of the volume's log; its Log field is not used. Without a WriterID, the client is not the gateway, and can't change
+	// anything.
+	Writer WriterRef
+	// Number is that of the set that the change is for.
+	Number int64
+	// The changes are made in this order, all or none. Add places another copy.
+	Adopt, Incomplete, Complete, Remove []string
+	Add                                 bool
+}
+
+func (r *ChangeCopiesRequest) changes() bool {
+	return r.Add || len(r.Adopt)+len(r.Incomplete)+len(r.Complete)+len(r.Remove) > 0
+}
+
+func (r *ChangeCopiesRequest) check() error {
+	if r.changes() && r.Writer.WriterID == "" {
+		return invalid("writer_id", "is required for a change: only the volume's gateway may change its copies")
+	}
+	for _, f := range []struct {
+		name string
+		ids  []string
+	}{{"adopt", r.Adopt}, {"incomplete", r.Incomplete}, {"complete", r.Complete}, {"remove", r.Remove}} {
+		if len(f.ids) > maxCopies {
+			return invalid(f.name, "must be at most %d, not %d", maxCopies, len(f.ids))
+		}
+		for _, id := range f.ids {
+			if err := checkUUID(f.name, id); err != nil {
+				return err
+			}
+		}
+	}
+	return checkClientKey(r.Writer.ClientKey)
+}
+
+// copyChange is a change of a set, as far as it is decided.
+type copyChange struct {
+	set            *copySetRecord
+	removed, added []copyRecord
+	told           []string // what the journal says about it
+	noDisk         string
+}
+
+// apply makes all changes except for the new copy. adopted has the copies that were found.
+func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []copyRecord) error {
+	before := c.set.complete()
+	tell := func(what string, cs ...copyRecord) { c.told = append(c.told, what+" "+describeCopies(cs)) }
+	for _, a := range adopted {
+		c.set.Copies = append(c.set.Copies, a)
+		tell("found again:", a)
+	}
+	for _, step := range []struct {
+		ids      []string
+		complete bool
+		what     string
+	}{{r.Incomplete, false, "incomplete:"}, {r.Complete, true, "complete:"}} {
+		for _, id := range step.ids {
+			one := c.set.find(id)
+			if one == nil {
+				return fmt.Errorf("copy %s is not in the volume's list: %w", id, ErrConflict)
+			}
+			if one.Complete != step.complete {
+				tell(step.what, *one)
+			}
+			one.Complete = step.complete
+		}
+	}
+	for _, id := range r.Remove {
+		one := c.set.find(id)
+		if one == nil {
+			return fmt.Errorf("copy %s is not in the volume's list: %w", id, ErrConflict)
+		}
+		tell("removed:", *one)
+		c.removed = append(c.removed, *one)
+		c.set.Copies = slices.DeleteFunc(c.set.Copies, func(o copyRecord) bool { return o.CopyID == id })
+	}
+	if c.set.complete() == 0 && (before > 0 || len(c.removed) > 0) {
+		return fmt.Errorf("no complete copy of the volume would remain: %w", ErrConflict)
+	}
+	return nil
+}
+
+// tryChangeCopies makes the change, and returns nil if it has to be tried again.
+func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEntries, set *copySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
+	if r.Number != set.Number {
+		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.rec.Name, set.Number, r.Number, ErrConflict)
+	}
+	next := set.in(set.Life) // a copy
+	c := &copyChange{set: &next}
+	adopted := s.view.findCopies(v.id, set, r.Adopt)
+	if err := c.apply(r, adopted); err != nil {
+		return nil, err
+	}
+	switch err := c.add(s.view, r, l); {
+	case err != nil:
+		return nil, err
+	case len(c.told) == 0 && len(r.Incomplete) == 0:
+		return c, nil
+	}
+	next.Number++
+	fresh := append(adopted, c.added...)
+	cmps, exist, err := s.remaining(ctx, fresh)
+	if err != nil || len(exist) < len(fresh) { // the view still shows a daemon that was deleted
+		return nil, err
+	}
+	ifs, ops, err := s.discard(ctx, v.id, c.removed)
+	if err != nil {
+		return nil, err
+	}
+	cmps, ops = append(append(cmps, ifs...), l.log.unchanged(), l.extra[0].unchanged()), append(ops, put(prefixCopies+v.id, next))
+	if len(c.told) > 0 {
+		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: clipDetail(strings.Join(c.told, "; "))})
+		if err != nil {
+			return nil, err
+		}
+		ops = append(ops, told)
+	}
+	if _, ok, err := s.commit(ctx, cmps, ops); err != nil || !ok {
+		return nil, err
+	}
+	return c, nil
+}
+
+// add places another copy if one is wanted. If there is no place, the other changes are made nevertheless.
+func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
+	if !r.Add {
+		return nil
+	}
+	if n := len(c.set.Copies); n >= maxCopies {
+		c.noDisk = fmt.Sprintf("the volume has %d copies: remove one first", n)
+		return nil
+	}
+	replicas := make([]string, len(l.rec.Replicas))
+	for i := range replicas {
+		replicas[i] = l.rec.Replicas[i].DaemonID
+	}
+	added, err := v.placeCopies(c.set, 1, wishes{prefer: replicas})
+	if e, ok := errors.AsType[*NoDiskError](err); ok {
+		c.noDisk = e.Error()
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	c.added, c.told = added, append(c.told, "added: "+describeCopies(added))
+	return nil
+}
+
+// findCopies returns those of the copies that a daemon has reported for this volume, that are not in the set, and that were not removed from it.
+func (v *View) findCopies(volumeID string, set *copySetRecord, ids []string) (found []copyRecord) {
+	if len(ids) == 0 {
+		return nil
+	}
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for diskID, daemonID := range v.t.diskOwners {
+		row := v.t.disks[daemonID]
+		for _, id := range ids {
+			_, removed := v.t.unneeded[daemonID][id]
+			if c := row.copies[id]; c != nil && c.VolumeID == volumeID && !removed && set.find(id) == nil {
+				found = append(found, copyRecord{CopyID: id, DaemonID: daemonID, DiskID: diskID})
+			}
+		}
+	}
+	return found
+}
+
+// unneededRecord is a copy that its daemon has to remove.
+type unneededRecord struct {
+	version
+	VolumeID string    `json:"volume_id"`
+	Since    time.Time `json:"since"`
+}
+
+// discard returns the change after which the copies' daemons remove them.
+func (s *Store) discard(ctx context.Context, volumeID string, copies []copyRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
+	cmps, exist, err := s.remaining(ctx, s.view.located(copies))
+	if err != nil {
+		return nil, nil, err
+	}
+	var ops []clientv3.Op
+	for _, c := range exist {
+		ops = append(ops, put(unneededKey(c.DaemonID, c.CopyID), unneededRecord{version: current(), VolumeID: volumeID, Since: time.Now().UTC()}))
+	}
+	return cmps, ops, nil
+}
+
+// discardAll returns the change after which nothing is left of a volume's copies.
+func (s *Store) discardAll(ctx context.Context, volumeID string) ([]clientv3.Cmp, []clientv3.Op, error) {
+	es, _, err := s.read(ctx, prefixCopies+volumeID)
+	if err != nil || !es[0].exists() {
+		return nil, nil, err
+	}
+	set, err := decode[copySetRecord](es[0].key, es[0].value)
+	if err != nil {
+		return nil, nil, err
+	}
+	cmps, ops, err := s.discard(ctx, volumeID, set.Copies)
+	return append(cmps, es[0].unchanged()), append(ops, clientv3.OpDelete(es[0].key)), err
+}
+
+// located returns the copies with the daemons that offer their disks now.
+func (v *View) located(copies []copyRecord) []copyRecord {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	copies = slices.Clone(copies)
+	for i := range copies {
+		_, copies[i].DaemonID = v.t.copyState(&copies[i])
+	}
+	return copies
+}

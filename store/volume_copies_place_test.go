@@ -1,0 +1,93 @@
+package store
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// Copies are placed by the rules that the volume was created with: labels hold for good, and excluded daemons get none at first.
+func TestRulesForCopies(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	fast := withDisks(t, s, 3, func(r *RegisterRequest) { r.Labels = map[string]string{"tier": "fast"} })
+	withDisks(t, s, 3)
+	r := onDisks(t, s)
+	r.Log.Placement.Labels = map[string]string{"tier": "fast"}
+	r.Exclude = []string{fast[0].DaemonID}
+	v, err := s.CreateVolume(t.Context(), r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	on := func(cs []VolumeCopy) (ids []string) {
+		for _, c := range cs {
+			ids = append(ids, c.DaemonID)
+		}
+		return ids
+	}
+	if ids := on(v.Copies); !equalSets(ids, []string{fast[1].DaemonID, fast[2].DaemonID}) {
+		t.Errorf("copies on %v", ids)
+	}
+	w := ref(open(t, s, v.Log.LogID, asGateway))
+	set := changed(t, s, v, ChangeCopiesRequest{Writer: w, Number: 1, Complete: idsOfCopies(v.Copies), Add: true})
+	if ids := on(set.Copies); !slices.Contains(ids, fast[0].DaemonID) {
+		t.Errorf("with another copy: %v, %s", ids, set.NoDisk)
+	}
+
+	r = onDisks(t, s)
+	r.Log.Placement.Labels = map[string]string{"tier": "faster"}
+	if _, err := s.CreateVolume(t.Context(), r); !errors.As(err, new(*NoDiskError)) || !strings.Contains(err.Error(), "label excludes 6") {
+		t.Errorf("without such daemons: %v", err)
+	}
+}
+
+// A clone's grant names a copy of each volume from which it was cloned, also indirectly. One of too many is refused.
+func TestChainOfClones(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	ds := withDisks(t, s, 2)
+	v, r := diskVolume(t, s, ds...)
+	if err := s.ReportSnapshots(t.Context(), v.VolumeID, r.Writer, listed(1, snapshot("monday"))); err != nil {
+		t.Fatal(err)
+	}
+	// The volume becomes a clone of a deleted one, which was a clone of another, and so on.
+	origins := 1
+	longer := func(n int) {
+		t.Helper()
+		rec, _ := recordIn[volumeRecord](t, s, prefixVolumes+v.VolumeID)
+		for ; origins < n; origins++ {
+			id := uuid.NewString()
+			set := copySetRecord{version: current(), Number: 1}
+			for _, d := range ds {
+				set.Copies = append(set.Copies, copyRecord{CopyID: uuid.NewString(), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true})
+			}
+			left := retiredRecord{version: current(), Name: "old", Origin: rec.Origin}
+			rec.Origin = &VolumeOrigin{VolumeID: id, Volume: "old", Snapshot: "monday"}
+			rev, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixRetired+id, left), put(prefixCopies+id, set), put(prefixVolumes+v.VolumeID, rec)})
+			if err == nil {
+				err = s.View().WaitRevision(t.Context(), rev)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	longer(maxOrigins)
+	clone := makeClone(t, s, v)
+	set := changed(t, s, clone, ChangeCopiesRequest{Writer: ref(open(t, s, clone.Log.LogID, asGateway))})
+	read := map[string]bool{}
+	for _, c := range set.Origins {
+		read[c.VolumeID] = true
+	}
+	if len(read) != maxOrigins || len(claims(t, s, set).Read) != len(set.Origins) {
+		t.Errorf("the clone can read %d of %d volumes", len(read), maxOrigins)
+	}
+	longer(maxOrigins + 1)
+	if _, err := s.CreateVolume(t.Context(), cloneReq(t, s, v)); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), "graven volume export "+v.Name+"@monday") {
+		t.Errorf("with one more: %v", err)
+	}
+}

@@ -1,0 +1,60 @@
+package store
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+)
+
+// After a restore of etcd, the record's complete copies may be old. So no daemon with a copy is given up before a gateway knows which are complete.
+func TestDeleteDaemonAfterARestore(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	ds := withDisks(t, s, 2)
+	v, r := diskVolume(t, s, ds...)
+	setBack(t, "other", s)
+	r.Writer = ref(open(t, s, v.Log.LogID, asGateway, takeover))
+	expire(t, s, prefixLive+ds[0].DaemonID)
+	err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0)
+	if !errors.Is(err, ErrLastCopies) || !strings.Contains(err.Error(), "since etcd was restored") {
+		t.Errorf("before a gateway knows: %v", err)
+	}
+	r.Complete = []string{v.Copies[1].CopyID}
+	changed(t, s, v, r)
+	if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); err != nil {
+		t.Errorf("when another copy is known to be complete: %v", err)
+	}
+}
+
+// After a restore of etcd, the copies of a deleted volume may all have moved since the backup. They are found by the reports of their daemons.
+func TestRetiredCopiesAfterARestore(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	v, clone, ds := clonedOnDisks(t, s)
+	if _, err := s.RetireVolume(t.Context(), v.VolumeID, 0); err != nil {
+		t.Fatal(err)
+	}
+	setBack(t, "other", s)
+	r := ChangeCopiesRequest{Writer: ref(open(t, s, clone.Log.LogID, asGateway))}
+	if set := changed(t, s, clone, r); !changed(t, s, clone, ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Complete: idsOfCopies(set.Copies)}).Copies[0].Complete {
+		t.Fatal("the clone's own copies are not complete")
+	}
+	moved := uuid.NewString()
+	d := withDisks(t, s, 1)[0]
+	d.Copies = []StoredCopy{{CopyID: moved, VolumeID: v.VolumeID}, {CopyID: uuid.NewString(), VolumeID: uuid.NewString()}}
+	report(t, s, d)
+	set := changed(t, s, v, r)
+	if len(set.Copies) != 3 || set.Copies[2].CopyID != moved || set.Copies[2].Complete {
+		t.Fatalf("found: %+v", set.Copies)
+	}
+	expire(t, s, prefixLive+ds[0].DaemonID)
+	if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); err != nil {
+		t.Errorf("one of the other copies is lost for good: %v", err)
+	}
+	r.Number, r.Complete = set.Number, []string{moved}
+	if set = changed(t, s, v, r); !set.Copies[2].Complete {
+		t.Errorf("in the end: %+v", set.Copies)
+	}
+}

@@ -1,0 +1,93 @@
+package store
+
+import (
+	"slices"
+	"time"
+)
+
+// tend returns the idle volumes that the daemon has to serve, because their copies need a gateway. Only one daemon has to: see tender.
+func (t *tables) tend(daemonID string, after time.Duration) []string {
+	row := t.disks[daemonID]
+	if row == nil || !t.offers(daemonID) {
+		return nil
+	}
+	var ids []string
+	for id := range t.onDisk[row.rec.DiskID] {
+		v := t.volumes[id]
+		if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.isMoving() { // the daemon may not reach the other store
+			continue
+		}
+		l := t.logs[v.rec.LogID]
+		if l == nil || !t.recoverable(l, after) {
+			continue
+		}
+		set := t.sets[id].in(t.life)
+		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0, after) || t.originNeedsGateway(id, after)) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// originNeedsGateway says the same about a deleted volume from which this one was cloned, if no other clone is to look after that one.
+func (t *tables) originNeedsGateway(id string, after time.Duration) bool {
+	for seen := map[string]bool{id: true}; ; {
+		o := t.originOf(id)
+		if o == nil || seen[o.VolumeID] {
+			return false
+		}
+		seen[o.VolumeID] = true
+		left, rec := t.retired[o.VolumeID], t.sets[o.VolumeID]
+		if left != nil && rec != nil && len(left.Clones) > 0 && slices.Min(left.Clones) == id {
+			if set := rec.in(t.life); t.needsGateway(&set, false, after) {
+				return true
+			}
+		}
+		id = o.VolumeID
+	}
+}
+
+// tender returns the first daemon, by ID, with a complete copy that can be used, or with any copy if none is known to be complete. A draining
+// daemon comes last.
+func (t *tables) tender(set *copySetRecord) string {
+	complete, best, draining := set.complete(), "", true
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, daemonID := t.copyState(c)
+		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete {
+			continue
+		}
+		late := state == CopyDraining
+		if best == "" || draining && !late || draining == late && daemonID < best {
+			best, draining = daemonID, late
+		}
+	}
+	return best
+}
+
+// needsGateway says whether a gateway could bring the volume closer to having two complete copies that can be used. One that was never
+// opened has no objects, so its copies lack nothing.
+func (t *tables) needsGateway(set *copySetRecord, neverOpened bool, after time.Duration) bool {
+	good, wanted := 0, false
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, daemonID := t.copyState(c)
+		switch {
+		case state == CopyOK && (c.Complete || neverOpened):
+			good++
+		case state == CopyOK:
+			return true
+		case state == CopyDraining, state == CopyLost, t.failingFor(daemonID) >= after:
+			wanted = true
+		}
+	}
+	if good >= newCopies {
+		return len(set.Copies) > good // the others can be removed
+	}
+	if !wanted && len(set.Copies) >= newCopies {
+		return false
+	}
+	_, err := t.place(set, 1, wishes{})
+	return err == nil
+}

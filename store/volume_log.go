@@ -1,0 +1,91 @@
+package store
+
+import (
+	"context"
+	"fmt"
+)
+
+// ReplaceVolumeLog gives a volume a new, empty log in place of the one with the ID old, all of whose replicas are lost. The new log has the name,
+// the owner and the groups of the old one, and its epochs go on after that one's: a gateway deletes what earlier epochs have left in the store.
+// CreatedVolume finds what it has made under an idempotency key.
+//
+// Errors: those of CreateLog; ErrNotFound; ErrForeignLog; ErrPrecondition if the volume has another log; ErrLogInUse, as an InUseError, while a
+// writer's lease is valid; ErrConflict if the volume is being deleted; ErrOlderServers.
+func (s *Store) ReplaceVolumeLog(ctx context.Context, idOrName, old string, log CreateLogRequest) (*Volume, error) {
+	if err := log.checkForVolume(); err != nil {
+		return nil, err
+	}
+	call, cancel := s.call(ctx)
+	defer cancel()
+	v, err := s.readVolume(call, idOrName)
+	if err != nil {
+		return nil, err
+	}
+	log.Name = volumeLogPrefix + v.id
+	made, err := s.createLog(call, creation{req: log, replaces: &logReplacement{volumeID: v.id, logID: old}})
+	if err != nil {
+		return nil, err
+	}
+	return s.volumeOf(call, made)
+}
+
+// logReplacement is what the creation of a log does to the log in whose place it comes.
+type logReplacement struct {
+	volumeID, logID string
+	volume          *volumeEntries // as last read
+	old             *logEntries    // as last read
+}
+
+// add returns the change of the volume and its old log, and completes the record of the new one. It returns nil if the old log has to be read again.
+func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *logRecord) (*setChange, error) {
+	if err := s.view.noOlderServers(); err != nil {
+		return nil, err
+	}
+	v, err := s.readVolume(ctx, r.volumeID)
+	if err != nil {
+		return nil, err
+	}
+	l, err := s.readLog(ctx, v.rec.LogID)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.mayOwn(ctx); err != nil {
+		return nil, err
+	}
+	switch {
+	case l.id != r.logID:
+		return nil, fmt.Errorf("volume %s has the log %s, not %s: %w", v.rec.Name, l.id, clip(r.logID), ErrPrecondition)
+	case !v.rec.DeletingSince.IsZero():
+		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	case l.writerRec != nil:
+		return nil, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+	}
+	r.volume, r.old = v, l
+	rec.Owner, rec.Groups, rec.EpochsFrom = l.rec.Owner, l.rec.Groups, l.rec.lastEpoch()
+	change, err := s.end(ctx, l)
+	if change == nil || err != nil {
+		return nil, err
+	}
+	next := v.rec
+	next.LogID = newID
+	return &setChange{append(change.cmps, v.volume.unchanged()), append(change.ops, put(v.volume.key, next))}, nil
+}
+
+// entry returns what the journal gets.
+func (r *logReplacement) entry(rec *logRecord) JournalEntry {
+	return JournalEntry{
+		Kind: JournalVolumeLogReplaced, Volume: r.volume.rec.Name,
+		Detail: clipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", rec.describe(), r.old.id, r.old.rec.lastEpoch(), r.old.rec.describe())),
+	}
+}
+
+// PlacementRules returns the rules by which the replicas of a log are placed; none if there is no such log.
+func (v *View) PlacementRules(logID string) PlacementRules {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	l := v.t.logs[logID]
+	if l == nil {
+		return PlacementRules{}
+	}
+	return l.rec.Placement
+}

@@ -1,0 +1,235 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// maxFormer is how many of its former stores a volume remembers.
+const maxFormer = 64
+
+// FormerStore is a store that a volume has left, or that it gave up on its way there. It never returns: a gateway that was stopped while it removed the
+// volume's objects there may go on later.
+type FormerStore struct {
+	VolumeStore
+	// Emptied says that nothing of the volume is left there.
+	Emptied bool `json:"emptied,omitempty"`
+}
+
+// MoveVolume has a volume move to another store while it is used. Its record has both until the gateway says that it has arrived, the one to which it moves
+// last. On its way, a volume can only move back. One that no gateway serves moves when the next one opens it.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError for ClusterStore; ErrGatewaySilent, if the gateway may still begin; ErrConflict,
+// with the reason, also the gateway's; ErrUnavailable.
+func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore) error {
+	if err := to.check(""); err != nil {
+		return err
+	}
+	v, err := s.readForSnapshot(ctx, idOrName)
+	if err != nil {
+		return err
+	}
+	var before, made []VolumeStore
+	err = s.changeStores(ctx, v.id, func(v *volumeEntries, l *logEntries) (*storeChange, error) {
+		change, err := s.beginMove(ctx, v, l, to)
+		if before, made = v.rec.Stores, nil; change != nil {
+			made = change.stores
+		}
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	if !v.served {
+		return nil
+	}
+	_, err = s.carryOut(ctx, v, SnapshotTask{TaskID: uuid.NewString(), Kind: VolumeMove}, JournalEntry{})
+	switch {
+	case err == nil, errors.Is(err, ErrNotServed):
+		return nil
+	case !errors.Is(err, ErrConflict):
+		return err
+	}
+	undone := s.changeStores(ctx, v.id, func(v *volumeEntries, _ *logEntries) (*storeChange, error) { // the gateway can't
+		if !slices.Equal(v.rec.Stores, made) {
+			return nil, nil
+		}
+		return s.giveUpStores(ctx, v, before, v.rec.Former)
+	})
+	return errors.Join(err, undone)
+}
+
+// VolumeArrived records that all of a volume's objects are in the last one of its stores, and gives the other one up. With emptied, it records that a former store
+// has nothing of the volume any more. w is the writer of the volume's log; its Log field is not used.
+//
+// Errors: those of ReportVolume; ErrConflict if the volume shall be elsewhere by now.
+func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef, storeID string, emptied bool) error {
+	return s.changeStores(ctx, idOrName, func(v *volumeEntries, l *logEntries) (*storeChange, error) {
+		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+			return nil, err
+		}
+		if err := l.checkWriter(w); err != nil {
+			return nil, err
+		}
+		if emptied {
+			return v.rec.emptied(l, storeID), nil
+		}
+		there := v.rec.Stores[len(v.rec.Stores)-1]
+		switch {
+		case there.StoreID != storeID:
+			return nil, fmt.Errorf("volume %s moves to the store %s, not to %s: %w", v.rec.Name, there.StoreID, clip(storeID), ErrConflict)
+		case !v.rec.isMoving():
+			return nil, nil
+		}
+		change, err := s.giveUpStores(ctx, v, []VolumeStore{there}, v.rec.Former)
+		if err != nil {
+			return nil, err
+		}
+		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("to %s; it has left %s", there.URL, v.rec.Stores[0].URL))})
+		change.cmps, change.ops = append(change.cmps, l.log.unchanged()), append(change.ops, told)
+		return change, err
+	})
+}
+
+// emptied returns the change after which a former store has nothing of the volume, or nil if that is known.
+func (v *volumeRecord) emptied(l *logEntries, storeID string) *storeChange {
+	former := slices.Clone(v.Former)
+	i := slices.IndexFunc(former, func(f FormerStore) bool { return f.StoreID == storeID && !f.Emptied })
+	if i < 0 {
+		return nil
+	}
+	former[i].Emptied = true
+	return &storeChange{stores: v.Stores, former: former, cmps: []clientv3.Cmp{l.log.unchanged()}}
+}
+
+// storeChange gives a volume other stores.
+type storeChange struct {
+	stores []VolumeStore
+	former []FormerStore
+	cmps   []clientv3.Cmp
+	ops    []clientv3.Op
+}
+
+// changeStores makes the change that decide returns, if any.
+func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*volumeEntries, *logEntries) (*storeChange, error)) error {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return retry(ctx, fmt.Errorf("change the store of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		l, err := s.readLog(ctx, v.rec.LogID)
+		if err != nil {
+			return false, err
+		}
+		change, err := decide(v, l)
+		if change == nil || err != nil {
+			return err == nil, notAgain(err)
+		}
+		next := v.rec
+		next.Stores, next.Former = change.stores, change.former
+		_, ok, err := s.commit(ctx, append(change.cmps, v.volume.unchanged()), append(change.ops, put(v.volume.key, next)))
+		return ok, err
+	})
+}
+
+// beginMove returns the change after which a volume moves, or nil if it does already.
+func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
+	if err := s.view.noOlderServers(); err != nil {
+		return nil, err
+	}
+	if err := l.mayOwn(ctx); err != nil {
+		return nil, err
+	}
+	stores := v.rec.Stores
+	last := stores[len(stores)-1]
+	isTo := func(st VolumeStore) bool { return st.StoreID == to.StoreID || st.URL == to.URL }
+	switch {
+	case !v.rec.DeletingSince.IsZero():
+		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	case isTo(last):
+		return nil, nil
+	case len(stores) > 1 && isTo(stores[0]): // back
+		return &storeChange{stores: []VolumeStore{last, stores[0]}, former: v.rec.Former}, nil
+	case len(stores) > 1:
+		return nil, fmt.Errorf("volume %s is being moved from %s to %s: wait for that, or move it back first: %w", v.rec.Name, stores[0].URL, last.URL, ErrConflict)
+	case v.rec.Origin != nil:
+		return nil, fmt.Errorf("volume %s can't be moved, because it was cloned, and reads objects of volume %s where they are: copy the disk to a new volume: %w",
+			v.rec.Name, v.rec.Origin.Volume, ErrConflict)
+	case slices.ContainsFunc(v.rec.Former, func(f FormerStore) bool { return f.StoreID == to.StoreID }):
+		return nil, fmt.Errorf("volume %s was in that store before, and a gateway that was stopped then could still remove objects there: name another folder or prefix: %w",
+			v.rec.Name, ErrConflict)
+	}
+	change := &storeChange{stores: append(slices.Clone(stores), to), former: v.rec.Former}
+	noClones, err := s.mayEnd(ctx, v, l)
+	if errors.Is(err, ErrConflict) {
+		return nil, fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: %w", v.rec.Name, ErrConflict)
+	}
+	if err != nil {
+		return nil, err
+	}
+	change.cmps = append(change.cmps, noClones)
+	if to.URL != ClusterStore {
+		return change, nil
+	}
+	ident, err := s.identityIn(ctx, l.asOf)
+	if err != nil {
+		return nil, err
+	}
+	copies := &volumeCreation{id: v.id, copies: l.rec.copySet()}
+	for _, r := range l.rec.Replicas {
+		copies.prefer = append(copies.prefer, r.DaemonID)
+	}
+	ifs, placed, err := s.firstCopies(ctx, copies, ident.life)
+	change.cmps, change.ops = append(change.cmps, ifs...), append(change.ops, placed)
+	return change, err
+}
+
+// copySet returns the set for a volume with this log, without copies.
+func (l *logRecord) copySet() copySetRecord {
+	return copySetRecord{FailureDomain: l.Placement.FailureDomain, Labels: l.Placement.Labels}
+}
+
+// giveUpStores returns the change that leaves a volume some of its stores, and adds the others to the former ones. The daemons remove copies that it has no longer.
+func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []VolumeStore, former []FormerStore) (*storeChange, error) {
+	change := &storeChange{stores: left, former: slices.Clone(former)}
+	for _, st := range v.rec.Stores {
+		if st.URL != ClusterStore && !slices.Contains(left, st) { // copies there have IDs of their own
+			change.former = append(change.former, FormerStore{VolumeStore: st})
+		}
+	}
+	change.former = change.former[max(0, len(change.former)-maxFormer):]
+	if next := (volumeRecord{Stores: left}); !v.rec.onDisks() || next.onDisks() {
+		return change, nil
+	}
+	var err error
+	change.cmps, change.ops, err = s.discardAll(ctx, v.id)
+	return change, err
+}
+
+// findStore returns what else changes when the record gets the store in which the volume was before etcd was restored. The volume's gateway adopts the copies on
+// the cluster's own disks that its log names.
+func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
+	change, err := s.giveUpStores(ctx, v, []VolumeStore{to}, v.rec.Former)
+	if err != nil || to.URL != ClusterStore {
+		return change, err
+	}
+	ident, err := s.identityIn(ctx, l.asOf)
+	if err != nil {
+		return nil, err
+	}
+	es, _, err := s.read(ctx, prefixCopies+v.id)
+	if err != nil || es[0].exists() {
+		return change, err
+	}
+	set := l.rec.copySet().in(ident.life)
+	set.Number = 1
+	change.cmps, change.ops = append(change.cmps, es[0].unchanged()), append(change.ops, put(es[0].key, set))
+	return change, nil
+}

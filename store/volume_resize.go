@@ -1,0 +1,27 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/google/uuid"
+)
+
+// ResizeVolume has a volume's gateway make the disk larger, and waits for it until ctx ends. The volume's record gets the size that the
+// gateway reports.
+//
+// Errors: those of DeleteSnapshot.
+func (s *Store) ResizeVolume(ctx context.Context, idOrName string, bytes int64) error {
+	if err := checkVolumeSize(bytes); err != nil {
+		return err
+	}
+	v, err := s.readForSnapshot(ctx, idOrName)
+	if err != nil {
+		return err
+	}
+	task := SnapshotTask{TaskID: uuid.NewString(), Kind: VolumeResize, SizeBytes: bytes}
+	_, err = s.carryOut(ctx, v, task, JournalEntry{Kind: JournalVolumeResized, Detail: resizeDetail(v.rec.SizeBytes, bytes)})
+	return err
+}
+
+func resizeDetail(from, to int64) string { return fmt.Sprintf("from %d to %d bytes", from, to) }

@@ -1,0 +1,266 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// RetiredVolume is what is left of a volume that was deleted before its clones: objects in its store that they need.
+type RetiredVolume struct {
+	// Checkpoint names the last one on record, which says what the clones need.
+	Checkpoint string `json:"checkpoint"`
+	// Clones has the IDs of the clones that are left.
+	Clones []string `json:"clones"`
+}
+
+// retiredRecord keeps the objects of a deleted volume for its clones. The deletion of the last clone removes the objects, then the record. Servers
+// of older releases do not know this table, so none of them takes the objects for those of a volume whose deletion was cut off.
+type retiredRecord struct {
+	version
+	RetiredVolume
+	Name      string        `json:"name"`
+	Origin    *VolumeOrigin `json:"cloned_from,omitempty"` // it keeps its snapshot until the record goes
+	DeletedAt time.Time     `json:"deleted_at"`
+}
+
+// RetireVolume deletes a volume that has clones, with its log and its name. What the clones need stays in the store: see [Store.DropOrigin]. It may be
+// repeated with the volume's ID. ifMatch is the ModRevision that the volume must have, or 0.
+//
+// Errors: those of DeleteLog; ErrConflict if it has no clones, or one for which its gateway does not keep the snapshot yet; ErrOlderServers.
+func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64) (*RetiredVolume, error) {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	if isUUID(idOrName) {
+		if rec, _, err := s.readRetired(ctx, idOrName); err != nil || rec != nil {
+			return retiredOf(rec), err
+		}
+	}
+	v, err := s.readVolume(ctx, idOrName)
+	if err != nil {
+		return nil, err
+	}
+	id := v.id // once: another volume may have the name by the second attempt
+	var rec *retiredRecord
+	err = retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, id)
+		if err != nil {
+			return false, err
+		}
+		if ifMatch != 0 && ifMatch != v.volume.mod {
+			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+		}
+		end := &volumeEnd{volumeEntries: v}
+		if rec, err = s.keepForClones(ctx, end); err != nil {
+			return false, err
+		}
+		return s.tryDeleteLog(ctx, v.rec.LogID, 0, end)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return retiredOf(rec), nil
+}
+
+func retiredOf(rec *retiredRecord) *RetiredVolume {
+	if rec == nil {
+		return nil
+	}
+	return &rec.RetiredVolume
+}
+
+// keepForClones completes the end of a volume whose objects stay for its clones, and returns the record for them.
+func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredRecord, error) {
+	v := end.volumeEntries
+	if !v.rec.DeletingSince.IsZero() {
+		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	}
+	if err := s.view.noOlderServers(); err != nil {
+		return nil, err
+	}
+	l, err := s.readLog(ctx, v.rec.LogID, prefixVolumeReports+v.id, prefixCopies+v.id)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // else it may show clones that are gone
+		return nil, err
+	}
+	clones, seen := s.view.Clones(v.id)
+	rec := &retiredRecord{version: current(), Name: v.rec.Name, Origin: v.rec.Origin, DeletedAt: time.Now().UTC()}
+	for _, c := range clones {
+		switch {
+		case c.Held:
+			rec.Clones = append(rec.Clones, c.VolumeID)
+		case c.Error == "":
+			return nil, fmt.Errorf("volume %s: no gateway of it keeps the snapshot for its clone %s yet: start one: %w", v.rec.Name, c.Name, ErrConflict)
+		}
+	}
+	if len(rec.Clones) == 0 {
+		return nil, fmt.Errorf("volume %s has no clones that need it: delete it: %w", v.rec.Name, ErrConflict)
+	}
+	last, err := decodeIf[volumeReportRecord](l.extra[0])
+	if err != nil {
+		return nil, err
+	}
+	rec.Checkpoint = last.Checkpoint
+	// The record of a deleted clone goes without a trace, but only when a gateway has opened the log.
+	end.cmps = []clientv3.Cmp{v.volume.unchanged(), noNewerClone(v.id, seen), l.log.unchanged(), l.writer.unchanged()}
+	end.ops = append(v.records(), put(prefixRetired+v.id, rec))
+	if copies := l.extra[1]; copies.exists() {
+		set, err := decode[copySetRecord](copies.key, copies.value)
+		if err != nil {
+			return nil, err
+		}
+		set.Owner, set.Groups = l.rec.Owner, l.rec.Groups
+		end.cmps, end.ops = append(end.cmps, copies.unchanged()), append(end.ops, put(copies.key, set))
+	}
+	end.detail = "; its store keeps what its clones need"
+	return rec, nil
+}
+
+// readRetired reads what is left of a deleted volume; nil if that is nothing.
+func (s *Store) readRetired(ctx context.Context, id string) (*retiredRecord, entry, error) {
+	es, _, err := s.read(ctx, prefixRetired+id)
+	if err != nil || !es[0].exists() {
+		return nil, entry{}, err
+	}
+	rec, err := decode[retiredRecord](es[0].key, es[0].value)
+	return &rec, es[0], err
+}
+
+// errReadAgain means that a record has changed since it was read.
+var errReadAgain = errors.New("store: a record has changed meanwhile")
+
+// notAgain returns nil if the records only have to be read again.
+func notAgain(err error) error {
+	if errors.Is(err, errReadAgain) {
+		return nil
+	}
+	return err
+}
+
+// letGo returns the change after which the volume o no longer keeps its snapshot for the clone with this ID. of is the record that names o. It returns a
+// lastCloneError if o was deleted, and is kept for nothing else.
+func (s *Store) letGo(ctx context.Context, of entry, o *VolumeOrigin, id, name string) ([]clientv3.Cmp, []clientv3.Op, error) {
+	if o == nil {
+		return nil, nil, nil
+	}
+	es, rev, err := s.read(ctx, of.key, prefixVolumes+o.VolumeID, prefixRetired+o.VolumeID)
+	if err != nil {
+		return nil, nil, err
+	}
+	origin, left := es[1], es[2]
+	switch {
+	case es[0].mod != of.mod:
+		return nil, nil, errReadAgain
+	case !left.exists() && !origin.exists(): // this clone has never had its snapshot
+		return nil, nil, nil
+	case !left.exists():
+		return []clientv3.Cmp{origin.notRecreated()}, []clientv3.Op{put(cloneKey(o.VolumeID, id), o.clone(name, cloneDeleted))}, nil
+	}
+	rec, err := decode[retiredRecord](left.key, left.value)
+	if err != nil {
+		return nil, nil, err
+	}
+	others := slices.DeleteFunc(slices.Clone(rec.Clones), func(c string) bool { return c == id })
+	switch len(others) {
+	case len(rec.Clones): // this clone has never had its snapshot
+		return nil, nil, nil
+	case 0:
+		if err := s.view.WaitRevision(ctx, rev); err != nil { // the client looks there for what to remove
+			return nil, nil, err
+		}
+		return nil, nil, &lastCloneError{rec.Name, o.VolumeID}
+	}
+	rec.Clones = others
+	return []clientv3.Cmp{left.unchanged()}, []clientv3.Op{put(left.key, rec)}, nil
+}
+
+// lastCloneError means that a volume is the last one for which the objects of a deleted one are kept.
+type lastCloneError struct{ name, id string }
+
+func (e *lastCloneError) Error() string {
+	return fmt.Sprintf("remove the objects of the deleted volume %s (%s) first: nothing else needs them", e.name, e.id)
+}
+
+func (e *lastCloneError) Unwrap() error { return ErrConflict }
+
+// DropOrigin records that the objects of a deleted volume have been removed from its store, because the last of its clones is being deleted. That one then
+// stands for it at the volume from which it was cloned itself, if that was deleted, too. ifMatch is the ModRevision that the clone must have, or 0.
+//
+// Errors: ErrNotFound; ErrForeignLog; ErrPrecondition; ErrConflict if the clone is not being deleted, or not the last one, or the other volume was not deleted.
+func (s *Store) DropOrigin(ctx context.Context, idOrName, originID string, ifMatch int64) error {
+	if err := checkUUID("emptied_origin", originID); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		l, err := s.readLog(ctx, v.rec.LogID)
+		if err != nil {
+			return false, err
+		}
+		if err := l.mayOwn(ctx); err != nil {
+			return false, err
+		}
+		switch {
+		case ifMatch != 0 && ifMatch != v.volume.mod:
+			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
+		case v.rec.DeletingSince.IsZero():
+			return false, fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w", v.rec.Name, ErrConflict)
+		}
+		return s.tryDropOrigin(ctx, v, originID)
+	})
+}
+
+func (s *Store) tryDropOrigin(ctx context.Context, v *volumeEntries, originID string) (bool, error) {
+	rec, left, err := s.readRetired(ctx, originID)
+	if err != nil {
+		return false, err
+	}
+	o := v.rec.Origin
+	switch {
+	case rec == nil && (o == nil || o.VolumeID != originID):
+		return true, nil // it has been dropped
+	case rec == nil || o == nil || !slices.Equal(rec.Clones, []string{v.id}):
+		return false, fmt.Errorf("volume %s: its objects are needed: %w", originID, ErrConflict)
+	}
+	next := v.rec
+	next.Origin = nil
+	cmps, ops, err := s.letGo(ctx, left, rec.Origin, originID, rec.Name)
+	if errors.As(err, new(*lastCloneError)) {
+		next.Origin = rec.Origin
+		cmps, ops, err = s.standIn(ctx, rec.Origin, v.id)
+	}
+	if err != nil {
+		return false, notAgain(err)
+	}
+	ifs, discarded, err := s.discardAll(ctx, originID)
+	if err != nil {
+		return false, err
+	}
+	_, ok, err := s.commit(ctx, slices.Concat(cmps, ifs, []clientv3.Cmp{v.volume.unchanged(), left.unchanged()}),
+		slices.Concat(ops, discarded, []clientv3.Op{put(v.volume.key, next), clientv3.OpDelete(left.key)}))
+	return ok, err
+}
+
+// standIn returns the change after which the objects of a deleted volume are kept for this clone alone.
+func (s *Store) standIn(ctx context.Context, o *VolumeOrigin, id string) ([]clientv3.Cmp, []clientv3.Op, error) {
+	rec, left, err := s.readRetired(ctx, o.VolumeID)
+	if err != nil {
+		return nil, nil, err
+	}
+	if rec == nil {
+		return nil, nil, errReadAgain
+	}
+	rec.Clones = []string{id}
+	return []clientv3.Cmp{left.unchanged()}, []clientv3.Op{put(left.key, rec)}, nil
+}

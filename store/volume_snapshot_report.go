@@ -1,0 +1,214 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// SnapshotReport is what a gateway reports about the snapshots of its volume.
+type SnapshotReport struct {
+	// Snapshots is the whole list, the oldest first; nil if it is as last reported. Only of new ones does CreatedAt count.
+	Snapshots []Snapshot
+	// SizeBytes is the size of the disk. It counts only with a list, and only if it is not 0.
+	SizeBytes int64
+	// Number counts the different lists and sizes that the gateway has reported.
+	Number int64
+	// RolledBackTo names the snapshot to which the disk was rolled back just now, or is "".
+	RolledBackTo string
+	// Result is of the task that the gateway got last, or nil.
+	Result *SnapshotTaskResult
+}
+
+// ReportSnapshots records what a gateway reports about the snapshots of its volume. w is the writer of the volume's log; its Log field is
+// not used. A list that is older than the recorded one is ignored, and so is the result of a task whose client has given up.
+//
+// Errors: those of ReportVolume.
+func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRef, r SnapshotReport) error {
+	if err := r.check(); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return retry(ctx, fmt.Errorf("report on the snapshots of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		taskID := ""
+		if r.Result != nil {
+			taskID = r.Result.TaskID
+		}
+		l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id, snapshotTaskKey(v.id, taskID), cloneKey(v.id, taskID))
+		if err != nil {
+			return false, err
+		}
+		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+			return false, err
+		}
+		if err := l.checkWriter(w); err != nil {
+			return false, err
+		}
+		return s.trySnapshots(ctx, v, l, &r)
+	})
+}
+
+func (r *SnapshotReport) check() error {
+	if len(r.Snapshots) > MaxSnapshots {
+		return invalid("snapshots", "must be at most %d, not %d", MaxSnapshots, len(r.Snapshots))
+	}
+	if r.SizeBytes != 0 {
+		if err := checkVolumeSize(r.SizeBytes); err != nil {
+			return err
+		}
+	}
+	for i := range r.Snapshots {
+		one := &r.Snapshots[i]
+		if err := checkUUID("snapshots.snapshot_id", one.SnapshotID); err != nil {
+			return err
+		}
+		if err := checkSnapshotName("snapshots.name", one.Name); err != nil {
+			return err
+		}
+	}
+	if r.RolledBackTo != "" {
+		if err := checkSnapshotName("rolled_back_to", r.RolledBackTo); err != nil {
+			return err
+		}
+	}
+	if r.Result == nil {
+		return nil
+	}
+	if len(r.Result.Error) > maxVolumeDetail {
+		return invalid("result.error", "must have at most %d bytes, not %d", maxVolumeDetail, len(r.Result.Error))
+	}
+	return checkUUID("result.task_id", r.Result.TaskID)
+}
+
+// trySnapshots writes what a report changes. l has the list, the task and the clone as its extra entries.
+func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntries, r *SnapshotReport) (bool, error) {
+	list, task, clone := l.extra[0], l.extra[1], l.extra[2]
+	before, err := decodeIf[snapshotsRecord](list)
+	if err != nil {
+		return false, err
+	}
+	done, err := decodeIf[snapshotTaskRecord](task)
+	if err != nil {
+		return false, err
+	}
+	held, err := decodeIf[cloneRecord](clone)
+	if err != nil {
+		return false, err
+	}
+	cmps := []clientv3.Cmp{l.log.unchanged(), list.unchanged()}
+	var ops []clientv3.Op
+	after, size := r.apply(&before, l.rec.Epoch, v.rec.SizeBytes)
+	if after != &before {
+		ops = append(ops, put(list.key, after))
+	}
+	entries := r.entries(ctx, before.Snapshots, after.Snapshots, &done)
+	if size != v.rec.SizeBytes {
+		next := v.rec
+		next.SizeBytes = size
+		cmps, ops = append(cmps, v.volume.unchanged()), append(ops, put(v.volume.key, next))
+		entries = append(entries, done.entry(ctx, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
+	}
+	if task.exists() && done.Result == nil {
+		done.Result, done.Taken = r.Result, findSnapshot(after.Snapshots, done.SnapshotID)
+		cmps, ops = append(cmps, task.unchanged()), append(ops, put(task.key, done, clientv3.WithLease(task.lease)))
+	}
+	if clone.exists() {
+		if op, ok := held.answered(clone.key, r.Result); ok {
+			cmps, ops = append(cmps, clone.unchanged()), append(ops, op)
+		}
+	}
+	for _, e := range entries {
+		e.Volume = v.rec.Name
+		told, err := s.entry(ctx, l.about(e))
+		if err != nil {
+			return false, err
+		}
+		ops = append(ops, told)
+	}
+	if len(ops) == 0 {
+		return true, nil
+	}
+	_, ok, err := s.commit(ctx, cmps, ops)
+	return ok, err
+}
+
+// apply returns the record of the reported list, or before if that stays, and the size of the disk, which is on record as size. A size that
+// changes leaves its number in the record, so that no older one follows.
+func (r *SnapshotReport) apply(before *snapshotsRecord, epoch uint64, size int64) (*snapshotsRecord, int64) {
+	now := cmp.Or(r.SizeBytes, size)
+	switch {
+	case r.Snapshots == nil, before.Epoch == epoch && before.Number >= r.Number:
+		return before, size
+	case len(r.Snapshots)+len(before.Snapshots) == 0 && now == size:
+		return before, size
+	}
+	return &snapshotsRecord{version: current(), Epoch: epoch, Number: r.Number, Snapshots: dated(r.Snapshots, before.Snapshots)}, now
+}
+
+// dated returns the reported snapshots. Those on record keep their time: a gateway reports only ages, which no clock can get wrong by much.
+func dated(reported, before []Snapshot) []Snapshot {
+	known := make(map[string]time.Time, len(before))
+	for i := range before {
+		known[before[i].SnapshotID] = before[i].CreatedAt
+	}
+	out := slices.Clone(reported)
+	for i := range out {
+		if at, ok := known[out[i].SnapshotID]; ok {
+			out[i].CreatedAt = at
+		}
+	}
+	return out
+}
+
+// entry returns what the journal gets. A change that a client wanted is that client's, others are the gateway's.
+func (t *snapshotTaskRecord) entry(ctx context.Context, kind JournalKind, detail string) JournalEntry {
+	if t.Entry.Kind == kind && t.Entry.Detail == detail {
+		e := t.Entry
+		e.At = time.Now().UTC()
+		return e
+	}
+	return signed(ctx, JournalEntry{Kind: kind, Detail: detail})
+}
+
+// entries returns what the journal gets about snapshots.
+func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, task *snapshotTaskRecord) (all []JournalEntry) {
+	for _, c := range []struct {
+		kind  JournalKind
+		names []string
+	}{
+		{JournalVolumeSnapshotCreated, newIn(after, before)},
+		{JournalVolumeSnapshotDeleted, newIn(before, after)},
+	} {
+		if len(c.names) > 0 {
+			all = append(all, task.entry(ctx, c.kind, clipDetail(strings.Join(c.names, ", "))))
+		}
+	}
+	if r.RolledBackTo != "" {
+		all = append(all, signed(ctx, JournalEntry{Kind: JournalVolumeRolledBack, Detail: "to snapshot " + r.RolledBackTo}))
+	}
+	return all
+}
+
+// newIn returns the names of the snapshots that are in one list, and not in the other.
+func newIn(list, other []Snapshot) (names []string) {
+	ids := make(map[string]bool, len(other))
+	for i := range other {
+		ids[other[i].SnapshotID] = true
+	}
+	for i := range list {
+		if !ids[list[i].SnapshotID] {
+			names = append(names, list[i].Name)
+		}
+	}
+	return names
+}

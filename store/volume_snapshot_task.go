@@ -1,0 +1,168 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/google/uuid"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// CreateSnapshot has a volume's gateway take a snapshot, and waits for it until ctx ends. With an idempotency key, a repetition takes no
+// second snapshot: the ID follows from the key.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrNameTaken; ErrNotServed; ErrGatewaySilent, if the snapshot may still be taken;
+// ErrConflict, with the gateway's reason; ErrIdempotencyMismatch; ErrUnavailable.
+func (s *Store) CreateSnapshot(ctx context.Context, idOrName, name, key string) (*Snapshot, error) {
+	if err := checkSnapshotName("name", name); err != nil {
+		return nil, err
+	}
+	if isUUID(name) {
+		return nil, invalid("name", "must not be a UUID, because snapshot IDs are UUIDs; choose another name")
+	}
+	if err := checkIdempotencyKey(key); err != nil {
+		return nil, err
+	}
+	v, err := s.readForSnapshot(ctx, idOrName)
+	if err != nil {
+		return nil, err
+	}
+	task := SnapshotTask{Kind: SnapshotCreate, SnapshotID: uuid.NewString(), Name: name}
+	if key != "" {
+		task.SnapshotID = uuid.NewSHA1(uuid.MustParse(v.id), []byte(callerName(ctx)+"\n"+key)).String()
+	}
+	task.TaskID = task.SnapshotID
+	taken := findSnapshot(v.snapshots, task.SnapshotID)
+	if taken == nil {
+		if taken, err = s.carryOut(ctx, v, task, JournalEntry{Kind: JournalVolumeSnapshotCreated, Detail: name}); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case taken == nil:
+		return nil, fmt.Errorf("snapshot %s of volume %s: its gateway has taken it, and does not list it: %w", name, v.rec.Name, ErrConflict)
+	case taken.Name != name:
+		return nil, fmt.Errorf("%w: use a new key for a new snapshot", ErrIdempotencyMismatch)
+	}
+	return taken, nil
+}
+
+// DeleteSnapshot has a volume's gateway delete a snapshot, by ID or name, and waits for it until ctx ends.
+//
+// Errors: those of CreateSnapshot.
+func (s *Store) DeleteSnapshot(ctx context.Context, idOrName, snapshot string) error {
+	if err := checkSnapshotName("snapshot", snapshot); err != nil {
+		return err
+	}
+	v, err := s.readForSnapshot(ctx, idOrName)
+	if err != nil {
+		return err
+	}
+	old := findSnapshot(v.snapshots, snapshot)
+	if old == nil {
+		return fmt.Errorf("snapshot %s of volume %s: %w", snapshot, v.rec.Name, ErrNotFound)
+	}
+	task := SnapshotTask{TaskID: uuid.NewString(), Kind: SnapshotDelete, SnapshotID: old.SnapshotID, Name: old.Name}
+	_, err = s.carryOut(ctx, v, task, JournalEntry{Kind: JournalVolumeSnapshotDeleted, Detail: old.Name})
+	return err
+}
+
+// snapshotVolume is a volume whose snapshots a client may change.
+type snapshotVolume struct {
+	*volumeEntries
+	snapshots []Snapshot
+	served    bool
+}
+
+func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshotVolume, error) {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	v, err := s.readVolume(ctx, idOrName)
+	if err != nil {
+		return nil, err
+	}
+	l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.mayOwn(ctx); err != nil {
+		return nil, err
+	}
+	if !v.rec.DeletingSince.IsZero() {
+		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	}
+	list, err := decodeIf[snapshotsRecord](l.extra[0])
+	return &snapshotVolume{v, list.Snapshots, l.writerRec != nil && !l.writerRec.Recovering}, err
+}
+
+// carryOut gives a task to the volume's gateway and waits for its result. It returns the snapshot that the gateway has taken, if any. e is what the
+// journal is to say.
+func (s *Store) carryOut(ctx context.Context, v *snapshotVolume, task SnapshotTask, e JournalEntry) (*Snapshot, error) {
+	if !v.served {
+		return nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNotServed)
+	}
+	rec := snapshotTaskRecord{version: current(), SnapshotTask: task, Entry: signed(ctx, e)}
+	if err := s.addSnapshotTask(ctx, v, &rec); err != nil {
+		return nil, err
+	}
+	done, err := s.view.snapshotResult(ctx, v, task.TaskID)
+	if err != nil {
+		s.dropSnapshotTask(ctx, v, task.TaskID)
+		return nil, err
+	}
+	switch {
+	case done.Result.NameTaken:
+		return nil, fmt.Errorf("snapshot %s of volume %s: %w", task.Name, v.rec.Name, ErrNameTaken)
+	case done.Result.Error != "":
+		return nil, fmt.Errorf("volume %s: its gateway could not %s: %s: %w", v.rec.Name, &task, done.Result.Error, ErrConflict)
+	}
+	return done.Taken, nil
+}
+
+// addSnapshotTask writes a task, unless it is there already, with or without its result, because the client has repeated its request.
+func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *snapshotTaskRecord) error {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	key := snapshotTaskKey(v.id, rec.TaskID)
+	return retry(ctx, fmt.Errorf("volume %s: %w", v.rec.Name, ErrConflict), func() (bool, error) {
+		lease, err := s.shared(ctx, &s.snapshotLease, snapshotTaskTTL)
+		if err != nil {
+			return false, err
+		}
+		_, _, err = s.commit(ctx,
+			[]clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(key), "=", 0)},
+			[]clientv3.Op{put(key, rec, clientv3.WithLease(lease))})
+		return err == nil, err
+	})
+}
+
+// dropSnapshotTask removes a task that nobody waits for any more. If that fails, the task's lease removes it.
+func (s *Store) dropSnapshotTask(ctx context.Context, v *snapshotVolume, taskID string) {
+	ctx, cancel := s.call(context.WithoutCancel(ctx))
+	defer cancel()
+	if _, err := s.client.Delete(ctx, snapshotTaskKey(v.id, taskID)); err != nil {
+		s.log.Debug("could not remove a snapshot task; it will expire", "volume", v.rec.Name, "error", err)
+	}
+}
+
+// snapshotResult waits until a task has its result.
+func (v *View) snapshotResult(ctx context.Context, of *snapshotVolume, taskID string) (done *snapshotTaskRecord, err error) {
+	ended := v.awaitSnapshots(ctx, of.id, func(t *tables, row *volumeRow) bool {
+		if row == nil {
+			err = fmt.Errorf("volume %s: %w", of.rec.Name, ErrNotFound)
+			return true
+		}
+		if task := row.tasks[taskID]; task != nil && task.rec.Result != nil {
+			done = task.rec
+			return true
+		}
+		if l := t.logs[of.rec.LogID]; l == nil || l.writer == nil {
+			err = fmt.Errorf("volume %s: %w", of.rec.Name, ErrNotServed)
+		}
+		return err != nil
+	})
+	if !ended {
+		err = fmt.Errorf("volume %s: %w", of.rec.Name, ErrGatewaySilent)
+	}
+	return done, err
+}

@@ -1,0 +1,74 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/layout"
+)
+
+// Origin is the snapshot with which the disk of a new volume begins. It is one of another volume in the same store.
+type Origin struct {
+	Volume, Snapshot format.ID
+	// Checkpoint names the newest one of that volume that is on record; see [Stats].
+	Checkpoint string
+}
+
+// ErrNotHeld means that the checkpoint does not say that the clone needs the snapshot.
+var ErrNotHeld = errors.New("volume: the snapshot is not kept for the clone")
+
+// HoldSnapshot keeps what a snapshot needs for a clone of it, or no longer. It returns when a checkpoint says so. The clone can be opened when that
+// checkpoint, or a newer one, is on record.
+func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, needs bool) error {
+	if err := v.settleAll(background(ctx)); err != nil {
+		return err
+	}
+	v.mu.Lock()
+	ok := v.layout.Hold(snapshot, clone, needs)
+	v.mu.Unlock()
+	if !ok {
+		return fmt.Errorf("volume: the snapshot has %d clones, which is the maximum", format.MaxHolders)
+	}
+	v.startMerge()
+	held := false
+	err := v.await(ctx, func() bool {
+		held = v.layout.Holds(snapshot, clone)
+		return held == needs || needs && !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return s.ID == snapshot })
+	})
+	if err == nil && needs && !held {
+		err = ErrNoSnapshot
+	}
+	return err
+}
+
+// clone stores the first checkpoint of a disk that begins as a snapshot, and returns it with the head that names it.
+func (v *Volume) clone(ctx context.Context, o *Origin) (*format.Head, *format.Checkpoint, error) {
+	at, ok := format.ParseNumber(o.Checkpoint)
+	if !ok {
+		return nil, nil, fmt.Errorf("volume: the checkpoint %.100q of the volume that it is cloned from has no name", o.Checkpoint)
+	}
+	newest, _, err := v.readEither(ctx, o.Volume, at, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	i := slices.IndexFunc(newest.Snapshots, func(s format.Snapshot) bool { return s.ID == o.Snapshot && slices.Contains(s.Holders, v.opts.ID) })
+	if i < 0 {
+		return nil, nil, ErrNotHeld
+	}
+	s := &newest.Snapshots[i]
+	tree, _, err := v.readEither(ctx, o.Volume, s.Checkpoint, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	top, name := layout.Clone(newest, s, tree), v.name(format.KindCheckpoint, 1)
+	object := top.Encode(format.Trailer{Name: name})
+	if err := v.putObject(ctx, name, object); err != nil {
+		return nil, nil, err
+	}
+	return &format.Head{
+		Version: format.Version2, Size: top.Size, LastSegment: top.LastSegment, LastTerm: top.LastTerm, Checkpoint: name.Number, Stores: []format.ID{v.opts.StoreID},
+	}, top, nil
+}

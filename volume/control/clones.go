@@ -1,0 +1,58 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/format"
+)
+
+const (
+	// releaseTime is how long other tasks wait for one that frees space, and releaseEvery the time between two if the first has failed.
+	releaseTime  = 2 * time.Second
+	releaseEvery = 5 * time.Minute
+)
+
+// hold keeps a snapshot for a clone. The clone is opened by the checkpoint that says so, which therefore has to be on record first: if it is not
+// reported, neither is the result, and the task comes again.
+func (s *Snapshots) hold(ctx context.Context, snapshot format.ID, t *openapi.SnapshotTask) (done bool, err error) {
+	clone, ok := format.ParseID(t.TaskID)
+	if !ok {
+		return true, fmt.Errorf("the clone's ID %q is no UUID", t.TaskID)
+	}
+	if err := s.disk.HoldSnapshot(ctx, snapshot, clone, true); err != nil {
+		return true, err
+	}
+	if err := s.report(context.WithoutCancel(ctx)); err != nil {
+		s.log.Warn("the control plane does not know yet that a snapshot is kept for a clone; retrying", "err", err)
+		return false, nil
+	}
+	return true, nil
+}
+
+// release keeps a snapshot no longer for a clone that was deleted. If that can't be done soon, it comes again later.
+func (s *Snapshots) release(ctx context.Context, snapshot format.ID, t *openapi.SnapshotTask) (done bool) {
+	clone, ok := format.ParseID(t.TaskID)
+	ctx, cancel := context.WithTimeout(ctx, releaseTime)
+	defer cancel()
+	if ok && s.disk.HoldSnapshot(ctx, snapshot, clone, false) == nil {
+		return true
+	}
+	s.releases = time.Now().Add(releaseEvery)
+	return false
+}
+
+// Settle carries out all tasks that wait, and reports their results. It is for a volume that is open only for that.
+func (s *Snapshots) Settle(ctx context.Context) error {
+	for {
+		task, err := s.next(ctx, 0, "")
+		if err != nil || task == nil {
+			return err
+		}
+		if s.result = s.carryOut(ctx, task); s.result == nil && task.Kind == openapi.SnapshotTaskHold {
+			return fmt.Errorf("volume %s: the control plane does not take the checkpoint that keeps snapshot %s", s.g.Volume, task.Name)
+		}
+	}
+}

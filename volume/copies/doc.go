@@ -1,0 +1,52 @@
+// Package copies keeps copies of volumes on an agent's disk, and lets gateways use them over HTTP.
+//
+// # What it promises
+//
+// A copy holds the objects of one volume. When the PUT of an object succeeds, the object is durable, and its bytes are the ones that its
+// checksums name. It never creates a copy and never changes a whole object. An absent object is told from an absent copy, from another disk,
+// and from one that can't be read: only [objects.ErrNotExist] says that a copy lacks the object.
+//
+// A segment can also be built from a replica of the volume's log on the same host, see [Log], if the grant names that log. Its checksums decide whether the replica has
+// the right blocks. If not, the error is [ErrRecipe], and nothing is stored.
+//
+// [Disk.Scrub] finds objects whose bytes have changed on the medium. They stay, and are named, until they are put again.
+//
+// With [Guarded], a client needs a store grant to change a copy, and with TLS also to read it. A grant must be new when the copy sees it first,
+// and then stays valid.
+//
+// [Client] is one copy as an [objects.Store].
+//
+// # What it assumes
+//
+// The file system persists what fsync has reported, and renames atomically. Names of objects are used once, see package volume/format.
+//
+// # Concurrency
+//
+// A [Disk] and a [Client] may be used from any goroutine. One process at a time can open a disk.
+//
+// # On media
+//
+// A disk is a folder with
+//
+//	graven-disk                  the disk's ID, the daemon's, and how often the disk was opened
+//	copies/COPY/                 a folder store, whose ID is the copy's; see package volume/objects
+//	copies/COPY/graven-copy      the volume's ID, accepted grants, damaged objects, and how far the scrub is
+//	copies/COPY.new/             a copy that is being created
+//	copies/removed-COPY/         one that is being removed
+//
+// The files graven-… have three lines: "graven 1", JSON, and the CRC32C of both as 8 hexadecimal digits.
+//
+// # On the wire
+//
+// HTTP/1.1. Each request has the header Graven-Disk with the disk's ID, and the grant as Authorization: Bearer GRANT.
+//
+//	GET    /v1/copies/COPY/OBJECT      an object, or the part that a Range header with one range names
+//	PUT    /v1/copies/COPY/OBJECT      needs a Content-Length; Expect: 100-continue saves sending what is refused
+//	POST   /v1/copies/COPY/OBJECT      builds a segment from the agent's replica of the volume's log; the body is a [format.Recipe]
+//	DELETE /v1/copies/COPY/OBJECT      a success also if there is none
+//	GET    /v1/copies/COPY?prefix=&after=   {"objects":[{"name":…,"size":…}],"more":true}: up to 4096, in the order of names
+//	PUT    /v1/copies/COPY?volume=VOLUME    creates the copy, unless it exists
+//	GET    /v1/copies/COPY/room        {"free":…,"size":…,"damaged":[…]}: bytes of the disk, and names of the copy's damaged objects
+//
+// The header Graven-Error of an answer says what is wrong, see the table in answers.go. The status alone says nothing: it may be a proxy's.
+package copies

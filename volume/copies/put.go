@@ -1,0 +1,188 @@
+package copies
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// MaxObject is the largest size of an object, in bytes: that of a checkpoint.
+const MaxObject = 192 << 20
+
+const buffer = 256 << 10 // bytes, of which a request has one or two
+
+// Errors of a PUT, and of what else changes an object; test with errors.Is.
+var (
+	// ErrDamaged: the bytes are not those of the object.
+	ErrDamaged = errors.New("the bytes are not those of the object")
+	// ErrConflict: the copy has the object with other bytes. Two writers used one name, which must never happen.
+	ErrConflict = errors.New("the object exists with other bytes")
+	// ErrBusy: the disk does as much as it can at a time. The request may be repeated soon.
+	ErrBusy = errors.New("the disk is busy")
+)
+
+// put stores an object of size bytes durably, after it has checked them.
+func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader) error {
+	if err := errors.Join(d.isThere(), c.isThere(d)); err != nil {
+		return err
+	}
+	release, err := d.reserve(uint64(size))
+	if err != nil {
+		return err
+	}
+	defer release()
+	file := path.Join(c.dir(), name.String())
+	done, err := d.begin(file)
+	if err != nil {
+		return err
+	}
+	defer done()
+	u, err := d.folder.Upload(file)
+	if errors.Is(err, objects.ErrNotExist) { // a folder was removed since it was used last
+		u, err = d.folder.Upload(file)
+	}
+	if err != nil {
+		return err
+	}
+	if err = receive(u, name, size, body); err == nil {
+		err = d.mayReplace(u, file, name, size)
+	}
+	if err != nil {
+		return errors.Join(err, u.Abort())
+	}
+	return d.commit(c, u, name.String())
+}
+
+// receive writes the body and checks it.
+func receive(u *objects.Upload, name format.Name, size int64, body io.Reader) error {
+	n, err := io.CopyBuffer(struct{ io.Writer }{u}, io.LimitReader(body, size), make([]byte, max(1, min(size, buffer))))
+	if err == nil && n < size {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
+		return fmt.Errorf("after %d of %d bytes: %w", n, size, err)
+	}
+	err = format.VerifyAt(u, size, name)
+	if errors.Is(err, format.ErrCorrupt) || errors.Is(err, format.ErrVersion) {
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return err
+}
+
+// begin keeps others from changing an object until the returned function is called.
+func (d *Disk) begin(file string) (done func(), err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, ok := d.writing[file]; ok {
+		return nil, fmt.Errorf("%w: another request is changing %s", ErrBusy, file)
+	}
+	d.writing[file] = struct{}{}
+	return func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		delete(d.writing, file)
+	}, nil
+}
+
+// mayReplace returns an ErrConflict if the object exists with other bytes, and these are whole.
+func (d *Disk) mayReplace(u io.ReaderAt, file string, name format.Name, size int64) error {
+	old, err := d.root.Open(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("compare with %s: %w", file, err)
+	}
+	defer old.Close()
+	info, err := old.Stat()
+	if err != nil {
+		return fmt.Errorf("compare with %s: %w", file, err)
+	}
+	if info.Size() == size && same(u, old, size) || format.VerifyAt(old, info.Size(), name) != nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrConflict, name)
+}
+
+func same(a, b io.ReaderAt, size int64) bool {
+	p, q := make([]byte, buffer), make([]byte, buffer)
+	for off := int64(0); off < size; off += buffer {
+		n := min(buffer, size-off)
+		if _, err := a.ReadAt(p[:n], off); err != nil {
+			return false
+		}
+		if _, err := b.ReadAt(q[:n], off); err != nil || !bytes.Equal(p[:n], q[:n]) {
+			return false
+		}
+	}
+	return true
+}
+
+// commit makes an object visible, unless its copy has gone.
+func (d *Disk) commit(c *volumeCopy, u *objects.Upload, name string) error {
+	c.visible.RLock()
+	defer c.visible.RUnlock()
+	if c.removing {
+		return errors.Join(fmt.Errorf("%w: %s is being removed", ErrNoCopy, c.id), u.Abort())
+	}
+	file := path.Join(c.dir(), name)
+	old, before := d.root.Stat(file)
+	err := u.Commit()
+	d.folder.Forget(file) // it may be open with what it had before
+	now, after := d.root.Stat(file)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if before == nil {
+		c.count(d, -1, old.Size())
+	}
+	if after == nil { // also after an error, such as one of the folder's sync
+		c.count(d, 1, now.Size())
+	}
+	if err == nil {
+		c.isWhole(name)
+	}
+	return err
+}
+
+// count notes that an object has come or gone. The disk's lock is held.
+func (c *volumeCopy) count(d *Disk, n int, size int64) {
+	c.objects += uint64(n)
+	c.bytes += uint64(int64(n) * size)
+	d.used += uint64(int64(n) * size)
+}
+
+// delete removes an object, if it exists.
+func (d *Disk) delete(c *volumeCopy, name format.Name) error {
+	file := path.Join(c.dir(), name.String())
+	done, err := d.begin(file)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := errors.Join(d.isThere(), c.isThere(d)); err != nil {
+		return err
+	}
+	c.visible.RLock()
+	defer c.visible.RUnlock()
+	if c.removing {
+		return fmt.Errorf("%w: %s is being removed", ErrNoCopy, c.id)
+	}
+	old, before := d.root.Stat(file)
+	if err := d.folder.Delete(context.Background(), file); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if before == nil {
+		c.count(d, -1, old.Size())
+	}
+	c.isWhole(name.String())
+	return nil
+}

@@ -1,0 +1,37 @@
+package copyset
+
+import (
+	"testing"
+
+	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/unchanged"
+)
+
+func mutations() []mutate.Mutation {
+	one := func(rule, file, old, weak string) mutate.Mutation {
+		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/copyset/" + file, Old: old, New: weak}}}
+	}
+	return []mutate.Mutation{
+		one("a PUT succeeds when each copy that lacks the object is incomplete", "put.go", "case m.Complete || m.claimed:", "case m.claimed:"),
+		one("a copy that may be called complete late counts as one that is", "put.go", "case m.Complete || m.claimed:", "case m.Complete:"),
+		one("copies are asked again before another one is called incomplete", "put.go", "		delete(p.has, id)\n", "		_ = p\n"),
+		one("a copy is compared before it is complete", "copyset.go", "m.compared && len(m.lacks) == 0 {", "len(m.lacks) == 0 {"),
+		one("only complete copies delete", "copyset.go", "if s.copies[id].Complete {", "if true {"),
+		one("copies that the record lacks are found by the newest head", "copyset.go", "return named, unknown", "return named, nil"),
+		one("an object is absent if all copies say so", "copyset.go", "if !lack[id] {", "if !lack[id] && len(lack) == 0 {"),
+	}
+}
+
+// TestMutation removes the rules one at a time and expects the simulation to notice.
+func TestMutation(t *testing.T) {
+	unchanged.Skip(t, "volume/copyset")
+	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim$", "-worlds", "20000"}, "violated")
+}
+
+// TestMutationsFit fails when a rule has moved.
+func TestMutationsFit(t *testing.T) {
+	t.Parallel()
+	for _, m := range mutations() {
+		mutate.Fit(t, "../..", m)
+	}
+}

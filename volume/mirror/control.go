@@ -1,0 +1,72 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/gravenio/graven/volume/copyset"
+	"github.com/gravenio/graven/volume/format"
+)
+
+// ErrChanged means that the copy set has another number than the change was for, or does not allow it.
+var ErrChanged = errors.New("the list of copies has changed")
+
+// Control is the control plane, which has the copy set on record.
+type Control interface {
+	// Change makes changes of the set if it has this number, and returns the set as it is then. Without a change, the number is not compared. If the error is
+	// not ErrChanged, the change may have been made, or may be made later.
+	Change(ctx context.Context, c Change) (*State, error)
+}
+
+// Change is what is to be changed in a copy set; see the contract's ChangeCopiesRequest.
+type Change struct {
+	Number                              uint64
+	Incomplete, Complete, Remove, Adopt []format.ID
+	Add                                 bool
+}
+
+// State is a copy set on record, with what is needed to use it.
+type State struct {
+	Number uint64
+	// MinCopies is how many copies must have an object, also while no other host has room.
+	MinCopies int
+	Copies    []Copy
+	// Origins are copies of the volumes from which this one was cloned.
+	Origins []Copy
+	// NoDisk says why no copy was added although one was wanted.
+	NoDisk string
+	// Grant is for the daemons.
+	Grant string
+}
+
+// Condition is how a copy's daemon and disk are.
+type Condition string
+
+// The conditions.
+const (
+	OK       Condition = "ok"
+	Draining Condition = "draining" // it works, and the copy shall move
+	Down     Condition = "down"
+	Failed   Condition = "failed" // the daemon is up, and its disk does not work
+	Lost     Condition = "lost"   // the daemon was deleted, or has another disk
+)
+
+// Copy is a copy of a volume's objects.
+type Copy struct {
+	ID, Volume, Disk format.ID
+	Daemon           string
+	Complete         bool
+	Condition        Condition
+	Away             time.Duration // for how long the daemon has been down
+	Address          string
+	Dir              string // the disk's folder on the daemon's host
+}
+
+func (s *State) record() copyset.Record {
+	r := copyset.Record{Number: s.Number}
+	for i := range s.Copies {
+		r.Copies = append(r.Copies, copyset.Copy{ID: s.Copies[i].ID, Complete: s.Copies[i].Complete})
+	}
+	return r
+}

@@ -1,0 +1,22 @@
+// Package mirror keeps a volume's objects in several copies, on the disks of the cluster's daemons, and offers them as one [objects.Store].
+//
+// # What it promises
+//
+// When [Store.Put] succeeds, a complete copy has the object durably, and so has another one, unless no other host has room. Each copy that lacks it is
+// on record as incomplete. Any copy answers a read. One on this host is read from its folder, and others are read while its disk hangs. A copy that was away
+// gets what it lacks, one that is lost or has to move is replaced, and damaged objects are put again, while the volume is used. Package copyset has the rules.
+//
+// [Store.PutByRecipe] sends a hundredth of a segment's bytes to a host that has its blocks in a replica of the volume's log, and everything to others.
+//
+// An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that
+// may be temporary.
+//
+// # What it assumes
+//
+// The caller of [Store.Begin] is the volume's gateway: it has the volume's log open. Heads in the log name what [Store.ToName] returns. Names of objects
+// are used once.
+//
+// # Concurrency
+//
+// All methods may be called from any goroutine.
+package mirror

@@ -1,0 +1,206 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// quickRead is the size up to which a read of a copy that does not answer soon is given to another one, after soon.
+const (
+	quickRead = 1 << 20
+	soon      = 2 * time.Second
+)
+
+// sources returns the copies to ask for an object, the best first, and whether they are this volume's own.
+func (s *Store) sources(n format.Name) (all []*member, own bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if own = n.Volume == s.opts.Volume; !own {
+		for _, m := range s.origins {
+			if m.volume == n.Volume {
+				all = append(all, m)
+			}
+		}
+		slices.SortStableFunc(all, func(a, b *member) int { return rank(a) - rank(b) })
+	} else {
+		near := format.ID{}
+		for id, m := range s.members {
+			if m.folder.Load() != nil {
+				near = id
+			}
+		}
+		for _, id := range s.set.Sources(n, near) {
+			all = append(all, s.members[id])
+		}
+	}
+	late := func(m *member) int { // keeps the order but for those that are not likely to answer
+		if f := m.folder.Load(); m.silence() > 0 || f != nil && f.hangs() {
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(all, func(a, b *member) int { return late(a) - late(b) })
+	return all, own
+}
+
+// Origins returns the volumes from which this one was cloned, also indirectly, and whose objects it reads.
+func (s *Store) Origins() (all []format.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range s.origins {
+		if !slices.Contains(all, m.volume) {
+			all = append(all, m.volume)
+		}
+	}
+	return all
+}
+
+func rank(m *member) int {
+	switch {
+	case !m.is().Complete:
+		return 2
+	case m.folder.Load() == nil:
+		return 1
+	}
+	return 0
+}
+
+// read asks copies for an object until one has it. An error that a copy gives for good counts only if no other one can give the object later.
+func (s *Store) read(ctx context.Context, text string, quick bool, f func(context.Context, objects.Store) error) error {
+	n, err := name(text)
+	if err != nil {
+		return err
+	}
+	all, own := s.sources(n)
+	if len(all) == 0 {
+		return fmt.Errorf("no copy of volume %v is known", n.Volume)
+	}
+	lack, complete := map[format.ID]bool{}, false
+	var damaged, away error
+	for i, m := range all {
+		err := s.readFrom(ctx, m, quick && i+1 < len(all), f)
+		switch {
+		case err == nil:
+			return nil
+		case ctx.Err() != nil:
+			return err
+		case errors.Is(err, objects.ErrNotExist):
+			lack[m.id], complete = true, complete || m.is().Complete
+		case errors.Is(err, objects.ErrShort), errors.Is(err, objects.ErrUnreadable), errors.Is(err, objects.ErrRefused):
+			damaged = err
+		default:
+			away = fmt.Errorf("copy %v: %w", m.id, err)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case away != nil:
+		return away
+	case damaged != nil:
+		return damaged
+	case !complete, own && !s.set.IsAbsent(lack):
+		return fmt.Errorf("object %s: the list of copies has changed, or none of them is known to be complete", text)
+	}
+	return fmt.Errorf("object %s: %w in any copy", text, objects.ErrNotExist)
+}
+
+// readFrom reads from one copy, in its folder if that is on this host. A quick read does not wait for long, since there are others to ask.
+func (s *Store) readFrom(ctx context.Context, m *member, quick bool, f func(context.Context, objects.Store) error) error {
+	if folder := m.folder.Load(); folder != nil && !folder.hangs() {
+		err := f(ctx, folder)
+		if err == nil || errors.Is(err, objects.ErrNotExist) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) {
+			return err
+		}
+		if quick && errors.Is(err, errHangs) { // its daemon has the same disk
+			return err
+		}
+	}
+	if quick {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, soon)
+		defer cancel()
+	}
+	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return f(ctx, c) })
+	if quick && ctx.Err() != nil {
+		m.heard(err)
+	}
+	return err
+}
+
+// Get implements [objects.Store].
+func (s *Store) Get(ctx context.Context, name string, off int64, p []byte) error {
+	if f := s.here(name); f != nil && f.Get(ctx, name, off, p) == nil {
+		return nil
+	}
+	return s.read(ctx, name, len(p) <= quickRead, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, p) })
+}
+
+// Tail implements [objects.Store].
+func (s *Store) Tail(ctx context.Context, name string, most int64) (b []byte, err error) {
+	err = s.read(ctx, name, false, func(ctx context.Context, o objects.Store) (err error) {
+		b, err = o.Tail(ctx, name, most)
+		return err
+	})
+	return b, err
+}
+
+// GetNow implements [objects.Quick]: a copy on this host may be in the system's cache.
+func (s *Store) GetNow(text string, off int64, p []byte) bool {
+	if f := s.here(text); f != nil && f.GetNow(text, off, p) {
+		return true
+	}
+	n, ok := format.ParseName(text)
+	if !ok {
+		return false
+	}
+	for _, m := range s.near(n.Volume) {
+		if f := m.folder.Load(); f != nil && f.GetNow(text, off, p) {
+			return true
+		}
+	}
+	return false
+}
+
+// here returns the complete copy on this host if the object is one of the volume's own; nil if there is none that works. Most reads need nothing else.
+func (s *Store) here(text string) *local {
+	if !strings.HasPrefix(text, s.prefix) {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range s.members {
+		if f := m.folder.Load(); f != nil && !f.hangs() && m.is().Complete {
+			return f
+		}
+	}
+	return nil
+}
+
+// near returns the copies of a volume on this host.
+func (s *Store) near(volume format.ID) (all []*member) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if volume == s.opts.Volume {
+		for _, m := range s.members {
+			if m.folder.Load() != nil {
+				all = append(all, m)
+			}
+		}
+		return all
+	}
+	for _, m := range s.origins {
+		if m.folder.Load() != nil && m.volume == volume {
+			all = append(all, m)
+		}
+	}
+	return all
+}

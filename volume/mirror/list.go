@@ -1,0 +1,98 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/format"
+)
+
+// List implements [objects.Store]. A complete copy has all objects. The others may have more that nothing needs, and are listed, too, if they can be reached.
+func (s *Store) List(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
+	var all []*member
+	own, _, _ := strings.Cut(prefix, "/")
+	each := false // without a complete copy, each one counts
+	s.mu.Lock()
+	if own == s.opts.Volume.String() || prefix == "" {
+		ids := s.set.Complete()
+		if each = len(ids) == 0; each {
+			ids = s.set.IDs()
+		}
+		for _, id := range ids {
+			all = append(all, s.members[id])
+		}
+	} else {
+		for _, m := range s.origins {
+			if m.volume.String() == own {
+				all = append(all, m)
+			}
+		}
+	}
+	s.mu.Unlock()
+	var seen map[string]bool
+	if len(all) > 1 {
+		seen = map[string]bool{}
+	}
+	var errs []error
+	for _, m := range all {
+		var stopped error // by visit
+		err := m.do(ctx, func(ctx context.Context, c *copies.Client) error {
+			return c.List(ctx, prefix, func(name string, size int64) error {
+				if seen[name] {
+					return nil
+				}
+				if seen != nil {
+					seen[name] = true
+				}
+				stopped = visit(name, size)
+				return stopped
+			})
+		})
+		if stopped != nil {
+			return stopped
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("list copy %v: %w", m.id, err))
+		}
+	}
+	switch {
+	case len(all) == 0:
+		return errors.New("no copy of the volume is known")
+	case len(errs) == len(all), each:
+		return errors.Join(errs...)
+	}
+	return nil
+}
+
+// names returns what a copy has.
+func (s *Store) names(ctx context.Context, m *member) (map[format.Name]int64, error) {
+	all := map[format.Name]int64{}
+	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error {
+		clear(all)
+		return c.List(ctx, s.opts.Volume.String()+"/", func(text string, size int64) error {
+			if n, ok := format.ParseName(text); ok {
+				all[n] = size
+			}
+			return nil
+		})
+	})
+	return all, err
+}
+
+// Room implements [objects.Roomy]: the least that a complete copy has.
+func (s *Store) Room() (left, size uint64, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range s.set.Complete() {
+		m := s.members[id]
+		m.mu.Lock()
+		if m.size > 0 && (size == 0 || m.free < left) {
+			left, size = m.free, m.size
+		}
+		m.mu.Unlock()
+	}
+	return left, size, nil
+}

@@ -1,0 +1,139 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// slowDisk is how long short reads take on average from a disk for which another goroutine costs nothing that counts: some 20 µs.
+const slowDisk = 500 * time.Microsecond
+
+// local reads a copy in its folder on this host. The system can't interrupt a read while the disk hangs. So reads are done apart, and left behind when their
+// time is over. Only clients' reads from a fast disk are not, since they would take a fifth longer. While one of them hangs, the others read other copies.
+type local struct {
+	*objects.Folder
+	dir      string
+	log      *slog.Logger
+	patience time.Duration // for long reads
+	closed   chan struct{}
+
+	running [2]atomic.Int64 // reads, by whether the turn in which they began is odd
+	turn    atomic.Uint64
+	hanging atomic.Bool
+	average atomic.Int64 // nanoseconds that short reads have taken lately
+}
+
+// errHangs means that a read was left behind.
+var errHangs = errors.New("the disk does not answer")
+
+func newLocal(f *objects.Folder, dir string, o *Options) *local {
+	l := &local{Folder: f, dir: dir, log: o.Logger, patience: o.Patience, closed: make(chan struct{})}
+	go l.watch()
+	return l
+}
+
+// watch finds reads that last for more than a turn.
+func (l *local) watch() {
+	turns := time.NewTicker(soon)
+	defer turns.Stop()
+	for {
+		select {
+		case <-turns.C:
+		case <-l.closed:
+			return
+		}
+		now := l.turn.Load()
+		hangs := l.running[(now+1)%2].Load() > 0 // since the turn before
+		if !hangs {
+			l.turn.Store(now + 1)
+		}
+		switch before := l.hanging.Swap(hangs); {
+		case hangs && !before:
+			l.log.Warn("a disk on this host does not answer; other copies of the volume are read until it does", "dir", l.dir)
+		case before && !hangs:
+			l.log.Info("the disk on this host answers again", "dir", l.dir)
+		}
+	}
+}
+
+// hangs reports whether a read has lasted for long, and has not ended.
+func (l *local) hangs() bool { return l.hanging.Load() }
+
+// begin counts a read. The caller subtracts it again.
+func (l *local) begin() *atomic.Int64 {
+	n := &l.running[l.turn.Load()%2]
+	n.Add(1)
+	return n
+}
+
+// Get implements [objects.Store].
+func (l *local) Get(ctx context.Context, name string, off int64, p []byte) error {
+	if !objects.IsInBackground(ctx) && l.average.Load() < int64(slowDisk) {
+		defer l.begin().Add(-1)
+		return l.get(ctx, name, off, p)
+	}
+	limit := soon
+	if len(p) > quickRead {
+		limit = l.patience
+	}
+	b, err := l.apart(ctx, limit, func() ([]byte, error) {
+		b := make([]byte, len(p)) // p may be used for something else when the read ends
+		return b, l.get(ctx, name, off, b)
+	})
+	copy(p, b)
+	return err
+}
+
+// get reads, and notes how long that takes.
+func (l *local) get(ctx context.Context, name string, off int64, p []byte) error {
+	const short, weight = 64 << 10, 16
+	begun := time.Now()
+	err := l.Folder.Get(ctx, name, off, p)
+	if len(p) <= short {
+		before := l.average.Load()
+		l.average.Store(before + (int64(time.Since(begun))-before)/weight) // another read's share may get lost
+	}
+	return err
+}
+
+// Tail implements [objects.Store].
+func (l *local) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
+	return l.apart(ctx, l.patience, func() ([]byte, error) { return l.Folder.Tail(ctx, name, most) })
+}
+
+// apart reads in another goroutine, and leaves that behind at the limit.
+func (l *local) apart(ctx context.Context, limit time.Duration, read func() ([]byte, error)) ([]byte, error) {
+	type result struct {
+		b   []byte
+		err error
+	}
+	done := make(chan result, 1)
+	running := l.begin()
+	go func() {
+		defer running.Add(-1)
+		b, err := read()
+		done <- result{b, err}
+	}()
+	over := time.NewTimer(limit)
+	defer over.Stop()
+	select {
+	case r := <-done:
+		return r.b, r.err
+	case <-over.C:
+		return nil, fmt.Errorf("%s: %w", l.dir, errHangs)
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// Close implements [objects.Store]. It does not wait for reads. Call it once.
+func (l *local) Close() error {
+	close(l.closed)
+	return l.Folder.Close()
+}

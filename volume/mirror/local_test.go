@@ -1,0 +1,103 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// nearby is a volume with a copy in a folder on the gateway's host, which can hang, and another one elsewhere. Both have one object.
+type nearby struct {
+	*cluster
+	store  *Store
+	copy   format.ID
+	object format.Name
+	bytes  []byte
+}
+
+func newNearby(t *testing.T) *nearby {
+	c := newCluster(t, 2)
+	c.hosts[0].hidden = false
+	n := &nearby{cluster: c, copy: c.state.Copies[0].ID}
+	n.store = c.gateway(c.options(), nil)
+	n.object, n.bytes = c.put(n.store, 1)
+	c.eventually("the folder is read first", n.isFirst)
+	return n
+}
+
+// isFirst reports whether reads begin with the folder.
+func (n *nearby) isFirst() bool {
+	all, _ := n.store.sources(n.object)
+	return all[0].id == n.copy
+}
+
+func (n *nearby) read(ctx context.Context) error {
+	got := make([]byte, len(n.bytes))
+	err := n.store.Get(ctx, n.object.String(), 0, got)
+	if err == nil && !slices.Equal(got, n.bytes) {
+		err = errors.New("other bytes")
+	}
+	return err
+}
+
+// hang makes reads of the object in the folder hang until the function is called that it returns.
+func (n *nearby) hang() (end func()) {
+	n.t.Helper()
+	file, pipe := filepath.Join(copies.Folder(n.hosts[0].dir, n.copy.String()), n.object.String()), filepath.Join(n.t.TempDir(), "pipe")
+	n.store.near(n.volume)[0].folder.Load().Forget(n.object.String())
+	if err := errors.Join(unix.Mkfifo(pipe, 0o600), os.Remove(file), os.Link(pipe, file)); err != nil { // to open it takes until somebody writes
+		n.t.Fatal(err)
+	}
+	return func() {
+		n.t.Helper()
+		err := errors.Join(os.Remove(file), os.WriteFile(file, n.bytes, 0o600))
+		w, werr := os.OpenFile(pipe, os.O_WRONLY, 0)
+		if err := errors.Join(err, werr); err != nil {
+			n.t.Fatal(err)
+		}
+		n.t.Cleanup(func() { _ = w.Close() })
+	}
+}
+
+// While a client's read in a folder on this host hangs, others read another copy. After that, reads there have a limit.
+func TestReadInFolderHangs(t *testing.T) {
+	t.Parallel()
+	n := newNearby(t)
+	end := n.hang()
+	hangs := make(chan error, 1)
+	go func() { hangs <- n.read(t.Context()) }()
+	n.eventually("another copy is read first", func() bool { return !n.isFirst() })
+	if err := n.read(t.Context()); err != nil {
+		t.Errorf("while another read hangs: %v", err)
+	}
+	end()
+	if err := <-hangs; err != nil {
+		t.Errorf("the read that hung: %v", err)
+	}
+	n.eventually("the folder is read again", n.isFirst)
+	end = n.hang()
+	if err := n.read(t.Context()); err != nil {
+		t.Errorf("when the disk hangs again: %v", err)
+	}
+	end()
+}
+
+// A read for which no client waits has a limit in any case.
+func TestBackgroundReadInFolderHangs(t *testing.T) {
+	t.Parallel()
+	n := newNearby(t)
+	end := n.hang()
+	if err := n.read(objects.InBackground(t.Context())); err != nil {
+		t.Error(err)
+	}
+	end()
+}

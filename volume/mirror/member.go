@@ -1,0 +1,244 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// member is the connection to a copy.
+type member struct {
+	id, volume, disk format.ID
+	options          *Options
+	client           *copies.Client
+	folder           atomic.Pointer[local] // on this host; nil if the copy is elsewhere
+	opening, closed  atomic.Bool
+
+	mu      sync.Mutex
+	copy    Copy      // as the control plane has it
+	newest  string    // the newest grant
+	used    string    // the grant that the daemon knows
+	silent  time.Time // since when it has not answered; zero while it does
+	created bool
+	seen    bool   // a request has succeeded, so the disk had the copy
+	free    uint64 // bytes of its disk
+	size    uint64
+	full    bool
+}
+
+func newMember(o *Options, c Copy, grant string) *member {
+	m := &member{id: c.ID, volume: c.Volume, disk: c.Disk, options: o, copy: c, newest: grant, used: grant}
+	m.client = copies.NewClient(copies.ClientOptions{
+		Disk: c.Disk.String(), Copy: c.ID.String(), Address: c.Address, Grant: grant, TLS: o.TLS, Silence: o.Patience, Transport: o.Transport,
+	})
+	return m
+}
+
+// look opens the copy's folder if it is on this host, and this user may read it. While the daemon does not serve it, the folder is closed, so that its file
+// system can be unmounted. It does not wait for a disk that hangs.
+func (m *member) look() {
+	c, f := m.is(), m.folder.Load()
+	works := (c.Condition == OK || c.Condition == Draining) && m.silence() == 0
+	switch {
+	case f != nil && !works:
+		if m.folder.CompareAndSwap(f, nil) {
+			_ = f.Close() // it was only read
+		}
+	case f == nil && works && c.Dir != "" && m.opening.CompareAndSwap(false, true):
+		opened := make(chan struct{})
+		go func() {
+			defer close(opened)
+			m.open(c.Dir)
+		}()
+		select {
+		case <-opened:
+		case <-time.After(soon):
+		}
+	}
+}
+
+// open opens the copy's folder on a disk, unless the member is closed meanwhile.
+func (m *member) open(dir string) {
+	defer m.opening.Store(false)
+	f, err := objects.OpenFolder(copies.Folder(dir, m.id.String()), m.id.String())
+	if err != nil {
+		return // it is on another host, or this user may not read it
+	}
+	l := newLocal(f, dir, m.options)
+	m.folder.Store(l)
+	if m.closed.Load() && m.folder.CompareAndSwap(l, nil) {
+		_ = l.Close()
+	}
+}
+
+// update takes what the control plane says about the copy now.
+func (m *member) update(c Copy, grant string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c.Address != m.copy.Address {
+		m.client.SetAddress(c.Address)
+	}
+	m.copy, m.newest = c, grant
+}
+
+// is returns the copy as the control plane has it.
+func (m *member) is() Copy {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.copy
+}
+
+func (m *member) close() error {
+	m.closed.Store(true)
+	err := m.client.Close()
+	if f := m.folder.Swap(nil); f != nil {
+		err = errors.Join(err, f.Close())
+	}
+	return err
+}
+
+// do sends a request. A daemon accepts a grant for good when it sees it early enough, so another one is used only when it is needed.
+func (m *member) do(ctx context.Context, f func(context.Context, *copies.Client) error) error {
+	m.mu.Lock()
+	used := m.used
+	m.mu.Unlock()
+	err := f(ctx, m.client)
+	if errors.Is(err, copies.ErrRights) && m.renew(used) {
+		err = f(ctx, m.client)
+	}
+	if ctx.Err() == nil {
+		m.heard(err)
+	}
+	return err
+}
+
+// renew uses the newest grant, and reports whether that is another one than was refused.
+func (m *member) renew(refused string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.used != m.newest {
+		m.used = m.newest
+		m.client.SetGrant(m.newest)
+	}
+	return m.used != refused
+}
+
+// heard notes whether the daemon has answered.
+func (m *member) heard(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.seen = m.seen || err == nil
+	switch {
+	case err == nil || isAnswer(err):
+		m.silent = time.Time{}
+	case m.silent.IsZero():
+		m.silent = time.Now()
+	}
+}
+
+// isSeen reports whether the disk has had the copy since this gateway knows it.
+func (m *member) isSeen() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.seen
+}
+
+// silence returns for how long the daemon has not answered.
+func (m *member) silence() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.silent.IsZero() {
+		return 0
+	}
+	return max(1, time.Since(m.silent))
+}
+
+// create makes the disk have the copy, once. One that the disk had before must still be there: a new one would be empty, and nobody would notice.
+func (m *member) create(ctx context.Context) error {
+	m.mu.Lock()
+	created, seen := m.created, m.seen
+	m.mu.Unlock()
+	if created {
+		return nil
+	}
+	var err error
+	if seen {
+		_, err = m.check(ctx)
+	} else {
+		err = m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Create(ctx, m.volume.String()) })
+	}
+	if err != nil {
+		return err
+	}
+	m.look()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.created = true
+	return nil
+}
+
+// check asks how the copy is. It returns the objects that are damaged.
+func (m *member) check(ctx context.Context) (damaged []string, err error) {
+	var free, size uint64
+	err = m.do(ctx, func(ctx context.Context, c *copies.Client) (err error) {
+		free, size, damaged, err = c.Check(ctx)
+		return err
+	})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err == nil {
+		m.free, m.size = free, size
+		m.full = m.full && free < fullBelow
+	}
+	return damaged, err
+}
+
+// fullBelow is how much free space a disk that was full needs to count as one that is not.
+const fullBelow = 1 << 30
+
+func (m *member) isFull() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.full
+}
+
+func (m *member) setFull() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.full = true
+}
+
+// isGone reports whether an error says that the copy is no longer on its disk.
+func isGone(err error) bool {
+	return errors.Is(err, copies.ErrNoCopy) || errors.Is(err, copies.ErrOtherDisk)
+}
+
+// answers are the errors by which a daemon that works refuses a request; read-only.
+var answers = []error{
+	copies.ErrNoCopy, copies.ErrOtherDisk, copies.ErrRights, copies.ErrRequest, copies.ErrDamaged, copies.ErrConflict, copies.ErrBusy,
+	objects.ErrNotExist, objects.ErrShort, objects.ErrUnreadable, objects.ErrRefused, objects.ErrFull,
+}
+
+func isAnswer(err error) bool {
+	for _, a := range answers {
+		if errors.Is(err, a) {
+			return true
+		}
+	}
+	return false
+}
+
+// name reads the name of an object of some volume.
+func name(text string) (format.Name, error) {
+	n, ok := format.ParseName(text)
+	if !ok {
+		return n, errors.New("mirror: " + text + " is no object of a volume")
+	}
+	return n, nil
+}

@@ -1,0 +1,221 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/gravenio/graven/volume/format"
+)
+
+// Snapshot is a snapshot that is being read. What it needs stays until Close, also if it is deleted.
+type Snapshot struct {
+	v    *Volume
+	info format.Snapshot
+	tree *format.Checkpoint
+
+	mu     sync.Mutex
+	older  map[string]*Snapshot // with which it was compared
+	closed bool
+}
+
+// OpenSnapshot returns a snapshot, by its name, for reading. It waits until the store has it, which takes some seconds after it was taken.
+func (v *Volume) OpenSnapshot(ctx context.Context, name string) (*Snapshot, error) {
+	if err := v.settleAll(background(ctx)); err != nil {
+		return nil, err
+	}
+	s := &Snapshot{v: v, older: map[string]*Snapshot{}}
+	find := func() bool {
+		for _, now := range v.layout.Snapshots() {
+			if now.Name == name && (s.info.Name == "" || now.ID == s.info.ID) {
+				s.info = now
+				return now.Checkpoint.Number > 0
+			}
+		}
+		s.info.Name = ""
+		return true
+	}
+	if err := v.await(ctx, func() bool {
+		found := find()
+		if found && s.info.Name != "" {
+			v.layout.BeginReading(s.info.ID)
+		}
+		return found
+	}); err != nil {
+		return nil, err
+	}
+	if s.info.Name == "" {
+		return nil, fmt.Errorf("%w: %.100s", ErrNoSnapshot, name)
+	}
+	var err error
+	if s.tree, err = v.treeOf(ctx, &s.info); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Close ends the reading.
+func (s *Snapshot) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return
+	}
+	s.closed = true
+	for _, o := range s.older {
+		o.Close()
+	}
+	s.v.mu.Lock()
+	defer s.v.mu.Unlock()
+	s.v.layout.EndReading(s.info.ID)
+	wake(s.v.wakeHead) // space may be freed
+}
+
+// Size returns the size of the disk in bytes.
+func (s *Snapshot) Size() uint64 { return s.info.Size }
+
+func (s *Snapshot) request(ctx context.Context) *request { return &request{Context: ctx, past: s.tree} }
+
+// Read fills p with the snapshot's content from an offset on.
+func (s *Snapshot) Read(ctx context.Context, p []byte, off uint64) error {
+	return s.v.read(s.request(ctx), p, off)
+}
+
+// Allocation is [Volume.Allocation] for the snapshot.
+func (s *Snapshot) Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
+	return s.v.allocation(s.request(ctx), off, n, f)
+}
+
+// Older returns the names of the snapshots that are older than this one, the oldest first.
+func (s *Snapshot) Older() (names []string) {
+	s.v.mu.Lock()
+	defer s.v.mu.Unlock()
+	for _, o := range s.v.layout.Snapshots() {
+		if o.At < s.info.At {
+			names = append(names, o.Name)
+		}
+	}
+	return names
+}
+
+// Changes tells which parts of a range may differ from an older snapshot: it calls f for one after another, until f returns false. It may end
+// before the range does.
+func (s *Snapshot) Changes(ctx context.Context, older string, off, n uint64, f func(n uint64, changed bool) bool) error {
+	if err := checkRange(s.Size(), off, n); err != nil || n == 0 {
+		return err
+	}
+	before, err := s.olderOne(ctx, older)
+	if err != nil {
+		return err
+	}
+	visit := func(place, blocks uint64, changed bool) bool {
+		from, end := max(off, place*block), min(off+n, (place+blocks)*block)
+		return f(end-from, changed)
+	}
+	first, end := off/block, (off+n+block-1)/block
+	for read := 0; first < end && read < allocationPages; {
+		step := min(end, (first/format.PageRefs+allocationStep/format.PageRefs)*format.PageRefs) - first
+		compared, goOn, err := s.compare(ctx, before, first, step, visit)
+		if err != nil || !goOn {
+			return err
+		}
+		first, read = first+step, read+compared
+	}
+	return nil
+}
+
+// olderOne returns an older snapshot, which stays open.
+func (s *Snapshot) olderOne(ctx context.Context, name string) (*Snapshot, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return nil, ErrClosed
+	}
+	if o := s.older[name]; o != nil {
+		return o, nil
+	}
+	o, err := s.v.OpenSnapshot(ctx, name)
+	if err == nil && o.info.At >= s.info.At {
+		o.Close()
+		err = fmt.Errorf("%w older than %s: %s", ErrNoSnapshot, s.info.Name, name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.older[name] = o
+	return o, nil
+}
+
+// compare visits blocks up to the end of a page of the map. It returns how many pages it has read.
+func (s *Snapshot) compare(ctx context.Context, before *Snapshot, place, blocks uint64, visit func(place, blocks uint64, changed bool) bool) (read int, goOn bool, err error) {
+	first, last := place/format.PageRefs, (place+blocks-1)/format.PageRefs
+	var own, others []format.Ref
+	for i := first; i <= last; i++ {
+		if now, then := s.tree.Pages[i], before.page(i); now != then {
+			own, others = append(own, now), append(others, then)
+		}
+	}
+	a, err := s.pages(ctx, own)
+	if err != nil {
+		return 0, false, err
+	}
+	b, err := s.pages(ctx, others)
+	if err != nil {
+		return 0, false, err
+	}
+	for i, end := first, place+blocks; i <= last; i++ {
+		n := min(end, (i+1)*format.PageRefs) - place
+		if s.tree.Pages[i] == before.page(i) {
+			if !visit(place, n, false) {
+				return read, false, nil
+			}
+			place += n
+			continue
+		}
+		for ; n > 0; n, place = n-1, place+1 {
+			if at := place % format.PageRefs; !visit(place, 1, a[read][at] != b[read][at] || a[read][at] == format.Damaged) {
+				return read, false, nil
+			}
+		}
+		read++
+	}
+	return read, true, nil
+}
+
+// page returns the reference of a page of the map. A disk that was smaller has none.
+func (s *Snapshot) page(i uint64) format.Ref {
+	if i < uint64(len(s.tree.Pages)) {
+		return s.tree.Pages[i]
+	}
+	return format.Hole
+}
+
+func (s *Snapshot) pages(ctx context.Context, refs []format.Ref) ([]*format.Page, error) {
+	r := s.request(ctx)
+	for {
+		r.top = s.v.top()
+		pages, err := s.v.pagesOrLost(r, refs)
+		if !errors.Is(err, errMoved) {
+			return pages, err
+		}
+	}
+}
+
+// top returns the newest map.
+func (v *Volume) top() *format.Checkpoint {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.layout.Top()
+}
+
+// readPast fills p with blocks of a snapshot.
+func (v *Volume) readPast(r *request, p []byte, place uint64) error {
+	for {
+		r.top = v.top()
+		if err := v.readMapped(r, p, place, r.past); !errors.Is(err, errMoved) {
+			return err
+		}
+	}
+}

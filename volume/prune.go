@@ -1,0 +1,176 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// pruneTime is how long the maps of snapshots are read to find out which objects a clone needs. After that, older ones count as needed.
+const pruneTime = time.Minute
+
+// Retired is a volume that was deleted before its clones. No gateway can open it any more.
+type Retired struct {
+	Volume     format.ID
+	Checkpoint string      // names the last one on record
+	Clones     []format.ID // those that are left
+	Gone       format.ID   // the one that is being deleted; zero if that is the volume itself
+}
+
+// Prune removes the objects that none of the clones needs. removed is called after each removal, from any goroutine.
+func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()) error {
+	at, ok := format.ParseNumber(r.Checkpoint)
+	if !ok {
+		return fmt.Errorf("volume: the checkpoint %.100q has no name", r.Checkpoint)
+	}
+	v, err := newVolume(Options{ID: r.Volume, Store: store, Log: noLog{}, Ring: 8 * headReserve})
+	if err != nil {
+		return err
+	}
+	defer v.cancel()
+	top, _, err := v.readEither(ctx, r.Volume, at, 0)
+	if err != nil {
+		return err
+	}
+	held, err := heldFor(top, r.Clones)
+	if err != nil {
+		return err
+	}
+	if r.Gone != (format.ID{}) {
+		if before, err := heldFor(top, append([]format.ID{r.Gone}, r.Clones...)); err == nil && len(before) == len(held) {
+			return nil // others need the same snapshot
+		}
+	}
+	p := &pruner{v: v, top: top, needed: map[format.Name]bool{}}
+	p.keep(at)
+	look, cancel := context.WithTimeout(ctx, pruneTime)
+	err = p.mark(look, held)
+	cancel()
+	if err != nil && ctx.Err() == nil {
+		p.markAll(&held[len(held)-1])
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return p.remove(ctx, removed)
+}
+
+// heldFor returns the snapshots that are kept for clones, the oldest first.
+func heldFor(top *format.Checkpoint, clones []format.ID) (held []format.Snapshot, err error) {
+	left := slices.Clone(clones)
+	for _, s := range top.Snapshots {
+		isHolder := func(c format.ID) bool { return slices.Contains(s.Holders, c) }
+		if slices.ContainsFunc(clones, isHolder) {
+			held = append(held, s)
+		}
+		left = slices.DeleteFunc(left, isHolder)
+	}
+	if len(left) > 0 || len(held) == 0 {
+		return nil, fmt.Errorf("%w: %v", ErrNotHeld, left)
+	}
+	return held, nil
+}
+
+// noLog stands for the log of a deleted volume.
+type noLog struct{ Log }
+
+func (noLog) MaxPayload() int { return block }
+
+type pruner struct {
+	v      *Volume
+	top    *format.Checkpoint
+	needed map[format.Name]bool
+}
+
+func (p *pruner) keep(checkpoint format.Number) {
+	for _, kind := range checkpointKinds {
+		p.needed[format.Name{Volume: p.v.opts.ID, Kind: kind, Number: checkpoint}] = true
+	}
+}
+
+// mark finds the objects to which the maps of snapshots lead.
+func (p *pruner) mark(ctx context.Context, held []format.Snapshot) error {
+	var before []format.Ref
+	for i := range held {
+		p.keep(held[i].Checkpoint)
+	}
+	for i := range held {
+		tree, err := p.v.treeOf(ctx, &held[i])
+		if err != nil {
+			return err
+		}
+		var refs []format.Ref // of pages that the last map did not have
+		for at, ref := range tree.Pages {
+			if at >= len(before) || before[at] != ref {
+				refs = append(refs, ref)
+			}
+		}
+		p.need(refs)
+		for some := range slices.Chunk(refs, mergeStep) {
+			pages, err := p.v.manyPages(inTree(ctx, p.top), some)
+			if err != nil {
+				return err
+			}
+			for _, page := range pages {
+				p.need(page[:])
+			}
+		}
+		before = tree.Pages
+	}
+	return nil
+}
+
+// need marks the objects that have these blocks.
+func (p *pruner) need(refs []format.Ref) {
+	for i := 0; i < len(refs); i += format.Run(refs[i:]) {
+		if o, ok := layout.Find(p.top, refs[i]); ok && refs[i].Stored() {
+			p.needed[o.Name] = true
+		}
+	}
+}
+
+// markAll marks all objects that are not newer than a snapshot.
+func (p *pruner) markAll(s *format.Snapshot) {
+	for i := range p.top.Objects {
+		o, last := &p.top.Objects[i], s.LastSegment
+		if o.First.Kind() == format.KindPages {
+			last = s.LastObject
+		}
+		if o.First.Number() <= last {
+			author := p.top.Authors[o.Author]
+			p.needed[format.Name{Volume: author.Volume, Kind: o.Kind(), Number: format.Number{Number: o.Number, Term: author.Term}}] = true
+		}
+	}
+}
+
+// remove removes all other objects of the volume.
+func (p *pruner) remove(ctx context.Context, removed func()) error {
+	g, gctx := errgroup.WithContext(ctx)
+	g.SetLimit(deletes)
+	err := p.v.store.List(ctx, p.v.opts.ID.String()+"/", func(name string, _ int64) error {
+		if n, ok := format.ParseName(name); !ok || p.needed[n] {
+			return nil
+		}
+		g.Go(func() error {
+			err := objects.Remove(gctx, p.v.store, name)
+			if err == nil || errors.As(err, new(*objects.KeptError)) {
+				removed()
+				return nil
+			}
+			return err
+		})
+		return gctx.Err()
+	})
+	if failed := g.Wait(); failed != nil {
+		return failed
+	}
+	return err
+}

@@ -1,0 +1,34 @@
+package volume
+
+import (
+	"context"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// leastRecipe is the size of the smallest object for which a recipe pays, in bytes.
+const leastRecipe = 256 << 10
+
+// storeSegment stores a segment. A store on hosts with replicas of the log also gets the recipe, since they have the blocks.
+func (v *Volume) storeSegment(ctx context.Context, s *layout.Segment, object []byte) error {
+	name := v.name(format.KindSegment, s.Number).String()
+	if store, ok := v.store.(objects.ByRecipe); ok && len(object) >= leastRecipe {
+		if recipe := format.EncodeRecipe(object, v.version, sourcesOf(s)); recipe != nil {
+			return store.PutByRecipe(ctx, name, object, recipe)
+		}
+	}
+	return v.store.Put(ctx, name, object)
+}
+
+// sourcesOf returns where the log has the segment's blocks, in their order.
+func sourcesOf(s *layout.Segment) (all []format.Source) {
+	s.Pieces(func(_, blocks uint64, at layout.LogRef) bool {
+		if !at.Zero {
+			all = append(all, format.Source{LSN: at.LSN, Block: at.Block, Blocks: uint32(blocks)})
+		}
+		return true
+	})
+	return all
+}

@@ -1,0 +1,282 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// Recovery is what the store has of a disk that can't be opened: its log has lost records that the store depends on, or the directory of a segment
+// is damaged. Find it with [FindRecovery].
+type Recovery struct {
+	// Since is when the checkpoint was made that the disk begins with. It has everything that was written before, and what is in Segments.
+	Since time.Time
+	// Segments is how many were stored after that.
+	Segments int
+	// Damaged is why there are no more of them, or nil if no other segment is there.
+	Damaged error
+	// Missing is how many of the objects that the disk needs are not in the store. Their blocks can't be read.
+	Missing int
+	// Log reports whether the log still has what was written after that.
+	Log bool
+
+	v        *Volume
+	top      *format.Checkpoint
+	number   format.Number // of the checkpoint; zero if there is none
+	highest  uint64        // number of a checkpoint
+	version  uint32        // of the volume
+	segments []layout.Directory
+	upto     uint64 // LSN up to which the disk is known then
+}
+
+// FindRecovery looks for the newest checkpoint in the store, and the segments after it. It changes nothing. The caller has opened the log, as
+// for [Open]. recorded is the name of the checkpoint that is on record, or "".
+func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, error) {
+	v, err := newVolume(o)
+	if err != nil {
+		return nil, err
+	}
+	r := &Recovery{v: v}
+	head, _, err := v.readLog()
+	if err != nil {
+		return nil, err
+	}
+	if err := v.beginStore(ctx, head); err != nil {
+		return nil, err
+	}
+	known := map[format.Number]bool{} // checkpoints that a head has named
+	if at, ok := format.ParseNumber(recorded); ok {
+		known[at] = true
+	}
+	if head != nil {
+		known[head.Checkpoint] = true
+	}
+	objects, segments := map[format.Name]bool{}, map[uint64][]format.Name{}
+	err = v.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
+		return false, v.store.List(ctx, o.ID.String()+"/", func(name string, _ int64) error {
+			n, ok := format.ParseName(name)
+			if ok && !objects[n] {
+				objects[n] = true
+				isFirst := o.Origin != nil && n.Kind == format.KindCheckpoint && n.Number.Number == 1 // a clone always begins with it
+				switch {
+				case n.Kind == format.KindSegment:
+					segments[n.Number.Number] = append(segments[n.Number.Number], n)
+				case n.Kind == format.KindCopy || isFirst: // a copy is stored when a head names the checkpoint
+					known[n.Number] = true
+				}
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := r.findTop(ctx, known); err != nil {
+		return nil, err
+	}
+	for i := range r.top.Objects {
+		o := &r.top.Objects[i]
+		name := format.Name{Volume: r.top.Authors[o.Author].Volume, Kind: o.Kind(), Number: format.Number{Number: o.Number, Term: r.top.Authors[o.Author].Term}}
+		if name.Volume == v.opts.ID && !objects[name] {
+			r.Missing++
+		}
+	}
+	if err := r.follow(ctx, head, segments); err != nil {
+		return nil, err
+	}
+	r.joinLog(head)
+	r.fit()
+	return r, nil
+}
+
+// findTop reads the newest checkpoint that can be read.
+func (r *Recovery) findTop(ctx context.Context, known map[format.Number]bool) error {
+	var all []format.Number
+	for n := range known {
+		if n.Number > 0 {
+			all, r.highest = append(all, n), max(r.highest, n.Number)
+		}
+	}
+	slices.SortFunc(all, func(a, b format.Number) int {
+		return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), cmp.Compare(b.Number, a.Number))
+	})
+	var first error
+	for _, n := range all {
+		top, _, err := r.v.readEither(ctx, r.v.opts.ID, n, 0)
+		if err == nil {
+			r.top, r.number, r.version, r.Since, r.upto, r.Damaged = top, n, top.Version, time.UnixMilli(top.Time), top.Upto, first
+			return nil
+		}
+		if !isGone(err) {
+			return err
+		}
+		first = cmp.Or(first, err)
+	}
+	if first != nil {
+		return fmt.Errorf("no checkpoint can be read: %w", first)
+	}
+	r.top, r.version = layout.EmptyTop(r.v.opts.Size), r.v.opts.Version
+	return checkSize(r.v.opts.Size)
+}
+
+// isGone reports whether an object is damaged or missing. One that may not be read is neither.
+func isGone(err error) bool { return errors.Is(err, ErrDamaged) && !errors.Is(err, objects.ErrRefused) }
+
+// follow reads the directories of the segments behind the checkpoint. Each names the one before it. Of two, the one of the later writer counts.
+func (r *Recovery) follow(ctx context.Context, head *format.Head, stored map[uint64][]format.Name) error {
+	before := format.Number{Number: r.top.LastSegment, Term: r.top.LastTerm}
+	r.Log = head != nil && head.LastSegment < before.Number
+	r.reach(head, before, r.upto)
+	for n := r.top.LastSegment + 1; len(stored[n]) > 0; n++ {
+		all := stored[n]
+		slices.SortFunc(all, func(a, b format.Name) int { return cmp.Compare(b.Epoch, a.Epoch) })
+		found := false
+		for _, name := range all {
+			d, err := r.v.directory(ctx, layout.Object{Name: name})
+			if err != nil && !isGone(err) {
+				return err
+			}
+			if err != nil {
+				r.Damaged = cmp.Or(r.Damaged, err)
+				break
+			}
+			if isFirst := n == r.top.LastSegment+1 && r.top.LastTerm == (format.Term{}); isFirst || d.Before == before { // version 1 does not say so
+				r.segments, before, found = append(r.segments, *d), name.Number, true
+				r.reach(head, before, d.End)
+				break
+			}
+		}
+		if !found {
+			break
+		}
+	}
+	r.Segments = len(r.segments)
+	return nil
+}
+
+// reach notes that the disk has a segment, which ends at an LSN. That of one that a recovery has stored anew may be of a log before this one: the
+// head says how far the store had this one.
+func (r *Recovery) reach(head *format.Head, n format.Number, end uint64) {
+	if r.upto = end; head != nil && n.Number == head.LastSegment {
+		if t, ok := head.TermOf(n.Number); !ok || t == n.Term {
+			r.upto, r.Log = head.Upto, true
+		}
+	}
+}
+
+// fit makes the disk as large as its segments need it: it may have grown since the checkpoint.
+func (r *Recovery) fit() {
+	for i := range r.segments {
+		for _, e := range r.segments[i].Extents {
+			r.top.Size = max(r.top.Size, e.End()*block)
+		}
+	}
+	r.top.Pages = append(r.top.Pages, make([]format.Ref, format.PagesOf(r.top.Size)-uint64(len(r.top.Pages)))...)
+}
+
+// joinLog finds out whether the log has the records that follow.
+func (r *Recovery) joinLog(head *format.Head) {
+	log := r.v.log
+	r.Log = r.Log && head.Upto <= r.upto && log.TrimLSN() <= r.upto && r.upto <= log.Tail()
+	if r.Log { // they may be of a disk that has grown
+		r.top.Size = max(r.top.Size, head.Size)
+	}
+	if !r.Log {
+		r.upto = log.Tail()
+	}
+}
+
+// Apply makes the disk what was found: then it can be opened. Either that has happened, or nothing. Segments are stored anew, since a request of an
+// earlier gateway to delete them may be on its way. A block of theirs that is damaged stays so.
+func (r *Recovery) Apply(ctx context.Context) error {
+	v := r.v
+	defer v.cancel()
+	if err := r.copySegments(ctx); err != nil {
+		return err
+	}
+	top, name := *r.top, v.name(format.KindCheckpoint, r.highest+1)
+	top.Version, top.Upto = r.version, r.upto
+	object := top.Encode(format.Trailer{Name: name, Before: r.number, End: r.upto})
+	if err := v.putObject(ctx, name, object); err != nil {
+		return err
+	}
+	h := &format.Head{
+		Version: r.version, Size: top.Size, Upto: r.upto, Checkpoint: name.Number, Stores: []format.ID{v.opts.StoreID},
+		LastSegment: top.LastSegment, LastTerm: top.LastTerm,
+	}
+	if n := uint64(len(r.segments)); n > 0 {
+		h.LastSegment, h.Writers = top.LastSegment+n, []format.Writer{{First: top.LastSegment + 1, Term: v.opts.Term}}
+		if r.version != format.Version1 {
+			h.LastTerm = v.opts.Term
+		}
+	}
+	return v.appendHead(ctx, h)
+}
+
+// copySegments stores the segments under names of this writer. The first comes last: only it leads to the others, so if this is cut off, the next
+// recovery follows the old ones to their end.
+func (r *Recovery) copySegments(ctx context.Context) error {
+	var g errgroup.Group
+	g.SetLimit(puts)
+	for i := 1; i < len(r.segments); i++ {
+		g.Go(func() error { return r.copySegment(ctx, i) })
+	}
+	if err := g.Wait(); err != nil || len(r.segments) == 0 {
+		return err
+	}
+	return r.copySegment(ctx, 0)
+}
+
+func (r *Recovery) copySegment(ctx context.Context, i int) error {
+	d, v := &r.segments[i], r.v
+	before := d.Before
+	if i > 0 {
+		before.Term = v.opts.Term
+	}
+	b := format.NewBuilder(format.Trailer{Name: v.name(format.KindSegment, d.Number.Number), Version: r.version, Before: before, First: d.First, End: d.End}, nil)
+	from := layout.Object{Name: d.Name, Version: d.Version, Blocks: int(d.Blocks)}
+	tree := &format.Checkpoint{Objects: []format.Object{{
+		First: format.SegmentRef(d.Number.Number, 0), Number: d.Number.Number, Blocks: uint16(d.Blocks), Version: uint8(d.Version),
+	}}, Authors: []format.Author{{Volume: d.Volume, Term: d.Term}}}
+	for _, e := range d.Extents {
+		if e.Ref == format.Hole {
+			b.AddZeroes(e.Place, e.Blocks)
+			continue
+		}
+		p := make([]byte, int(e.Blocks)*block)
+		whole := v.readStored(inTree(ctx, tree), p, e.Ref)
+		if whole != nil && !isGone(whole) {
+			return whole
+		}
+		for at := range uint64(e.Blocks) {
+			one, err := p[at*block:][:block], whole
+			if whole != nil {
+				err = v.readStored(inTree(ctx, tree), one, e.Ref.Plus(at))
+			}
+			ref := format.Hole
+			switch {
+			case err == nil:
+				ref, err = b.Add(e.Place+at, func(to []byte) error { copy(to, one); return nil })
+			case isGone(err):
+				ref, err = b.AddDamaged(e.Place + at)
+			}
+			if err == nil && ref != e.Ref.Plus(at) {
+				err = v.damaged(from, fmt.Errorf("%w: block %v is where %v should be", format.ErrCorrupt, e.Ref.Plus(at), ref))
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	object, _ := b.Finish()
+	return v.putObject(ctx, v.name(format.KindSegment, d.Number.Number), object)
+}

@@ -1,0 +1,79 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// Copies is a store that keeps the objects in several places; see packages volume/move and volume/mirror. Each head names those that have all to which it leads, so
+// that the log knows them if nothing else does.
+type Copies interface {
+	// Begin is called when the log has been read, and before the store is used. named is what the newest head names, and isNew says that there has never been one.
+	// renamed is called when the next head has to name others, and sweep when a place may have objects that nothing needs.
+	Begin(ctx context.Context, named []format.ID, isNew bool, renamed, sweep func()) error
+	// ToName returns the places that have all that was stored so far. The next head names them.
+	ToName() []format.ID
+	// Named says that a head has been committed that names these.
+	Named(ids []format.ID)
+	// Each returns the copies that may have an object, each as a store of its own. A read waits for one that can't be reached, as long as that may still have
+	// the object, and ends with objects.ErrLeft when it is no longer used.
+	Each(name string) []objects.Store
+	// Suspect says that some copy has given something of an object that was not right.
+	Suspect(name string)
+	// MustName reports whether the newest head does not name the right ones.
+	MustName() bool
+}
+
+// beginStore checks that it is the store that the newest head names; nil if there is none.
+func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
+	var named []format.ID
+	if newest != nil {
+		named = newest.Stores
+	}
+	if v.copies == nil {
+		if newest != nil && !slices.Contains(named, v.opts.StoreID) {
+			return fmt.Errorf("volume: its store is %v, not %v", named, v.opts.StoreID)
+		}
+		return nil
+	}
+	return v.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, func() { wake(v.sweepAgain) })
+}
+
+// nameCopies commits the newest head again if it has to name other copies.
+func (v *Volume) nameCopies() error {
+	if v.copies == nil || !v.copies.MustName() || !v.hasHeadRoom() {
+		return nil
+	}
+	v.mu.Lock()
+	h := v.layout.Head()
+	v.mu.Unlock()
+	return v.appendHead(v.ctx, &h)
+}
+
+// otherwise has f read an object from one copy after the other, after any of them has given something damaged, until one is right. why is what was wrong.
+func (v *Volume) otherwise(name string, why error, f func(one objects.Store) error) error {
+	if v.copies == nil {
+		return why
+	}
+	v.copies.Suspect(name)
+	// Twice: one that was damaged may have been stored anew while the last one was asked.
+	for round, changed := 0, false; round < 2 || changed; round++ {
+		changed = false
+		for _, one := range v.copies.Each(name) {
+			err := f(one)
+			if !errors.Is(err, format.ErrCorrupt) && !isLost(err) {
+				return err
+			}
+			if errors.Is(err, format.ErrCorrupt) {
+				why = err
+			}
+			changed = changed || errors.Is(err, objects.ErrLeft) // and another one may have the object now
+		}
+	}
+	return why
+}

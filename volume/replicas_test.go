@@ -1,0 +1,182 @@
+package volume
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// copiesStore is a store that says which copies are complete.
+type copiesStore struct {
+	objects.Store
+	mu      sync.Mutex
+	toName  []format.ID
+	named   []format.ID // by the newest head
+	begun   []format.ID
+	isNew   bool
+	renamed func()
+	sweep   func()
+	damaged []string
+}
+
+func (s *copiesStore) Begin(_ context.Context, named []format.ID, isNew bool, renamed, sweep func()) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.begun, s.isNew, s.renamed, s.sweep = named, isNew, renamed, sweep
+	return nil
+}
+
+func (s *copiesStore) ToName() []format.ID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.toName
+}
+
+func (s *copiesStore) Named(ids []format.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.named = ids
+}
+
+func (s *copiesStore) MustName() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.Equal(s.named, s.toName)
+}
+
+// Each returns the store twice. The first one gives no block as it is.
+func (s *copiesStore) Each(string) []objects.Store {
+	return []objects.Store{&spoiled{s.Store}, s.Store}
+}
+
+func (s *copiesStore) Suspect(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.damaged = append(s.damaged, name)
+}
+
+// spoiled is a store whose objects have a wrong byte wherever they are read.
+type spoiled struct{ objects.Store }
+
+func (s *spoiled) Get(ctx context.Context, name string, off int64, p []byte) error {
+	err := s.Store.Get(ctx, name, off, p)
+	p[0] ^= 1
+	return err
+}
+
+func (s *spoiled) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
+	b, err := s.Store.Tail(ctx, name, most)
+	b = slices.Clone(b)
+	b[len(b)-1] ^= 1
+	return b, err
+}
+
+// What one copy has damaged is read from another one, also what a volume needs to be opened.
+func TestReadFromAnotherCopy(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t)
+	s := &copiesStore{Store: d.store}
+	d.edit = func(o *Options) { o.Store = s }
+	v := d.open()
+	d.write(v, 1, 0, 4*block)
+	if err := v.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	d.edit = func(o *Options) { o.Store = &mixed{s, &spoiled{d.store}} }
+	v = d.open()
+	defer kill(v)
+	if len(s.damaged) == 0 {
+		t.Error("nobody was told that a segment's directory is damaged")
+	}
+	s.damaged = nil
+	d.want(v, 0, fill(1, block))
+	if len(s.damaged) == 0 || len(v.Stats().Damaged) > 0 {
+		t.Errorf("told of %q, and %v can't be read", s.damaged, v.Stats().Damaged)
+	}
+}
+
+// mixed is a copiesStore that reads from its damaged copy first.
+type mixed struct {
+	*copiesStore
+	first objects.Store
+}
+
+func (m *mixed) Get(ctx context.Context, name string, off int64, p []byte) error {
+	return m.first.Get(ctx, name, off, p)
+}
+
+func (m *mixed) Tail(ctx context.Context, name string, most int64) ([]byte, error) {
+	return m.first.Tail(ctx, name, most)
+}
+
+// set changes which copies are complete.
+func (s *copiesStore) set(ids ...format.ID) {
+	s.mu.Lock()
+	s.toName = ids
+	renamed := s.renamed
+	s.mu.Unlock()
+	if renamed != nil {
+		renamed()
+	}
+}
+
+// Each head names the complete copies, also when nothing is written, and the next open tells the store.
+func TestHeadsNameCopies(t *testing.T) {
+	t.Parallel()
+	a, b, c := format.ID{0xa}, format.ID{0xb}, format.ID{0xc}
+	d := newDisk(t)
+	s := &copiesStore{Store: d.store}
+	d.edit = func(o *Options) { o.Store = s }
+	s.set(a, b)
+	v := d.open()
+	if !s.isNew || s.begun != nil {
+		t.Errorf("a new volume: %v, %v", s.begun, s.isNew)
+	}
+	d.write(v, 1, 0, 4*block)
+	s.set(b, c)
+	for begun := time.Now(); s.MustName(); time.Sleep(time.Millisecond) {
+		if time.Since(begun) > time.Minute {
+			t.Fatal("no head names the other copies")
+		}
+	}
+	kill(v)
+	v = d.open()
+	defer kill(v)
+	if s.isNew || !slices.Equal(s.begun, []format.ID{b, c}) {
+		t.Errorf("the next open: %v, %v", s.begun, s.isNew)
+	}
+	d.want(v, 0, fill(1, block))
+}
+
+// When a copy may have what nothing needs, the store is swept again.
+func TestSweepCopies(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t)
+	s := &copiesStore{Store: d.store}
+	d.edit = func(o *Options) { o.Store = s }
+	v := d.open()
+	d.write(v, 1, 0, 4*block)
+	if err := v.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	v = d.open()
+	defer kill(v)
+	old := format.Name{Volume: v.opts.ID, Kind: format.KindSegment, Number: format.Number{Number: 99, Term: format.Term{Epoch: 1, Nonce: 5}}}
+	if err := d.store.Put(t.Context(), old.String(), []byte("left")); err != nil {
+		t.Fatal(err)
+	}
+	s.sweep()
+	for begun := time.Now(); ; time.Sleep(time.Millisecond) {
+		if _, err := d.store.Tail(t.Context(), old.String(), 1); err != nil {
+			return
+		}
+		if time.Since(begun) > time.Minute {
+			t.Fatal("what a copy had too much is still there")
+		}
+	}
+}

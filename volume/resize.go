@@ -1,0 +1,71 @@
+package volume
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/layout"
+)
+
+func checkSize(size uint64) error {
+	if size == 0 || size%block != 0 || size > format.MaxSize {
+		return fmt.Errorf("volume: its size is %d bytes, must be a multiple of %d up to %d", size, block, uint64(format.MaxSize))
+	}
+	return nil
+}
+
+// Grow makes the disk larger, while it is used, too. What is new reads as zeroes.
+func (v *Volume) Grow(ctx context.Context, size uint64) error {
+	if err := checkSize(size); err != nil {
+		return err
+	}
+	if v.Size() < size {
+		if err := v.checkpointUntil(ctx, func() *layout.Merge { return v.layout.GrowMerge(size) }, (*layout.Merge).Resizes); err != nil {
+			return err
+		}
+	}
+	if now := v.Size(); now > size {
+		return fmt.Errorf("volume: it has %d bytes, and can only grow while it is used", now)
+	}
+	return nil
+}
+
+// Resize gives the disk another size. To a larger one, it grows. What lies beyond a smaller one is lost: nothing may use the disk meanwhile, and the
+// volume takes no writes afterwards: close it.
+func (v *Volume) Resize(ctx context.Context, size uint64) error {
+	now := v.Size()
+	if err := checkSize(size); err != nil {
+		return err
+	}
+	if size >= now {
+		return v.Grow(ctx, size)
+	}
+	if err := v.Discard(ctx, size, now-size); err != nil {
+		return err
+	}
+	v.mu.Lock()
+	v.closed = true
+	v.mu.Unlock()
+	if err := v.pack(ctx); err != nil {
+		return err
+	}
+	return v.checkpointUntil(ctx, func() *layout.Merge { return v.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
+}
+
+// checkpointUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
+// is to be called later.
+func (v *Volume) checkpointUntil(ctx context.Context, next func() *layout.Merge, isLast func(*layout.Merge) bool) error {
+	for last := false; !last; {
+		var m *layout.Merge
+		if err := v.await(ctx, func() bool { m = next(); return m != nil }); err != nil {
+			return err
+		}
+		last = isLast(m)
+		v.merge(m, true)
+		if err := v.await(ctx, func() bool { return !v.layout.Merging() }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+)
+
+// rot is damage of an object: one byte differs.
+type rot struct {
+	at   int64
+	told time.Time // when a gateway has learned of it; zero if none has
+}
+
+// soon is after how long a gateway takes into account what it was told, also if a request was on its way.
+const soon = 5 * time.Second
+
+// has reports whether a copy has an object that is intact.
+func (c *cluster) has(r copyRecord, name string) bool {
+	dir := c.folder(r)
+	file := filepath.Join(dir, name)
+	_, err := os.Stat(file)
+	return dir != "" && err == nil && !c.isRotten(file)
+}
+
+// isRotten reports whether a file is still damaged. It may have been stored anew, or deleted.
+func (c *cluster) isRotten(file string) bool {
+	if c.rotten[file] == nil {
+		return false
+	}
+	parts := strings.Split(file, "/")
+	n, _ := format.ParseName(strings.Join(parts[len(parts)-3:], "/"))
+	if b, err := os.ReadFile(file); err == nil {
+		if bad, err := format.Verify(b, n); bad > 0 || err != nil {
+			return true
+		}
+	}
+	delete(c.rotten, file)
+	return false
+}
+
+// damagedOf returns which objects of a copy are damaged.
+func (c *cluster) damagedOf(r copyRecord) (names []string) {
+	dir := c.folder(r) + "/"
+	for file := range c.rotten {
+		if name, ok := strings.CutPrefix(file, dir); ok && c.isRotten(file) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// flip changes a byte of a file, or changes it back.
+func flip(file string, at int64) {
+	f, err := os.OpenFile(file, os.O_RDWR, 0)
+	must(err)
+	b := make([]byte, 1)
+	_, err = f.ReadAt(b, at)
+	must(err)
+	b[0] ^= 1
+	_, err = f.WriteAt(b, at)
+	must(err)
+	must(f.Close())
+}
+
+// damage changes a byte of an object.
+func (c *cluster) damage(r copyRecord, name string) {
+	file := filepath.Join(c.folder(r), name)
+	info, err := os.Stat(file)
+	must(err)
+	c.rotten[file] = &rot{at: int64(c.n(int(info.Size())))}
+	flip(file, c.rotten[file].at)
+	c.note("copy %x has a damaged %s", r.id[1:3], name)
+}
+
+// heal takes back damage of which the gateway did not know when it decided something: it has come later, so to speak.
+func (c *cluster) heal() {
+	for file, r := range c.rotten {
+		if c.isRotten(file) && (r.told.IsZero() || time.Since(r.told) < soon) {
+			flip(file, r.at)
+			delete(c.rotten, file)
+		}
+	}
+}
+
+// scrubbed adds to an agent's answer about a copy which of its objects are damaged, as if a scrub had just found that.
+func (c *cluster) scrubbed(path string, answer *http.Response) {
+	id, ok := strings.CutSuffix(strings.TrimPrefix(path, "/v1/copies/"), "/room")
+	if !ok || answer.StatusCode != http.StatusOK {
+		return
+	}
+	var room map[string]any
+	b, err := io.ReadAll(answer.Body)
+	must(err)
+	must(json.Unmarshal(b, &room))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var all []string
+	for _, h := range c.hosts {
+		r := copyRecord{disk: h.id}
+		r.id, _ = format.ParseID(id)
+		for _, name := range c.damagedOf(r) {
+			all = append(all, name)
+			if of := c.rotten[filepath.Join(c.folder(r), name)]; of.told.IsZero() {
+				of.told = time.Now()
+			}
+		}
+	}
+	room["damaged"] = all
+	b, err = json.Marshal(room)
+	must(err)
+	answer.Body = io.NopCloser(bytes.NewReader(b))
+}

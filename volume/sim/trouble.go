@@ -1,0 +1,236 @@
+package sim
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+)
+
+// trouble has things happen to the agents, their disks and etcd, until it is stopped. After each, it checks the copies.
+func (c *cluster) trouble(stop <-chan struct{}) {
+	for {
+		select {
+		case <-stop:
+			return
+		case <-time.After(time.Duration(c.n(int(time.Second)))):
+		}
+		needed := c.needs()
+		c.mu.Lock()
+		c.obey()
+		c.happen(needed)
+		if len(c.trace) > c.checked {
+			c.check(needed)
+		}
+		c.mu.Unlock()
+	}
+}
+
+// inspect checks the copies.
+func (c *cluster) inspect() {
+	needed := c.needs()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.check(needed)
+}
+
+// calm ends all trouble.
+func (c *cluster) calm() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.away = false
+	for _, h := range c.hosts {
+		c.start(h)
+		h.draining = false
+	}
+}
+
+func (c *cluster) happen(needed map[string]bool) {
+	h := c.hosts[c.n(len(c.hosts))]
+	switch c.n(12) {
+	case 0, 1, 2:
+		c.start(h)
+	case 3:
+		c.stop(h)
+	case 4, 5:
+		c.away = false
+	case 6:
+		c.away = true
+	case 7:
+		h.draining = !h.draining && c.oneIn(2)
+	case 8, 9:
+		c.fail(h)
+	case 10:
+		if all := slices.Sorted(maps.Keys(needed)); len(all) > 0 {
+			c.rot(c.origin, all[c.n(len(all))])
+		}
+	case 11:
+		if c.oneIn(12) {
+			c.restore()
+		}
+	}
+}
+
+// fail has a host lose its disk, or what is on it, if that may happen.
+func (c *cluster) fail(h *host) {
+	if !c.mayGo(h) {
+		return
+	}
+	for _, r := range c.everywhere(c.origin) {
+		if r.disk == h.id {
+			delete(c.was, r.id)
+		}
+	}
+	if c.oneIn(3) {
+		c.note("%s is emptied", h.name)
+		c.stop(h)
+		must(os.RemoveAll(filepath.Join(h.dir, "copies")))
+		c.start(h)
+		return
+	}
+	c.replace(h)
+	c.note("%s has a new disk", h.name)
+}
+
+// disaster implements shelf.
+func (c *cluster) disaster() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.oneIn(2) {
+		for _, h := range c.hosts {
+			c.start(h)
+		}
+		for _, i := range c.perm(len(c.hosts)) {
+			c.fail(c.hosts[i])
+		}
+	}
+	if c.oneIn(2) {
+		c.restore()
+	}
+}
+
+// obey has the agents remove the copies that they have to.
+func (c *cluster) obey() {
+	for r := range c.condemned {
+		h := c.holder(r.disk)
+		if h != nil && h.serve == nil || c.away {
+			continue
+		}
+		for more := h != nil; more; {
+			var err error
+			more, err = h.disk.Remove(r.id.String())
+			must(err)
+		}
+		c.note("copy %x is removed from its disk", r.id[1:3])
+		delete(c.condemned, r)
+		delete(c.was, r.id)
+	}
+}
+
+// mayGo reports whether a host's disk may fail: each volume with a copy there has another one that is complete and works. An operator would not
+// replace it else. A second fault in the moment in which a gateway deals with a first one is more than two copies can stand.
+func (c *cluster) mayGo(h *host) bool {
+	if c.deciding.Load() > 0 {
+		return false
+	}
+	for volume := range c.sets {
+		if c.sets[volume].life != c.life {
+			return false
+		}
+		mine, other := false, false
+		for _, r := range c.of(volume).copies {
+			o := c.holder(r.disk)
+			_, isThere := c.listCopy(r, volume)
+			mine = mine || o == h
+			other = other || r.complete && isThere && o != h && o.serve != nil && len(c.damagedOf(r)) == 0
+		}
+		if mine && !other {
+			return false
+		}
+	}
+	return true
+}
+
+// rot damages an object in a copy, if another complete one has it, and nothing else is damaged.
+func (c *cluster) rot(volume format.ID, name string) {
+	s := c.of(volume)
+	if s.life != c.life || c.deciding.Load() > 0 {
+		return
+	}
+	var having []copyRecord
+	for _, r := range s.copies {
+		if len(c.damagedOf(r)) > 0 {
+			return
+		}
+		if r.complete && c.has(r, name) {
+			having = append(having, r)
+		}
+	}
+	if len(having) > 1 {
+		c.damage(having[c.n(len(having))], name)
+	}
+}
+
+// restore brings back an older etcd, since this gateway or an earlier one has opened the log.
+func (c *cluster) restore() {
+	now := c.registry
+	c.older = c.older[:max(1, len(c.older)-c.n(12))] // what came later is not restored any more
+	c.registry = c.older[len(c.older)-1].clone()
+	for volume, s := range now.sets {
+		old := c.sets[volume]
+		if old == nil {
+			old = s
+		}
+		next := *old
+		next.epoch = s.epoch
+		c.sets[volume] = &next
+	}
+	c.life++
+	c.note("etcd is restored: %s", c.describe(c.origin))
+	c.older = append(c.older, c.clone())
+}
+
+// check compares what the copies have with what the newest head needs.
+func (c *cluster) check(needed map[string]bool) {
+	if c.broken != "" || c.sets[c.origin] == nil {
+		return
+	}
+	c.checked = len(c.trace)
+	for _, r := range c.of(c.origin).copies {
+		names, isThere := c.listCopy(r, c.origin)
+		if !isThere {
+			continue
+		}
+		for name := range c.was[r.id] {
+			if !names[name] && !r.complete {
+				c.fails("copy %x is incomplete, and has lost %s", r.id[1:3], name)
+			}
+		}
+		for name := range needed {
+			if !r.complete {
+				break
+			}
+			if !names[name] {
+				c.fails("copy %x is called complete, and lacks %s", r.id[1:3], name)
+				return
+			}
+		}
+	}
+	intact := map[string]bool{}
+	for _, r := range c.everywhere(c.origin) {
+		names, _ := c.listCopy(r, c.origin)
+		for _, name := range c.damagedOf(r) {
+			delete(names, name)
+		}
+		maps.Copy(intact, names)
+	}
+	for name := range needed {
+		if !intact[name] {
+			c.fails("no copy has %s", name)
+			return
+		}
+	}
+}

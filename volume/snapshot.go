@@ -1,0 +1,225 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	logformat "github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/layout"
+)
+
+// Errors of snapshots; test with errors.Is.
+var (
+	// ErrNoSnapshot: the volume has no such snapshot, or no longer.
+	ErrNoSnapshot = errors.New("volume: no such snapshot")
+	// ErrSnapshotExists: another snapshot has the name.
+	ErrSnapshotExists = errors.New("volume: a snapshot of this name exists")
+	// ErrSnapshots: the volume can't have another snapshot; the text says why.
+	ErrSnapshots = errors.New("volume: no further snapshot is possible")
+)
+
+const (
+	// MaxSnapshots is how many snapshots a volume can have.
+	MaxSnapshots = 1024
+
+	// maxTaken is how many snapshots can be without a checkpoint, and maxChanges how many changes of snapshots. Each checkpoint includes one
+	// snapshot and all deletions.
+	maxTaken   = 8
+	maxChanges = format.MaxRecords - 8
+)
+
+// SnapshotInfo describes a snapshot.
+type SnapshotInfo struct {
+	ID   format.ID
+	Name string
+	Time time.Time // when it was taken
+	Size uint64    // of the disk, in bytes
+	// Alone is how many bytes of the store only this snapshot needs: deleting it frees them.
+	Alone uint64
+}
+
+// Snapshots returns the snapshots, the oldest first.
+func (v *Volume) Snapshots() []SnapshotInfo {
+	v.mu.Lock()
+	all := v.layout.Snapshots()
+	v.mu.Unlock()
+	out := make([]SnapshotInfo, len(all))
+	for i, s := range all {
+		out[i] = SnapshotInfo{ID: s.ID, Name: s.Name, Time: time.UnixMilli(s.Time), Size: s.Size, Alone: s.Alone * block}
+	}
+	return out
+}
+
+// TakeSnapshot keeps the disk as it is now: with all writes that were acknowledged before the call, and none that begin after it returns.
+// To repeat a call with the same ID does nothing. A name has 1 to 63 of A-Z a-z 0-9 . _ : + -, and begins with a letter or a digit.
+func (v *Volume) TakeSnapshot(ctx context.Context, id format.ID, name string) (SnapshotInfo, error) {
+	switch {
+	case !format.IsSnapshotName(name):
+		return SnapshotInfo{}, fmt.Errorf("%w: the name is %.100q, must have 1 to 63 of A-Z a-z 0-9 . _ : + -, and begin with a letter or a digit", ErrSnapshots, name)
+	case v.version != format.Version2:
+		return SnapshotInfo{}, fmt.Errorf("%w: the volume has the format of an older release, and has to be upgraded", ErrSnapshots)
+	}
+	r := background(ctx)
+	if err := v.beginChange(r, v.changing); err != nil {
+		return SnapshotInfo{}, err
+	}
+	defer func() { <-v.changing }()
+	all := v.Snapshots()
+	for _, s := range all {
+		if s.ID == id {
+			return s, nil
+		}
+	}
+	switch {
+	case slices.ContainsFunc(all, func(s SnapshotInfo) bool { return s.Name == name }):
+		return SnapshotInfo{}, fmt.Errorf("%w: %s", ErrSnapshotExists, name)
+	case len(all) >= MaxSnapshots:
+		return SnapshotInfo{}, fmt.Errorf("%w: the volume has %d, which is the maximum", ErrSnapshots, len(all))
+	}
+	s := SnapshotInfo{ID: id, Name: name, Time: time.Now().Truncate(time.Millisecond), Size: v.Size()}
+	c := &format.SnapshotChange{ID: id, Name: name, Time: s.Time.UnixMilli(), Size: s.Size}
+	err := v.changeSnapshot(r, c)
+	s.Size = c.Size
+	return s, err
+}
+
+// DeleteSnapshot deletes a snapshot. One that does not exist is deleted already.
+func (v *Volume) DeleteSnapshot(ctx context.Context, id format.ID) error {
+	r := background(ctx)
+	if err := v.beginChange(r, v.deleting); err != nil {
+		return err
+	}
+	defer func() { <-v.deleting }()
+	if _, err := v.findSnapshot(func(s *format.Snapshot) bool { return s.ID == id }); err != nil {
+		return nil
+	}
+	err := v.changeSnapshot(r, &format.SnapshotChange{ID: id, Delete: true, Time: time.Now().UnixMilli()})
+	if err == nil && v.hasHeadRoom() { // in a full store, no head would begin a checkpoint
+		v.startMerge()
+	}
+	return err
+}
+
+// findSnapshot returns the snapshot for which f is true.
+func (v *Volume) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, s := range v.layout.Snapshots() {
+		if f(&s) {
+			return s, nil
+		}
+	}
+	return format.Snapshot{}, ErrNoSnapshot
+}
+
+// beginChange waits until all earlier changes of snapshots are known, and there is room for another. The caller then gives its turn back.
+func (v *Volume) beginChange(r *request, turn chan struct{}) error {
+	select {
+	case turn <- struct{}{}:
+	case <-r.Done():
+		return context.Cause(r)
+	case <-v.ctx.Done():
+		return v.Err()
+	}
+	err := v.settleAll(r)
+	if err == nil {
+		err = v.await(r, func() bool {
+			all, taken := v.layout.Changes()
+			known := len(v.layout.Top().Snapshots) // with those that are deleted, and not yet forgotten
+			return all < maxChanges && (turn == v.deleting || taken < maxTaken && known < format.MaxSnapshots-2*maxTaken)
+		})
+	}
+	if err != nil {
+		<-turn
+	}
+	return err
+}
+
+// await returns when f is true, which is asked under the lock, again after each head.
+func (v *Volume) await(ctx context.Context, f func() bool) error {
+	for {
+		v.mu.Lock()
+		done, freed := f(), v.freed
+		v.mu.Unlock()
+		if done {
+			return nil
+		}
+		select {
+		case <-freed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-v.ctx.Done():
+			return v.Err()
+		}
+	}
+}
+
+// changeSnapshot commits a change. In a full log, a deletion may use the room that is kept for heads: it frees space, too.
+func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
+	payload, came := c.Encode(), time.Now()
+	for {
+		v.order.Lock()
+		if r.Err() != nil {
+			v.order.Unlock()
+			return context.Cause(r)
+		}
+		wait, err := v.full(logformat.RecordSize(len(payload)), came)
+		if c.Delete && !errors.Is(err, ErrClosed) && v.hasHeadRoom() {
+			wait, err = nil, nil
+		}
+		if wait == nil {
+			var t Ticket
+			if !c.Delete { // the disk may have grown since, and have writes there
+				c.Size = v.Size()
+				payload = c.Encode()
+			}
+			if err == nil {
+				t, err = v.submit(r, format.Change{Op: format.OpSnapshot}, payload, layout.Change{Snapshot: c})
+			}
+			v.order.Unlock()
+			if err = v.commit(r, t, err); err != nil {
+				wake(v.left)
+			}
+			return err
+		}
+		v.order.Unlock()
+		select {
+		case <-wait:
+		case <-r.Done():
+			return context.Cause(r)
+		case <-v.ctx.Done():
+			return v.Err()
+		}
+	}
+}
+
+// Rollback makes the disk what it was when a snapshot was taken. All snapshots stay. Nothing may use the disk meanwhile, and the volume takes no
+// writes afterwards: close it.
+func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
+	v.mu.Lock()
+	v.closed = true
+	v.mu.Unlock()
+	if err := v.pack(ctx); err != nil {
+		return err
+	}
+	var s format.Snapshot
+	isIt := func(s *format.Snapshot) bool { return s.ID == id }
+	err := v.await(ctx, func() bool {
+		return !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return isIt(&s) && s.Checkpoint.Number == 0 })
+	})
+	if err == nil {
+		s, err = v.findSnapshot(isIt)
+	}
+	if err != nil {
+		return err
+	}
+	tree, err := v.treeOf(ctx, &s)
+	if err != nil {
+		return err
+	}
+	return v.checkpointUntil(ctx, func() *layout.Merge { return v.layout.RollbackMerge(id, tree) }, (*layout.Merge).Reverts)
+}
