@@ -55,6 +55,9 @@ func (v *Volume) nameCopies() error {
 	return v.appendHead(v.ctx, &h)
 }
 
+// Lost says that the store has given up blocks of an object, so that [Stats] name it before a guest reads them.
+func (v *Volume) Lost(object string, why error) { v.noteDamage(object, why) }
+
 // otherwise has f read an object from one copy after the other, after any of them has given something damaged, until one is right. why is what was wrong.
 func (v *Volume) otherwise(name string, why error, f func(one objects.Store) error) error {
 	if v.copies == nil {

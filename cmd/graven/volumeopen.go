@@ -145,6 +145,7 @@ func (g *gateway) openVolume(ctx context.Context, metrics *volumeMetrics) error 
 		return fmt.Errorf("open volume %s: %w", g.record.Name, err)
 	}
 	g.vol = vol
+	g.opened.Store(vol)
 	g.report = control.New(g.api, who, vol.Stats, g.log)
 	g.report.Copying(g.progress)
 	metrics.copying = g.progress

@@ -57,7 +57,7 @@ func (o *origins) serve(ctx context.Context, g *gateway, who control.Gateway, id
 	key, config := g.reach.Proof()
 	c := control.NewCopies(g.api, id.String(), key)
 	c.Serve(who)
-	store, err := mirror.New(ctx, mirror.Options{Volume: id, Control: c, Logger: g.log, TLS: config, Grace: g.grace(), Rate: int(g.copyRate)})
+	store, err := mirror.New(ctx, mirror.Options{Volume: id, Control: c, Logger: g.log, TLS: config, Grace: g.grace(), Rate: int(g.copyRate), Lost: g.lost})
 	if err != nil { // it exists, and only its own gateway may do this
 		g.log.Debug("the copies of the volume from which this one was cloned are not this gateway's", "volume", id, "err", err)
 		return
@@ -79,6 +79,16 @@ func (o *origins) isSettled() bool {
 		}
 	}
 	return o.looked
+}
+
+// uncopied returns how many bytes their copies lack.
+func (o *origins) uncopied() (n int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, s := range o.stores {
+		n += s.Progress().Bytes
+	}
+	return n
 }
 
 func (o *origins) stop() {

@@ -62,7 +62,7 @@ func (g *gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later 
 		}
 		return move.Place{ID: id, Store: store}, err
 	}
-	o := mirror.Options{Logger: g.log, Grace: g.grace(), Rate: int(g.copyRate)}
+	o := mirror.Options{Logger: g.log, Grace: g.grace(), Rate: int(g.copyRate), Lost: g.lost}
 	if g.recovery != nil {
 		o.GiveUp = g.recovery.giveUpCopies(g)
 	}
@@ -74,6 +74,13 @@ func (g *gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later 
 		c.Serve(g.who)
 	}
 	return move.Place{ID: id, Store: store, Kept: true}, nil
+}
+
+// lost raises the alarm for an object of which the copies have given up blocks.
+func (g *gateway) lost(object string, why error) {
+	if vol := g.opened.Load(); vol != nil {
+		vol.Lost(object, why)
+	}
 }
 
 // own returns the volume's copies on the daemons' disks, or nil if it is elsewhere.

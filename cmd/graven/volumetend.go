@@ -16,7 +16,11 @@ const (
 	// tendGrace is for how long a copy may be away that a volume without a gateway has: the control plane has waited long enough before it asks.
 	tendGrace = 10 * time.Second
 	tendPoll  = time.Second
+	// tendStall is after how long without progress an agent turns to other volumes.
+	tendStall = 5 * time.Minute
 )
+
+var errStalled = errors.New("nothing was copied for 5 minutes")
 
 // tend makes the copies of a volume complete that no gateway serves. A gateway takes the volume over at once.
 func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger) error {
@@ -29,12 +33,21 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 		app: a, log: log, brief: true, tending: name,
 		serveFlags: serveFlags{socket: filepath.Join(dir, "s"), replaceAfter: tendGrace, way: way{via: string(verbs.TCP)}},
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(tendStall, func() { cancel(errStalled) })
+	defer stalled.Stop()
 	return g.with(ctx, volumeID, func(net.Listener, *volumeMetrics) error {
+		stopReports := runAside(ctx, g.report.Run)
 		isSettled := func() bool {
 			own := g.own()
 			return own == nil || own.Settled() && g.origins.isSettled()
 		}
-		for ok := true; ok && !isSettled(); {
+		for ok, last := true, int64(0); ok && !isSettled(); {
+			if left := g.progress().Bytes + g.origins.uncopied(); left != last {
+				last = left
+				stalled.Reset(tendStall)
+			}
 			select {
 			case <-time.After(tendPoll):
 			case <-g.vol.Done(): // a gateway has the volume
@@ -43,6 +56,7 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 				ok = false
 			}
 		}
+		stopReports()
 		return errors.Join(g.close(context.WithoutCancel(ctx)), context.Cause(ctx))
 	})
 }

@@ -1,9 +1,12 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
@@ -27,7 +30,11 @@ func (s *Store) Each(text string) (all []objects.Store) {
 		all = append(all, &single{s, m})
 	}
 	if own && s.isUnsure() {
-		all = append(all, &unknown{s})
+		all = append(all, &unknown{s, s.awaitOwn})
+	}
+	if !own {
+		asked := listed(sources)
+		all = append(all, &unknown{s, func(ctx context.Context) error { return cmp.Or(s.confirm(ctx, n, asked), objects.ErrNotExist) }})
 	}
 	return all
 }
@@ -39,21 +46,52 @@ func (s *Store) isUnsure() bool {
 	return s.begun && len(s.set.Complete()) == 0
 }
 
-// unknown stands for the copies that a restored record lacks. A read waits for them.
-type unknown struct{ objects.Store }
-
-func (u *unknown) wait() error {
-	if own, _ := u.Store.(*Store); own.isUnsure() {
+// awaitOwn answers for the copies that a restored record lacks.
+func (s *Store) awaitOwn(context.Context) error {
+	if s.isUnsure() {
 		return errors.New("etcd was restored to an earlier state, and the volume's copies are not all known yet")
 	}
 	return objects.ErrLeft
 }
 
+// listed returns copies with whether they are complete.
+func listed(some []*member) map[*member]bool {
+	all := map[*member]bool{}
+	for _, m := range some {
+		all[m] = m.is().Complete
+	}
+	return all
+}
+
+// confirm returns nil if the copies that were asked for an object of an origin are still those on record. Another gateway changes them without telling this one,
+// so until then no answer of theirs is final. If they have changed, the error is [objects.ErrLeft].
+func (s *Store) confirm(ctx context.Context, n format.Name, asked map[*member]bool) error {
+	if err := s.lookNow(ctx); err != nil {
+		return err
+	}
+	now, _ := s.sources(n)
+	switch {
+	case !maps.Equal(listed(now), asked):
+		return objects.ErrLeft
+	case !slices.Contains(slices.Collect(maps.Values(asked)), true):
+		return fmt.Errorf("no copy of volume %v is known to be complete", n.Volume)
+	}
+	return nil
+}
+
+// unknown stands for the copies that this gateway may not know of. Its reads only fail.
+type unknown struct {
+	objects.Store
+	answer func(context.Context) error
+}
+
 // Get implements [objects.Store].
-func (u *unknown) Get(context.Context, string, int64, []byte) error { return u.wait() }
+func (u *unknown) Get(ctx context.Context, _ string, _ int64, _ []byte) error { return u.answer(ctx) }
 
 // Tail implements [objects.Store].
-func (u *unknown) Tail(context.Context, string, int64) ([]byte, error) { return nil, u.wait() }
+func (u *unknown) Tail(ctx context.Context, _ string, _ int64) ([]byte, error) {
+	return nil, u.answer(ctx)
+}
 
 // isMember reports whether the copy is still used.
 func (s *single) isMember() bool {
@@ -137,8 +175,8 @@ func (s *Store) inspect(ctx context.Context, n format.Name) {
 		if err != nil {
 			continue
 		}
-		if bad, err := format.Verify(b, n); bad > 0 || err != nil {
-			s.log.Warn("an object is damaged in a copy of the volume, and is stored there anew", "copy", m.id, "daemon", m.is().Daemon, "object", n, "blocks", bad)
+		if !format.IsAsBuilt(b, n) {
+			s.log.Warn("an object is damaged in a copy of the volume, and is stored there anew", "copy", m.id, "daemon", m.is().Daemon, "object", n)
 			s.mu.Lock()
 			s.set.Damaged(m.id, n)
 			s.mu.Unlock()

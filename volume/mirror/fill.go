@@ -26,6 +26,7 @@ type progress struct {
 	bytes int64 // left
 	since time.Time
 	done  int64
+	err   error // of the last attempt
 }
 
 // Progress says what is being copied to a copy that lacks it.
@@ -42,7 +43,7 @@ func (s *Store) Progress() Progress {
 	if s.set.Lacks(s.filling.copy) == 0 { // it has everything, or was removed
 		return Progress{}
 	}
-	p := Progress{Bytes: s.filling.bytes}
+	p := Progress{Bytes: s.filling.bytes, Err: s.filling.err}
 	if took := time.Since(s.filling.since); s.filling.done > 0 && p.Bytes > 0 {
 		p.Left = time.Duration(float64(took) * float64(p.Bytes) / float64(s.filling.done))
 	}
@@ -118,7 +119,10 @@ func (s *Store) fill(ctx context.Context, m *member) error {
 		s.mu.Lock()
 		missing := s.set.Missing(m.id)
 		copied += len(missing)
-		s.filling = progress{copy: m.id, since: time.Now()}
+		if s.filling.copy != m.id || len(missing) == 0 {
+			s.filling.err = nil
+		}
+		s.filling = progress{copy: m.id, since: time.Now(), err: s.filling.err}
 		for _, n := range missing {
 			s.filling.bytes += sizes[n]
 		}
@@ -126,7 +130,11 @@ func (s *Store) fill(ctx context.Context, m *member) error {
 		if len(missing) == 0 {
 			break
 		}
-		if err := s.copyAll(ctx, m, missing, sizes, limit); err != nil {
+		err := s.copyAll(ctx, m, missing, sizes, limit)
+		s.mu.Lock()
+		s.filling.err = err
+		s.mu.Unlock()
+		if err != nil {
 			return err
 		}
 	}
@@ -224,61 +232,18 @@ func (s *Store) copyAll(ctx context.Context, m *member, missing []format.Name, s
 	return first
 }
 
-// errDeleted means that an object is no longer needed.
-var errDeleted = errors.New("the object was deleted")
-
-// copyOne copies an object that is intact in some other copy.
+// copyOne gives a copy an object that it lacks, and returns its size.
 func (s *Store) copyOne(ctx context.Context, m *member, n format.Name, limit *rate.Limiter) (int64, error) {
-	var damaged [][]byte
-	var errs []error
-	lacking, deleted := map[format.ID]bool{}, false
-	s.mu.Lock()
-	lack := s.set.Lack(m.id, n)
-	s.mu.Unlock()
-	others, _ := s.sources(n)
-	for _, o := range others {
-		var b []byte
-		err := s.readFrom(ctx, o, false, func(ctx context.Context, from objects.Store) (err error) {
-			b, err = from.Tail(ctx, n.String(), copies.MaxObject)
-			return err
-		})
-		if errors.Is(err, objects.ErrNotExist) {
-			lacking[o.id] = true
-			deleted = deleted || o != m && s.hasDeleted(ctx, o, n)
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("copy %v: %w", o.id, err))
-			continue
-		}
-		if bad, err := format.Verify(b, n); bad > 0 || err != nil {
-			damaged = append(damaged, b)
-			continue
-		}
-		return int64(len(b)), s.putTo(ctx, m, n, b, limit)
+	b, err := s.fetch(ctx, m, n)
+	if err == nil {
+		err = s.putTo(ctx, m, n, b, limit)
 	}
-	s.mu.Lock()
-	if deleted = deleted || s.set.IsAbsent(lacking); deleted {
-		s.set.Needless(m.id, n, lack)
+	if err == nil || errors.Is(err, errDeleted) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.hopeless, n)
 	}
-	s.mu.Unlock()
-	if deleted {
-		return 0, errDeleted
-	}
-	if b := mend(damaged, n); b != nil {
-		return int64(len(b)), s.putTo(ctx, m, n, b, limit)
-	}
-	return 0, errors.Join(append(errs, errors.New("it is damaged in all copies"))...)
-}
-
-// hasDeleted reports whether an object was deleted in a copy that lacks nothing. Its daemon has to say so: a folder looks like that, too, when somebody has emptied it.
-func (s *Store) hasDeleted(ctx context.Context, m *member, n format.Name) bool {
-	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error {
-		_, err := c.Tail(ctx, n.String(), 1)
-		return err
-	})
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return errors.Is(err, objects.ErrNotExist) && s.members[m.id] == m && m.is().Complete && s.set.Lack(m.id, n) == 0
+	return int64(len(b)), err
 }
 
 func (s *Store) putTo(ctx context.Context, m *member, n format.Name, b []byte, limit *rate.Limiter) error {

@@ -83,7 +83,11 @@ func (s *Store) read(ctx context.Context, text string, quick bool, f func(contex
 	if len(all) == 0 {
 		return fmt.Errorf("no copy of volume %v is known", n.Volume)
 	}
-	lack, complete := map[format.ID]bool{}, false
+	lack := map[format.ID]bool{}
+	var asked map[*member]bool
+	if !own {
+		asked = listed(all)
+	}
 	var damaged, away error
 	for i, m := range all {
 		err := s.readFrom(ctx, m, quick && i+1 < len(all), f)
@@ -93,31 +97,34 @@ func (s *Store) read(ctx context.Context, text string, quick bool, f func(contex
 		case ctx.Err() != nil:
 			return err
 		case errors.Is(err, objects.ErrNotExist):
-			lack[m.id], complete = true, complete || m.is().Complete
+			lack[m.id] = true
 		case errors.Is(err, objects.ErrShort), errors.Is(err, objects.ErrUnreadable), errors.Is(err, objects.ErrRefused):
 			damaged = err
 		default:
 			away = fmt.Errorf("copy %v: %w", m.id, err)
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case away != nil:
+	if away != nil {
 		return away
+	}
+	s.mu.Lock()
+	known := !own || damaged != nil || s.set.IsAbsent(lack)
+	s.mu.Unlock()
+	switch {
+	case !known, !own && s.confirm(ctx, n, asked) != nil:
+		return fmt.Errorf("object %s: the list of copies may have changed, or none of them is known to be complete", text)
 	case damaged != nil:
 		return damaged
-	case !complete, own && !s.set.IsAbsent(lack):
-		return fmt.Errorf("object %s: the list of copies has changed, or none of them is known to be complete", text)
 	}
 	return fmt.Errorf("object %s: %w in any copy", text, objects.ErrNotExist)
 }
 
-// readFrom reads from one copy, in its folder if that is on this host. A quick read does not wait for long, since there are others to ask.
+// readFrom reads from one copy, in its folder if that is on this host. A quick read does not wait for long, since there are others to ask. Only the daemon can
+// say that an object is absent: a folder looks like that, too, when its disk was emptied.
 func (s *Store) readFrom(ctx context.Context, m *member, quick bool, f func(context.Context, objects.Store) error) error {
 	if folder := m.folder.Load(); folder != nil && !folder.hangs() {
 		err := f(ctx, folder)
-		if err == nil || errors.Is(err, objects.ErrNotExist) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) {
+		if err == nil || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) {
 			return err
 		}
 		if quick && errors.Is(err, errHangs) { // its daemon has the same disk

@@ -34,6 +34,10 @@ type Options struct {
 	// GiveUp is for a recovery. If no complete copy can be read, it is called with all copies that can't, and returns nil if the volume shall go on without them:
 	// what only they have is lost.
 	GiveUp func(ctx context.Context, lost []Copy) error
+	// LostAfter is for how long blocks have to be damaged in all copies before they are given up; a minute if zero. Lost is told about their object then, and must
+	// return at once.
+	LostAfter time.Duration
+	Lost      func(object string, why error)
 	// Every is how often the control plane and the copies are asked how they are; 5 s if zero.
 	Every time.Duration
 }
@@ -62,9 +66,10 @@ type Store struct {
 	origins  []*member
 	begun    bool // a gateway uses the store
 	tending  bool
-	named    []format.ID          // by the newest head
-	suspects map[format.Name]bool // objects to be checked in all copies
-	noDisk   time.Time            // when no other disk had room; zero if one has
+	named    []format.ID               // by the newest head
+	suspects map[format.Name]bool      // objects to be checked in all copies
+	hopeless map[format.Name]time.Time // objects with blocks that are damaged in all copies, and since when
+	noDisk   time.Time                 // when no other disk had room; zero if one has
 	filling  progress
 }
 
@@ -76,10 +81,13 @@ func New(ctx context.Context, o Options) (*Store, error) {
 	for _, d := range []struct {
 		value *time.Duration
 		usual time.Duration
-	}{{&o.Patience, 10 * time.Second}, {&o.Grace, 10 * time.Minute}, {&o.Every, 5 * time.Second}} {
+	}{{&o.Patience, 10 * time.Second}, {&o.Grace, 10 * time.Minute}, {&o.LostAfter, time.Minute}, {&o.Every, 5 * time.Second}} {
 		if *d.value == 0 {
 			*d.value = d.usual
 		}
+	}
+	if o.Lost == nil {
+		o.Lost = func(string, error) {}
 	}
 	if o.Rate == 0 {
 		o.Rate = 100e6
@@ -88,7 +96,11 @@ func New(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the volume's copies: %w", err)
 	}
-	s := &Store{opts: o, log: o.Logger, prefix: o.Volume.String() + "/", wake: make(chan struct{}, 1), changing: make(chan struct{}, 1), members: map[format.ID]*member{}, suspects: map[format.Name]bool{}, set: copyset.New(state.record()), renamed: func() {}, sweep: func() {}}
+	s := &Store{
+		opts: o, log: o.Logger, prefix: o.Volume.String() + "/", set: copyset.New(state.record()),
+		wake: make(chan struct{}, 1), changing: make(chan struct{}, 1), renamed: func() {}, sweep: func() {},
+		members: map[format.ID]*member{}, suspects: map[format.Name]bool{}, hopeless: map[format.Name]time.Time{},
+	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.learn(state)
 	return s, nil

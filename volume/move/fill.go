@@ -211,22 +211,17 @@ func (s *Store) copyAll(ctx context.Context, from *place, f *filling, lacks []fo
 	return errors.Join(first, context.Cause(ctx))
 }
 
-// copyOne copies an object, intact if any copy of it is. One that is damaged everywhere is copied as it is: its other blocks are good.
+// copyOne copies an object, with each block that is intact in some copy.
 func (s *Store) copyOne(ctx context.Context, from, to *place, n format.Name, limit *rate.Limiter) (int64, error) {
 	b, err := from.Store.Tail(ctx, n.String(), maxObject)
 	if errors.Is(err, objects.ErrNotExist) { // it was deleted meanwhile
 		return 0, nil
 	}
+	if err == nil && !format.IsAsBuilt(b, n) {
+		b, err = from.mend(ctx, n, b)
+	}
 	if err != nil {
 		return 0, err
-	}
-	if !isIntact(b, n) && from.copies != nil {
-		for _, one := range from.copies.Each(n.String()) {
-			if other, err := one.Tail(ctx, n.String(), maxObject); err == nil && isIntact(other, n) {
-				b = other
-				break
-			}
-		}
 	}
 	if err := limit.WaitN(ctx, len(b)); err != nil {
 		return 0, err
@@ -234,9 +229,28 @@ func (s *Store) copyOne(ctx context.Context, from, to *place, n format.Name, lim
 	return int64(len(b)), to.Store.Put(ctx, n.String(), b)
 }
 
-func isIntact(b []byte, n format.Name) bool {
-	bad, err := format.Verify(b, n)
-	return bad == 0 && err == nil
+// mend returns the best that can be made of a damaged object. It needs an answer of each copy that may be better: the place is emptied after the move.
+func (p *place) mend(ctx context.Context, n format.Name, b []byte) ([]byte, error) {
+	damaged := [][]byte{b}
+	var away error
+	if p.copies != nil {
+		p.copies.Suspect(n.String())
+		for _, one := range p.copies.Each(n.String()) {
+			if other, err := one.Tail(ctx, n.String(), maxObject); err == nil {
+				damaged = append(damaged, other)
+			} else if !errors.Is(err, objects.ErrNotExist) {
+				away = err
+			}
+		}
+	}
+	mended, lost := format.Mend(damaged, n)
+	switch {
+	case away != nil && (mended == nil || lost > 0):
+		return nil, fmt.Errorf("it is damaged, and a copy that may have it intact can't be read: %w", away)
+	case mended == nil: // the map still leads to its blocks
+		return b, nil
+	}
+	return mended, nil
 }
 
 // Progress says how a move goes.

@@ -136,10 +136,10 @@ func (m *mirrored) Tail(ctx context.Context, name string, most int64) ([]byte, e
 	return b, m.wire.checkAbsent(name, err)
 }
 
-// checkAbsent looks whether an object that a gateway was told is absent is so. It returns err.
-func (c *cluster) checkAbsent(name string, err error) error {
-	if errors.Is(err, objects.ErrNotExist) && c.needs()[name] && c.content(name) != "" {
-		c.breaks("object %s is called absent, and a copy has it: %v", name, err)
+// checkAbsent looks whether an object that a gateway was told is absent is so. It returns err. A fenced gateway may know only copies that were replaced since.
+func (w *wire) checkAbsent(name string, err error) error {
+	if errors.Is(err, objects.ErrNotExist) && !w.isFenced() && w.needs()[name] && w.content(name) != "" {
+		w.breaks("object %s is called absent, and a copy has it: %v", name, err)
 	}
 	return err
 }

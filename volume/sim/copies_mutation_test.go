@@ -18,7 +18,7 @@ func copiesMutations() []mutate.Mutation {
 		one("only complete copies delete", "mirror/put.go", "if !s.begun || slices.Contains(s.set.Complete(), id) {", "if id == m.id {"),
 		one("a PUT makes no complete copy", "mirror/put.go", "		if !complete {\n", "		if true {\n"),
 		one("what an earlier disk has got does not count", "mirror/fill.go", "err == nil && s.members[m.id] != m", "false"),
-		one("a copy that can't be asked may have an object", "mirror/get.go", "case away != nil:", "case false:"),
+		one("a copy that can't be asked may have an object", "mirror/get.go", "if away != nil {", "if away != nil && false {"),
 		// of package volume
 		one("heads name the complete copies", "move/move.go", "append([]format.ID{p.ID}, p.copies.ToName()...)", "[]format.ID{p.ID}"),
 		one("what is damaged in one copy is read from another", "replicas.go", "range v.copies.Each(name) {", "range v.copies.Each(name)[:0] {"),

@@ -42,6 +42,14 @@ func (w *wire) isDead() bool {
 	return w.dead
 }
 
+// isFenced reports whether the volume has another gateway by now, or was deleted.
+func (w *wire) isFenced() bool {
+	w.cluster.mu.Lock()
+	defer w.cluster.mu.Unlock()
+	s := w.sets[w.volume]
+	return s == nil || s.epoch != w.epoch
+}
+
 // isCut reports whether the gateway can't reach a host, though others can. That begins at times, and ends.
 func (w *wire) isCut(host string) bool {
 	w.mu.Lock()

@@ -396,6 +396,7 @@ func (w *world) read(v *volume.Volume, off, n uint64) {
 		return
 	}
 	switch err := v.Read(context.Background(), p, off); {
+	case errors.Is(err, volume.ErrDamaged) && w.spread && !w.current(v): // it may know only copies that were replaced since
 	case errors.Is(err, volume.ErrDamaged):
 		w.ledger.fail("a block is damaged: %v", err)
 	case err == nil && w.current(v):
