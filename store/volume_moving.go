@@ -59,7 +59,7 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 		if !slices.Equal(v.rec.Stores, made) {
 			return nil, nil
 		}
-		return s.giveUpStores(ctx, v, before, v.rec.Former)
+		return s.giveUpStores(ctx, v, before)
 	})
 	return errors.Join(err, undone)
 }
@@ -86,7 +86,7 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 		case !v.rec.isMoving():
 			return nil, nil
 		}
-		change, err := s.giveUpStores(ctx, v, []VolumeStore{there}, v.rec.Former)
+		change, err := s.giveUpStores(ctx, v, []VolumeStore{there})
 		if err != nil {
 			return nil, err
 		}
@@ -197,14 +197,8 @@ func (l *logRecord) copySet() copySetRecord {
 }
 
 // giveUpStores returns the change that leaves a volume some of its stores, and adds the others to the former ones. The daemons remove copies that it has no longer.
-func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []VolumeStore, former []FormerStore) (*storeChange, error) {
-	change := &storeChange{stores: left, former: slices.Clone(former)}
-	for _, st := range v.rec.Stores {
-		if st.URL != ClusterStore && !slices.Contains(left, st) { // copies there have IDs of their own
-			change.former = append(change.former, FormerStore{VolumeStore: st})
-		}
-	}
-	change.former = change.former[max(0, len(change.former)-maxFormer):]
+func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
+	change := v.rec.leave(left)
 	if next := (volumeRecord{Stores: left}); !v.rec.onDisks() || next.onDisks() {
 		return change, nil
 	}
@@ -213,23 +207,62 @@ func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []Volum
 	return change, err
 }
 
-// findStore returns what else changes when the record gets the store in which the volume was before etcd was restored. The volume's gateway adopts the copies on
-// the cluster's own disks that its log names.
-func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
-	change, err := s.giveUpStores(ctx, v, []VolumeStore{to}, v.rec.Former)
-	if err != nil || to.URL != ClusterStore {
-		return change, err
+// leave returns the change of the record alone. A store that the volume has is no former one: a gateway would empty it.
+func (v *volumeRecord) leave(left []VolumeStore) *storeChange {
+	former := slices.Clone(v.Former)
+	for _, st := range v.Stores {
+		if st.URL != ClusterStore { // copies there have IDs of their own
+			former = append(former, FormerStore{VolumeStore: st})
+		}
 	}
+	former = slices.DeleteFunc(former, func(f FormerStore) bool {
+		return slices.ContainsFunc(left, func(st VolumeStore) bool { return st.StoreID == f.StoreID })
+	})
+	return &storeChange{stores: left, former: former[max(0, len(former)-maxFormer):]}
+}
+
+// findStore returns what else changes when the record gets the store in which the volume was before etcd was restored. The operator may be wrong, so nothing is
+// removed: a former store only by a gateway that has opened the volume in the new one, and copies on the cluster's own disks stay as unlisted ones. The volume's
+// gateway adopts those that its log names.
+func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
+	change := v.rec.leave([]VolumeStore{to})
 	ident, err := s.identityIn(ctx, l.asOf)
 	if err != nil {
 		return nil, err
 	}
 	es, _, err := s.read(ctx, prefixCopies+v.id)
-	if err != nil || es[0].exists() {
-		return change, err
+	if err != nil {
+		return nil, err
 	}
-	set := l.rec.copySet().in(ident.life)
-	set.Number = 1
-	change.cmps, change.ops = append(change.cmps, es[0].unchanged()), append(change.ops, put(es[0].key, set))
+	rec, err := decodeIf[copySetRecord](es[0])
+	if err != nil {
+		return nil, err
+	}
+	change.cmps = append(change.cmps, es[0].unchanged())
+	switch set := rec.in(ident.life); {
+	case to.URL != ClusterStore && set.complete() > 0:
+		return nil, invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: `graven volume move` copies it to %s", ClusterStore, v.rec.Name, clip(to.URL))
+	case to.URL != ClusterStore && es[0].exists():
+		change.ops = append(change.ops, clientv3.OpDelete(es[0].key))
+	case to.URL != ClusterStore, es[0].exists():
+	case !s.view.hasCopyOf(v.id):
+		return nil, invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: `graven volume move` copies it there", ClusterStore, v.rec.Name)
+	default:
+		set = l.rec.copySet().in(ident.life)
+		set.Number = 1
+		change.ops = append(change.ops, put(es[0].key, set))
+	}
 	return change, nil
+}
+
+// hasCopyOf says whether a daemon has reported a copy of the volume.
+func (v *View) hasCopyOf(volumeID string) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for _, row := range v.t.disks {
+		if slices.ContainsFunc(row.rec.Copies, func(c StoredCopy) bool { return c.VolumeID == volumeID }) {
+			return true
+		}
+	}
+	return false
 }

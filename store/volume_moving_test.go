@@ -131,12 +131,42 @@ func TestVolumeFoundElsewhere(t *testing.T) {
 	if now, former := storesOf(t, v); !slices.Equal(now, []VolumeStore{to}) || !slices.Equal(former, []FormerStore{{first, false}}) {
 		t.Errorf("it is in %v, and was in %v", now, former)
 	}
+	if err := s.MoveVolumeStore(ctx, v.VolumeID, first, 0); err != nil { // the operator was wrong
+		t.Fatal(err)
+	}
+	if _, former := storesOf(t, v); !slices.Equal(former, []FormerStore{{to, false}}) {
+		t.Errorf("it is in %v again, and a gateway would empty %v", first, former)
+	}
 	disks := VolumeStore{StoreID: v.VolumeID, URL: ClusterStore}
+	if err := s.MoveVolumeStore(ctx, v.VolumeID, disks, 0); !errors.Is(err, ErrInvalid) {
+		t.Errorf("to disks that have nothing of it: %v", err)
+	}
+	found(t, s, v, withDisks(t, s, 1)[0])
 	if err := s.MoveVolumeStore(ctx, v.VolumeID, disks, 0); err != nil {
 		t.Fatal(err)
 	}
 	if set, _ := recordOf[copySetRecord](t, prefixCopies+v.VolumeID); set == nil || len(set.Copies) > 0 {
 		t.Errorf("its copies are %+v, which only its log knows", set)
+	}
+}
+
+// An operator who names another store for a volume on the daemons' disks does not make the daemons remove it.
+func TestSetStoreRemovesNoCopy(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	ds := withDisks(t, s, 2)
+	v, _ := diskVolume(t, s, ds...)
+	if err := s.MoveVolumeStore(t.Context(), v.VolumeID, elsewhere(), 0); !errors.Is(err, ErrInvalid) {
+		t.Errorf("while it has complete copies: %v", err)
+	}
+	setBack(t, "other", s)
+	if err := s.MoveVolumeStore(t.Context(), v.VolumeID, elsewhere(), 0); err != nil {
+		t.Errorf("after a restore: %v", err)
+	}
+	for _, c := range v.Copies {
+		if left, _ := recordIn[unneededRecord](t, s, unneededKey(c.DaemonID, c.CopyID)); left != nil {
+			t.Errorf("daemon %s has to remove its copy", c.DaemonID)
+		}
 	}
 }
 
