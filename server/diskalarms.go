@@ -66,6 +66,9 @@ func copyText(c *store.VolumeCopy) string {
 	case store.CopyDown:
 		return c.DaemonID + " is down"
 	case store.CopyFailed:
+		if c.Away == 0 {
+			return "the disk of " + c.DaemonID + " no longer has its copy"
+		}
 		return "the disk of " + c.DaemonID + " has failed"
 	case store.CopyLost:
 		return "the copy on " + c.DaemonID + " is lost"

@@ -19,6 +19,9 @@ func (s *Store) endDisk(ctx context.Context, daemonID string, lost bool, rev int
 	case lost && len(on.last) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"no other complete copy of %s can be read now; start this daemon again, or one with another copy, or mount the disk on another host and let an agent there have it (`graven store release`); or delete the volumes first", named(on.last))}
+	case lost && len(on.damaged) > 0:
+		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
+			"the other complete copy of %s has damaged objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if it is lost for good, write to the volume, so that its copy here no longer counts as complete", named(on.damaged))}
 	case lost && len(on.unknown) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; or delete the volumes first", named(on.unknown))}
@@ -34,6 +37,7 @@ func (s *Store) endDisk(ctx context.Context, daemonID string, lost bool, rev int
 type diskVolumes struct {
 	all     []string
 	last    []string // no other complete copy can be read
+	damaged []string // the other complete copy has damaged objects
 	unknown []string // no copy is known to be complete, and there may be objects
 	seen    int64    // the view's revision
 }
@@ -50,13 +54,15 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 	for id := range v.t.onDisk[row.rec.DiskID] {
 		name, set := v.t.titleOfVolume(id), v.t.sets[id].in(v.t.life)
 		on.all = append(on.all, name)
-		here, others, atHand := false, 0, false
+		here, others, damaged, atHand := false, 0, false, false
 		for i := range set.Copies {
 			c := &set.Copies[i]
 			state, _ := v.t.copyState(c)
 			switch {
 			case c.DiskID == row.rec.DiskID:
 				here = c.Complete
+			case c.Complete && (state == CopyOK || state == CopyDraining) && v.t.isDamaged(c):
+				damaged = true
 			case c.Complete && (state == CopyOK || state == CopyDraining): // one that is away may be lost, too
 				others++
 			}
@@ -67,11 +73,13 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 		case set.complete() == 0 && v.t.retired[id] != nil && atHand: // no log names its copies: those that are left are compared without this one
 		case set.complete() == 0 && v.t.mayHaveObjects(id):
 			on.unknown = append(on.unknown, name)
+		case here && damaged:
+			on.damaged = append(on.damaged, name)
 		case here || len(set.Copies) == 1:
 			on.last = append(on.last, name)
 		}
 	}
-	for _, names := range [][]string{on.all, on.last, on.unknown} {
+	for _, names := range [][]string{on.all, on.last, on.damaged, on.unknown} {
 		slices.Sort(names)
 	}
 	return on

@@ -64,7 +64,7 @@ func (t *tables) set(e entry, now time.Time) error {
 	case tableStores:
 		return load(e, func(rec *diskRecord) { t.setDisk(id, rec, e.mod) })
 	case tableCopies:
-		return load(e, func(rec *copySetRecord) { t.setCopies(id, rec) })
+		return load(e, func(rec *copySetRecord) { t.setCopies(id, rec, e.mod) })
 	case tableUnneeded:
 		t.setUnneeded(id, e.mod)
 	case tableOperators:

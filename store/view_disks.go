@@ -63,10 +63,12 @@ func (t *tables) removeDisk(daemonID string) {
 	t.refresh(daemonID)
 }
 
-func (t *tables) setCopies(volumeID string, rec *copySetRecord) {
+func (t *tables) setCopies(volumeID string, rec *copySetRecord, mod int64) {
 	t.removeCopies(volumeID)
 	t.sets[volumeID] = rec
-	for _, c := range rec.Copies {
+	for i := range rec.Copies {
+		c := &rec.Copies[i]
+		c.mod = mod
 		if t.onDisk[c.DiskID] == nil {
 			t.onDisk[c.DiskID] = make(map[string]bool)
 		}

@@ -67,6 +67,8 @@ type copyRecord struct {
 	DaemonID string `json:"daemon_id"`
 	DiskID   string `json:"disk_id"`
 	Complete bool   `json:"complete,omitempty"`
+
+	mod int64 // the revision of its set; 0 outside of the view
 }
 
 // in returns the set as it counts in this cluster generation.
@@ -114,12 +116,23 @@ func (t *tables) copyState(c *copyRecord) (CopyState, string) {
 		return CopyLost, c.DaemonID
 	case d.live == nil:
 		return CopyDown, holder
-	case !t.offers(holder) || row.rec.Error != "":
+	case !t.offers(holder) || row.rec.Error != "", c.isMissing(row):
 		return CopyFailed, holder
 	case d.rec.Draining:
 		return CopyDraining, holder
 	}
 	return CopyOK, holder
+}
+
+// isMissing says whether a disk has reported since the copy was complete, and without it.
+func (c *copyRecord) isMissing(row *diskRow) bool {
+	return c.Complete && c.mod > 0 && row.mod > c.mod && row.copies[c.CopyID] == nil
+}
+
+// isDamaged says whether the copy's daemon has reported damaged objects.
+func (t *tables) isDamaged(c *copyRecord) bool {
+	row := t.disks[t.diskOwners[c.DiskID]]
+	return row != nil && row.copies[c.CopyID] != nil && row.copies[c.CopyID].Damaged > 0
 }
 
 // shownCopies returns the public form of a volume's copies. set may be newer than the view's.

@@ -74,7 +74,7 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	if gateway {
 		err = errors.Join(s.mayWrite(ctx, l, l.rec.recovering()), l.checkWriter(r.Writer))
 	} else {
-		err = l.mayOwn(ctx)
+		err = s.mayWrite(ctx, l, true) // a daemon that tends the volume asks before it opens the log
 	}
 	if err != nil {
 		return nil, err

@@ -252,7 +252,7 @@ func TestDeleteDaemonWhileTheOtherCopyIsAway(t *testing.T) {
 	if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); !errors.Is(err, ErrLastCopies) || !strings.Contains(err.Error(), "no other complete copy of volume "+v.Name) {
 		t.Errorf("both are away: %v", err)
 	}
-	ds[1].Incarnation = daemonOf(t, s, ds[1].DaemonID).Incarnation
+	ds[1].Incarnation, ds[1].Copies = daemonOf(t, s, ds[1].DaemonID).Incarnation, []StoredCopy{{CopyID: v.Copies[1].CopyID, VolumeID: v.VolumeID}}
 	report(t, s, ds[1])
 	if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); err != nil {
 		t.Errorf("the other one is back: %v", err)
@@ -413,6 +413,7 @@ func TestCopyEvents(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer sub.Close()
+	ds[0].Copies = []StoredCopy{{CopyID: v.Copies[0].CopyID, VolumeID: v.VolumeID}}
 	broken := ds[0]
 	broken.Error = "input/output error"
 	for _, change := range []struct {

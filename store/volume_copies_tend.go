@@ -22,7 +22,7 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 			continue
 		}
 		set := t.sets[id].in(t.life)
-		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0, after) || t.originNeedsGateway(id, after)) {
+		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}
@@ -31,7 +31,7 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 }
 
 // originNeedsGateway says the same about a deleted volume from which this one was cloned, if no other clone is to look after that one.
-func (t *tables) originNeedsGateway(id string, after time.Duration) bool {
+func (t *tables) originNeedsGateway(id string) bool {
 	for seen := map[string]bool{id: true}; ; {
 		o := t.originOf(id)
 		if o == nil || seen[o.VolumeID] {
@@ -40,7 +40,7 @@ func (t *tables) originNeedsGateway(id string, after time.Duration) bool {
 		seen[o.VolumeID] = true
 		left, rec := t.retired[o.VolumeID], t.sets[o.VolumeID]
 		if left != nil && rec != nil && len(left.Clones) > 0 && slices.Min(left.Clones) == id {
-			if set := rec.in(t.life); t.needsGateway(&set, false, after) {
+			if set := rec.in(t.life); t.needsGateway(&set, false) {
 				return true
 			}
 		}
@@ -68,17 +68,19 @@ func (t *tables) tender(set *copySetRecord) string {
 
 // needsGateway says whether a gateway could bring the volume closer to having two complete copies that can be used. One that was never
 // opened has no objects, so its copies lack nothing.
-func (t *tables) needsGateway(set *copySetRecord, neverOpened bool, after time.Duration) bool {
+func (t *tables) needsGateway(set *copySetRecord, neverOpened bool) bool {
 	good, wanted := 0, false
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
 		switch {
+		case state == CopyOK && t.isDamaged(c), state == CopyFailed && t.failingFor(daemonID) == 0: // its disk works, and has lost something
+			return true
 		case state == CopyOK && (c.Complete || neverOpened):
 			good++
 		case state == CopyOK:
 			return true
-		case state == CopyDraining, state == CopyLost, t.failingFor(daemonID) >= after:
+		case state == CopyDraining, state == CopyLost, t.isOverdue(daemonID):
 			wanted = true
 		}
 	}
@@ -90,4 +92,10 @@ func (t *tables) needsGateway(set *copySetRecord, neverOpened bool, after time.D
 	}
 	_, err := t.place(set, 1, wishes{})
 	return err == nil
+}
+
+// isOverdue says whether the copies on a disk that can't be used are to be replaced. The limits for the replicas of logs apply.
+func (t *tables) isOverdue(daemonID string) bool {
+	limits := t.planner.Limits
+	return !t.planner.Paused && t.liveness.Brake(limits.planner(0)) == "" && t.failingFor(daemonID) >= time.Duration(limits.GraceSeconds)*time.Second
 }
