@@ -314,3 +314,12 @@ func TestStoreDiskHangs(t *testing.T) {
 		t.Errorf("after its answer: %v", err)
 	}
 }
+
+// The package's settings name a store disk in the service's state directory, also for an agent whose own folder is elsewhere.
+func TestStoreDiskInStateDirectory(t *testing.T) {
+	state := t.TempDir()
+	t.Setenv("STATE_DIRECTORY", state)
+	if !CreatesStore(t.TempDir(), filepath.Join(state, "store")) || CreatesStore(t.TempDir(), filepath.Join(t.TempDir(), "store")) {
+		t.Error("it is not created there, or also elsewhere")
+	}
+}

@@ -7,12 +7,16 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/gravenio/graven/volume/copies"
 )
 
 // DefaultStorePort is the port of StoreListen, unless Listen has port 0.
 const DefaultStorePort = "7073"
+
+// examineTime is how long the agent's start waits for the store disk.
+const examineTime = 5 * time.Second
 
 // storeDefaults completes the options of the store disk, if there is one.
 func (o *Options) storeDefaults() {
@@ -50,18 +54,25 @@ func (o *Options) validateStore() error {
 	return nil
 }
 
-// CreatesStore reports whether an agent in the folder dir creates the store disk at its first start: only a missing folder in its own.
-// Elsewhere, a missing folder may be on a file system that is not mounted; so may be an empty one.
+// CreatesStore reports whether an agent in the folder dir creates the store disk at its first start: only a missing folder in its own, or in
+// the one that systemd has made for its service. Elsewhere, a missing or empty folder may be on a file system that is not mounted.
 func CreatesStore(dir, storeDir string) bool {
 	storeDir = absolute(storeDir)
 	_, err := os.Stat(storeDir)
-	return errors.Is(err, fs.ErrNotExist) && dir != "" && filepath.Dir(storeDir) == absolute(dir)
+	in := filepath.Dir(storeDir)
+	return errors.Is(err, fs.ErrNotExist) && (dir != "" && in == absolute(dir) || in == os.Getenv("STATE_DIRECTORY"))
 }
 
 // examineStore returns an error if the options name no disk, or one that is too small. If the daemon has used a disk there before, its file
 // system may just not be mounted: that stops no agent. So does no disk that can't be used for another reason.
 func examineStore(dir string, o *copies.Options) error {
-	err := copies.Examine(dir, *o)
+	examined := make(chan error, 1)
+	go func(o copies.Options) { examined <- copies.Examine(dir, o) }(*o)
+	var err error
+	select {
+	case err = <-examined:
+	case <-time.After(examineTime): // the disk hangs, which is reported later
+	}
 	switch {
 	case errors.Is(err, copies.ErrSize):
 		return bad("StoreSize", "%v", err)

@@ -105,7 +105,11 @@ func (d *storeDisk) copies(disk *copies.Disk) []openapi.StoredCopy {
 	if disk != nil {
 		for _, c := range disk.Copies() {
 			if !c.Removing { // that goes on by itself
-				all = append(all, openapi.StoredCopy{CopyID: c.ID, VolumeID: c.Volume, Bytes: int64(c.Bytes), Damaged: int32(len(c.Damaged))})
+				one := openapi.StoredCopy{CopyID: c.ID, VolumeID: c.Volume, Bytes: int64(c.Bytes), Damaged: int32(len(c.Damaged))}
+				if c.Err != nil { // it must not count as intact
+					one.Damaged = 1
+				}
+				all = append(all, one)
 			}
 		}
 	}

@@ -130,7 +130,11 @@ func (d *Disk) open(o *Options) error {
 	}
 	d.marker.Daemon = o.Daemon
 	d.marker.Opens++
-	if err := save(d.root, markerName, &d.marker); err != nil {
+	err := save(d.root, markerName, &d.marker)
+	if errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) { // it has to be opened, so that space can be freed
+		err = overwrite(d.root, markerName, &d.marker)
+	}
+	if err != nil {
 		return fmt.Errorf("write to the disk %s: %w; %s", d.dir, err, remedy(err))
 	}
 	return d.loadCopies()

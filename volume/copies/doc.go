@@ -44,7 +44,7 @@
 //	PUT    /v1/copies/COPY/OBJECT      needs a Content-Length; Expect: 100-continue saves sending what is refused
 //	POST   /v1/copies/COPY/OBJECT      builds a segment from the agent's replica of the volume's log; the body is a [format.Recipe]
 //	DELETE /v1/copies/COPY/OBJECT      a success also if there is none
-//	GET    /v1/copies/COPY?prefix=&after=   {"objects":[{"name":…,"size":…}],"more":true}: up to 4096, in the order of names
+//	GET    /v1/copies/COPY?prefix=     text with a line for each object, in the order of names: its size and its name
 //	PUT    /v1/copies/COPY?volume=VOLUME    creates the copy, unless it exists
 //	GET    /v1/copies/COPY/room        {"free":…,"size":…,"damaged":[…]}: bytes of the disk, and names of the copy's damaged objects
 //

@@ -53,12 +53,18 @@ func (d *Disk) loadCopy(id string, removing bool) (*volumeCopy, error) {
 	}
 	var r record
 	c.err = load(d.root, path.Join(c.dir(), recordName), &r)
+	if errors.Is(c.err, errChecksum) { // all that it had can be found out again
+		if r = (record{Volume: d.volumeIn(c)}); r.Volume != "" {
+			c.err, c.changed = nil, true
+		}
+	}
 	volume, ok := format.ParseID(r.Volume)
 	if c.err == nil && !ok {
 		c.err = fmt.Errorf("%w: it has %.40q in place of the volume's ID", errSealed, r.Volume)
 	}
 	if c.err != nil {
-		c.err = fmt.Errorf("copy %s can't be used: %w; remove it, so that the volume's gateway fills another", id, c.err)
+		c.err = fmt.Errorf("copy %s can't be used: %w; the volume's gateway fills another", id, c.err)
+		c.volume, _ = format.ParseID(d.volumeIn(c))
 		return c, nil
 	}
 	c.volume, c.grants, c.scrub, c.damaged = volume, r.Grants, r.Scrub, map[string]struct{}{}
@@ -78,6 +84,17 @@ func (d *Disk) loadCopy(id string, removing bool) (*volumeCopy, error) {
 		return nil, fmt.Errorf("read copy %s on the disk %s: %w", id, d.dir, err)
 	}
 	return c, nil
+}
+
+// volumeIn returns the ID of the volume whose objects a copy has, or "".
+func (d *Disk) volumeIn(c *volumeCopy) string {
+	folders, _ := fs.ReadDir(d.root.FS(), c.dir()) // then it is not known
+	for _, f := range folders {
+		if _, ok := format.ParseID(f.Name()); ok && f.IsDir() {
+			return f.Name()
+		}
+	}
+	return ""
 }
 
 // errStop ends a visit of objects without an error.

@@ -24,6 +24,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // errSealed: a file of the disk's own is damaged, or of a newer release.
 var errSealed = errors.New("the file is damaged")
 
+// errChecksum is an errSealed of a file that no release has written so.
+var errChecksum = fmt.Errorf("%w", errSealed)
+
 // seal returns a value as JSON, with its version before it and its checksum behind it, one a line.
 func seal(v any) ([]byte, error) {
 	b, err := json.Marshal(v)
@@ -38,11 +41,11 @@ func seal(v any) ([]byte, error) {
 func unseal(b []byte, v any) error {
 	const sum = 9 // bytes
 	if len(b) < sum {
-		return fmt.Errorf("%w: it has only %d bytes", errSealed, len(b))
+		return fmt.Errorf("%w: it has only %d bytes", errChecksum, len(b))
 	}
 	text, end := b[:len(b)-sum], b[len(b)-sum:]
 	if want := fmt.Sprintf("%08x\n", crc32.Checksum(text, castagnoli)); string(end) != want {
-		return fmt.Errorf("%w: its checksum is wrong", errSealed)
+		return fmt.Errorf("%w: its checksum is wrong", errChecksum)
 	}
 	head, text, _ := bytes.Cut(text, []byte("\n"))
 	if string(head) != fmt.Sprintf("graven %d", version) {
@@ -91,6 +94,20 @@ func save(root *os.Root, name string, v any) error {
 		return errors.Join(err, ignore(root.Remove(name+beingMade), fs.ErrNotExist))
 	}
 	return syncFolder(root, path.Dir(name))
+}
+
+// overwrite is save for a full file system. It takes no more space, and is atomic for a file that fits into a sector and does not get shorter.
+func overwrite(root *os.Root, name string, v any) error {
+	b, err := seal(v)
+	if err != nil {
+		return err
+	}
+	f, err := root.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(b)
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 func syncFolder(root *os.Root, name string) error {
