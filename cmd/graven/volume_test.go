@@ -319,6 +319,11 @@ func TestVolumeFollowsItsStore(t *testing.T) {
 	if out := must(t, "volume", "show", "v1", "--api", c.api); !strings.Contains(out, moved) {
 		t.Errorf("the volume is not shown there: %s", out)
 	}
+	again := filepath.Join(t.TempDir(), "again")
+	if err := os.Rename(moved, again); err != nil {
+		t.Fatal(err)
+	}
+	must(t, "volume", "move", "v1", "--store", again, "--api", c.api) // the same store, so it only records the place
 	g := start(t, nil, "volume", "serve", "v1", "--api", c.api, "--socket", socket)
 	g.await(t, "is ready at")
 	if out := must(t, "events", "ls", "--kind", "volume-store-moved", "--api", c.api); !strings.Contains(out, "v1") {

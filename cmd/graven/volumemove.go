@@ -36,8 +36,8 @@ opened for this; a gateway that starts meanwhile takes over and goes on.
 To call a move off, move the volume back. A clone, or a volume that has clones,
 can't be moved: they share objects.
 
-If the store itself has moved, with all volumes in it, ` + "`graven volume set`" + `
-records its new place.`,
+If the store itself has moved there, with all volumes in it, the command only
+records its new place, as ` + "`graven volume set`" + ` does.`,
 		Example: `  graven volume move v1 --store cluster://  # to the daemons' disks
   graven volume move v1 --store s3://volumes?endpoint=https://s3.example.com
   graven volume move v1 --store /mnt/nfs/volumes`,
@@ -70,17 +70,7 @@ records its new place.`,
 		if to.URL == clusterStore { // if etcd is restored to a state from before, the volume can be found again
 			to.StoreID = v.VolumeID
 		}
-		if slices.ContainsFunc(v.FormerStores, func(f openapi.FormerStore) bool { return f.StoreID == to.StoreID }) {
-			if to, err = storeWithin(ctx, to.URL, v.Name); err != nil {
-				return err
-			}
-			note(a.err, "The volume was in that store before. It gets a place of its own there: %s.", to.URL)
-		}
-		if _, err := checked(api.MoveVolumeWithResponse(ctx, v.VolumeID, to)); err != nil {
-			return explainMove(&v, err)
-		}
-		m := volumeMove{a, fl, api, v.Name, to.URL}
-		if err := m.wait(ctx, v.VolumeID); err != nil {
+		if to, err = a.move(ctx, api, &v, to, fl); err != nil {
 			return err
 		}
 		return a.showValue(map[string]any{"volume": v.Name, "store": to}, func(t *table) {
@@ -89,6 +79,28 @@ records its new place.`,
 		})
 	}
 	return cmd
+}
+
+// move moves a volume, and returns where it is then.
+func (a *app) move(ctx context.Context, api *openapi.ClientWithResponses, v *openapi.Volume, to openapi.VolumeStore, fl serveFlags) (_ openapi.VolumeStore, err error) {
+	if len(v.Stores) == 1 && v.Stores[0].StoreID == to.StoreID && v.Stores[0].URL != to.URL {
+		note(a.err, "That is the volume's present store, at another place: nothing is copied.")
+		return to, a.moveStore(ctx, api, v, to.URL)
+	}
+	if slices.ContainsFunc(v.FormerStores, func(f openapi.FormerStore) bool { return f.StoreID == to.StoreID }) {
+		if to, err = storeWithin(ctx, to.URL, v.Name); err != nil {
+			return to, err
+		}
+		note(a.err, "The volume was in that store before. It gets a place of its own there: %s.", to.URL)
+	}
+	if _, err := checked(api.MoveVolumeWithResponse(ctx, v.VolumeID, to)); err != nil {
+		return to, explainMove(v, err)
+	}
+	m := volumeMove{app: a, fl: fl, api: api, name: v.Name, target: to.URL}
+	if v.State == openapi.VolumeServed {
+		m.earlier = v.FormerStores
+	}
+	return to, m.wait(ctx, v.VolumeID)
 }
 
 // storeWithin makes a store in another one, for a volume that was there before and can't return.
@@ -125,6 +137,7 @@ type volumeMove struct {
 	fl           serveFlags
 	api          *openapi.ClientWithResponses
 	name, target string
+	earlier      []openapi.FormerStore // that are not waited for: a gateway may empty them only at its next start
 }
 
 // wait returns when the volume is in its new store alone. It opens the volume itself while no gateway does.
@@ -135,7 +148,7 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 		if err == nil && len(v.Stores) == 1 && v.Stores[0].URL != m.target {
 			return errors.Join(line.ended(nil), fmt.Errorf("the move of volume %s was called off: it is in %s", m.name, v.Stores[0].URL))
 		}
-		left := slices.IndexFunc(v.FormerStores, func(f openapi.FormerStore) bool { return !f.Emptied })
+		left := slices.IndexFunc(v.FormerStores, func(f openapi.FormerStore) bool { return !f.Emptied && !slices.Contains(m.earlier, f) })
 		switch {
 		case err != nil:
 		case len(v.Stores) == 1 && left < 0:
