@@ -172,8 +172,12 @@ func (s *Set) Complete() (all []format.ID) {
 }
 
 // ToName returns the copies that the next head has to name: they lack nothing to which it leads. After a restore of etcd, there can be more than a head
-// can name. Those that the newest one names stay then.
+// can name. Those that the newest one names stay then. Until the record has complete copies again, they are those that this gateway knows: the record may lack them.
 func (s *Set) ToName() (all []format.ID) {
+	if len(s.Complete()) == 0 && len(s.known) > 0 {
+		all = s.Believed(nil)
+		return all[:min(len(all), Most)]
+	}
 	var others []format.ID
 	for _, id := range s.IDs() {
 		if m := s.copies[id]; m.Complete || m.compared && len(m.lacks) == 0 {

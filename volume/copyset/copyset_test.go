@@ -66,3 +66,13 @@ func TestNothingIsAbsentWhileNoCopyIsComplete(t *testing.T) {
 		t.Error("an object is absent if all copies say so")
 	}
 }
+
+// A head that is committed while the restored record lacks the copies still names them: the next gateway has nothing else to find them by.
+func TestHeadAfterARestore(t *testing.T) {
+	t.Parallel()
+	s := New(Record{Number: 5, Copies: []Copy{{format.ID{3}, true}, {format.ID{4}, true}}})
+	s.Learn(Record{Number: 1, Copies: []Copy{{ID: format.ID{1}}, {ID: format.ID{2}}}})
+	if got := s.ToName(); !slices.Equal(got, []format.ID{{3}, {4}}) {
+		t.Errorf("the head names %v", got)
+	}
+}

@@ -19,6 +19,7 @@ func (s *Store) tend() {
 	defer every.Stop()
 	filled := make(chan struct{}, 1)
 	busy, turns := false, 0 // a copy is being filled
+	s.refresh()
 	for {
 		select {
 		case <-s.wake:
@@ -94,15 +95,8 @@ func (s *Store) refresh() {
 			continue
 		}
 		seen := m.isSeen()
-		damaged, err := m.check(ctx)
+		err := s.check(ctx, m)
 		m.look()
-		s.mu.Lock()
-		for _, text := range damaged {
-			if n, ok := format.ParseName(text); ok && n.Volume == s.opts.Volume {
-				s.set.Damaged(m.id, n)
-			}
-		}
-		s.mu.Unlock()
 		if isGone(err) && (seen || m.is().Complete) { // else it may be created just now
 			s.gone(m)
 			if m.is().Complete {
@@ -110,6 +104,19 @@ func (s *Store) refresh() {
 			}
 		}
 	}
+}
+
+// check asks a copy how it is, and notes its damaged objects.
+func (s *Store) check(ctx context.Context, m *member) error {
+	damaged, err := m.check(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, text := range damaged {
+		if n, ok := format.ParseName(text); ok && n.Volume == s.opts.Volume {
+			s.set.Damaged(m.id, n)
+		}
+	}
+	return err
 }
 
 // gone forgets what a copy had that is no longer on its disk. What still goes on with the old one does not count.
@@ -148,11 +155,11 @@ func (s *Store) hasAnother(id format.ID) bool {
 func (s *Store) adjust() {
 	s.name()
 	for range copyset.Most {
-		what, changed := "", false
+		what, changed, mayRemove := "", false, s.mayRemove()
 		err := s.change(s.ctx, func() (c Change, wanted bool) {
 			what, c, wanted = s.next()
-			changed = wanted
-			return c, wanted
+			changed = wanted && (mayRemove || len(c.Remove) == 0)
+			return c, changed
 		})
 		if err != nil && !errors.Is(err, ErrChanged) && s.ctx.Err() == nil {
 			s.log.Info("the list of copies is not changed; trying again", "change", what, "err", err)
@@ -165,6 +172,24 @@ func (s *Store) adjust() {
 			s.sweep()
 		}
 	}
+}
+
+// mayRemove reports whether a copy can go, after it has asked the complete ones that stay: they may have damage of which only their daemons know.
+func (s *Store) mayRemove() bool {
+	s.mu.Lock()
+	id, some := s.needless()
+	s.mu.Unlock()
+	if !some {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, s.opts.Patience)
+	defer cancel()
+	for _, m := range s.all() {
+		if m.id != id && m.is().Complete && m.silence() == 0 && s.check(ctx, m) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // next returns the next change of the set. The lock is held.

@@ -161,7 +161,7 @@ func (c *cluster) fails(text string, args ...any) {
 	}
 }
 
-// told is how many of the last events a story has.
+// told is how many of the last events a story has. Of earlier ones, it leaves out the requests.
 const told = 300
 
 // story implements shelf.
@@ -172,7 +172,9 @@ func (c *cluster) story() string {
 	if i := slices.IndexFunc(all, func(l string) bool { return strings.HasSuffix(l, "violated") }); i >= 0 {
 		all = all[:i]
 	}
-	return "\n" + strings.Join(all[max(0, len(all)-told):], "\n")
+	last := max(0, len(all)-told)
+	earlier := slices.DeleteFunc(slices.Clone(all[:last]), func(l string) bool { return strings.Contains(l, " at ") })
+	return "\n" + strings.Join(append(earlier, all[last:]...), "\n")
 }
 
 // note adds to the trace. The lock is held.

@@ -23,7 +23,7 @@
 // # What it assumes
 //
 // The log keeps its promises: replog/sim checks these. A disk fails only while another complete copy of all that it has works, and
-// not in the moment in which a gateway has another copy called incomplete.
+// not in the moment in which a gateway has another copy called incomplete. When etcd is restored, each object is intact in some complete copy.
 //
 // # Concurrency
 //

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,6 +87,21 @@ func (c *cluster) heal() {
 		if c.isRotten(file) && (r.told.IsZero() || time.Since(r.told) < soon) {
 			flip(file, r.at)
 			delete(c.rotten, file)
+		}
+	}
+}
+
+// healLast takes back damage of objects that no complete copy has intact. No head names the incomplete copy that has, so a restored etcd may not know it.
+func (c *cluster) healLast() {
+	copies := c.of(c.origin).copies
+	for _, r := range copies {
+		for _, name := range c.damagedOf(r) {
+			if !slices.ContainsFunc(copies, func(o copyRecord) bool { return o.complete && c.has(o, name) }) {
+				file := filepath.Join(c.folder(r), name)
+				flip(file, c.rotten[file].at)
+				delete(c.rotten, file)
+				c.note("copy %x has %s intact again", r.id[1:3], name)
+			}
 		}
 	}
 }

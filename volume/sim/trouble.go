@@ -176,6 +176,7 @@ func (c *cluster) rot(volume format.ID, name string) {
 
 // restore brings back an older etcd, since this gateway or an earlier one has opened the log.
 func (c *cluster) restore() {
+	c.healLast()
 	now := c.registry
 	c.older = c.older[:max(1, len(c.older)-c.n(12))] // what came later is not restored any more
 	c.registry = c.older[len(c.older)-1].clone()
