@@ -67,7 +67,7 @@ func buildRelease(t *testing.T, release, program string) {
 	source, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar.gz")
 	run("../..", "git", "archive", "--format=tar.gz", "-1", "-o", archive, release)
 	unpackSparse(t, archive, source)
-	run(source, "go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./cmd/graven") // -trimpath, so that Go's cache has it the next time
+	run(source, "go", "build", "-buildvcs=false", "-o", program, "./cmd/graven") // with -trimpath, all libraries would be compiled again
 }
 
 // TestRollingUpgrade replaces the servers, agents, writers and the gateway of the last release by today's, one at a time and in any order,

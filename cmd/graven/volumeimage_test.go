@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -19,19 +20,23 @@ import (
 // memoryDisk is a disk in memory, which counts what is written.
 type memoryDisk struct {
 	mu      sync.Mutex
-	b       []byte
+	b       []byte // its beginning, where it may be written
+	size    uint64
 	written int
 }
 
 func (d *memoryDisk) Size() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return uint64(len(d.b))
+	return d.size
 }
 
 func (d *memoryDisk) Write(_ context.Context, p []byte, off uint64) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if off+uint64(len(p)) > d.size {
+		return errors.New("beyond the end of the disk")
+	}
 	d.written += copy(d.b[off:off+uint64(len(p))], p)
 	return nil
 }
@@ -39,7 +44,7 @@ func (d *memoryDisk) Write(_ context.Context, p []byte, off uint64) error {
 func (d *memoryDisk) Resize(_ context.Context, size uint64) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.b = append(d.b, make([]byte, size-uint64(len(d.b)))...)
+	d.size = size
 	return nil
 }
 
@@ -66,7 +71,7 @@ func TestCopyRaw(t *testing.T) {
 		}
 	}
 	for name, from := range map[string]io.Reader{"a sparse file": sparse, "a pipe": struct{ io.Reader }{bytes.NewReader(want)}} {
-		disk, copied := &memoryDisk{b: make([]byte, 4096)}, atomic.Uint64{}
+		disk, copied := &memoryDisk{b: make([]byte, 6<<20), size: 4096}, atomic.Uint64{}
 		n, err := copyRaw(context.Background(), disk, from, &copied)
 		if err != nil || n != uint64(len(want)) || copied.Load() != n || !bytes.Equal(disk.b[:n], want) || !isZero(disk.b[n:]) {
 			t.Errorf("%s: %d bytes, %v", name, n, err)
@@ -90,7 +95,7 @@ func TestCopyDevice(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = im.close() }()
-	to, copied := &memoryDisk{b: make([]byte, 4<<20)}, atomic.Uint64{}
+	to, copied := &memoryDisk{b: make([]byte, 4<<20), size: 4 << 20}, atomic.Uint64{}
 	if n, err := copyRaw(t.Context(), to, im.in, &copied); err != nil || n != 4<<20 || im.size != 4<<20 || !bytes.Equal(to.b, want) {
 		t.Errorf("%d bytes of %+v, %v", n, im, err)
 	}
