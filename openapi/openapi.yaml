@@ -4026,6 +4026,11 @@ components:
         volume:
           type: boolean
           description: Set by the gateway of a volume; others can't open the volume's log, except to recover it.
+        clone:
+          type: boolean
+          description: |
+            Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
+            of an older release would serve an empty disk.
         recovering:
           type: boolean
           description: Set by an agent that recovers the log without a client; a client's open takes precedence.

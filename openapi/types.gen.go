@@ -1809,6 +1809,10 @@ type OpenLogRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
+	// Clone Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
+	// of an older release would serve an empty disk.
+	Clone bool `json:"clone,omitempty,omitzero"`
+
 	// LeaseTTLSeconds Requested lease, in seconds. The server refuses one that is too short for it (`ttl-too-short`).
 	//
 	// Example: 10

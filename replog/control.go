@@ -69,6 +69,8 @@ type OpenRequest struct {
 	TakeoverFrom string
 	// Volume must be set for the log of a block volume, which only the volume's gateway opens.
 	Volume bool
+	// Clone must be set, too, if that volume is a clone: it says that the gateway knows this.
+	Clone bool
 
 	// Recovering opens the log only to recover it. Another writer may take it over at any time,
 	// without Takeover.

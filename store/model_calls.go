@@ -132,6 +132,8 @@ type OpenLogRequest struct {
 	TakeoverFrom string `json:"takeover_from,omitempty"`
 	// Volume is set by a volume's gateway. Others can't open the volume's log, except to recover it.
 	Volume bool `json:"volume,omitempty"`
+	// Clone is set by a gateway that knows that its volume is a clone. Others can't open the log of one.
+	Clone bool `json:"clone,omitempty"`
 	// Recovering is set by an agent that opens the log to recover it. A client can open the log
 	// meanwhile without Takeover.
 	Recovering bool `json:"recovering"`

@@ -27,7 +27,7 @@ func makeVolume(t *testing.T, s *Store) *Volume {
 	return v
 }
 
-func asGateway(r *OpenLogRequest) { r.Volume = true }
+func asGateway(r *OpenLogRequest) { r.Volume, r.Clone = true, true }
 
 func TestVolume(t *testing.T) {
 	t.Parallel()

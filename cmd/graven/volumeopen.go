@@ -27,7 +27,7 @@ func (g *gateway) openLog(ctx context.Context) error {
 		}
 	}
 	log := g.record.Log.Name
-	r := replog.OpenRequest{Log: log, Volume: true, Takeover: g.takeover, TakeoverFrom: g.lock.predecessor(g.record.VolumeID)}
+	r := replog.OpenRequest{Log: log, Volume: true, Clone: g.record.ClonedFrom != nil, Takeover: g.takeover, TakeoverFrom: g.lock.predecessor(g.record.VolumeID)}
 	o := replog.Options{ReplaceAfter: g.replaceAfter, Log: g.log}
 	if o.ReplaceAfter <= 0 {
 		o.ReplaceAfter = -1

@@ -65,12 +65,13 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		host = "unknown"
 	}
 	key := uuid.NewString()
-	res, err := c.api.OpenLogWithResponse(ctx, r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
 		LeaseTTLSeconds: openapi.LeaseTTL(c.ttl / time.Second),
 		MinEpoch:        int64(r.MinEpoch),
 		Takeover:        r.Takeover,
 		TakeoverFrom:    r.TakeoverFrom,
 		Volume:          r.Volume,
+		Clone:           r.Clone,
 		Recovering:      r.Recovering || r.Reading,
 		ClientKey:       c.key,
 		Writer:          openapi.WriterInfo{Host: host, PID: int32(os.Getpid()), Name: c.name},

@@ -17,6 +17,8 @@ const (
 	entryMerged  = 1 << 15
 	entryVersion = 1 << 14 // the object is of version 2
 
+	flagShares = 1 // see Checkpoint.Shares
+
 	// PageRefs is the number of references in a page of the map.
 	PageRefs = BlockSize / 8
 )
@@ -54,7 +56,7 @@ func (p *Page) Decode(b []byte) error {
 //	52   u32  snapshots; zero in version 1
 //	56   u64  the highest number of an object of kind p or m; zero in version 1
 //	64   in version 2 only: epoch and nonce of the last segment, u64 each, u64 blocks of the disk that hold data if the objects don't say it,
-//	     and 8 bytes of zeroes
+//	     and u64 flags: 1 if it names objects of other volumes
 //	     the references, u64 each
 //	     the objects: u64 reference of the first block, u64 number in its name, u32 author, u16 blocks,
 //	     u16 blocks alive. In version 2, bit 14 of blocks is set for an object of version 2, and bit 15 for one of kind m
@@ -73,6 +75,9 @@ type Checkpoint struct {
 	Authors     []Author
 	Snapshots   []Snapshot // in the order of At
 	Used        uint64     // blocks of the disk that hold data; 0 if the table says so, which it does without snapshots and clones
+	// Shares says that some objects are those of other volumes, from which this one was cloned. The release before would delete them as its own, and
+	// refuses such a checkpoint.
+	Shares bool
 }
 
 // Author is a writer of objects: a volume in a term.
@@ -141,7 +146,7 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 		b = le.AppendUint64(b, c.LastTerm.Epoch)
 		b = le.AppendUint64(b, c.LastTerm.Nonce)
 		b = le.AppendUint64(b, c.Used)
-		b = le.AppendUint64(b, 0)
+		b = le.AppendUint64(b, c.flags())
 	}
 	for _, r := range c.Pages {
 		b = le.AppendUint64(b, uint64(r))
@@ -163,6 +168,13 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 	}
 	t.Version, t.Blocks, t.Extents, t.Content = c.Version, 0, 0, uint64(len(b))
 	return appendTrailer(b, &t, crc32c.Checksum(b))
+}
+
+func (c *Checkpoint) flags() uint64 {
+	if c.Shares {
+		return flagShares
+	}
+	return 0
 }
 
 func decodeObject(b []byte, version uint32) Object {
@@ -206,7 +218,8 @@ func DecodeCheckpoint(b []byte, want Name) (*Checkpoint, error) {
 			return bad("header")
 		}
 		c.LastTerm = Term{le.Uint64(b[64:]), le.Uint64(b[72:])}
-		c.Used, newer = le.Uint64(b[80:]), le.Uint64(b[88:]) != 0
+		flags := le.Uint64(b[88:])
+		c.Used, c.Shares, newer = le.Uint64(b[80:]), flags&flagShares != 0, flags&^flagShares != 0
 	}
 	if newer {
 		return nil, fmt.Errorf("%w: checkpoint %s", ErrVersion, want)

@@ -28,7 +28,7 @@ type summary struct {
 
 // usedBlocks returns how many blocks of the disk hold data.
 func usedBlocks(top *format.Checkpoint) (n uint64) {
-	if len(top.Snapshots) > 0 || top.Used > 0 {
+	if len(top.Snapshots) > 0 || top.Shares || top.Used > 0 {
 		return top.Used
 	}
 	for i := range top.Objects {
@@ -374,7 +374,8 @@ func (m *Merge) Finish() {
 		}
 		o.Author = n
 	}
-	if len(m.Top.Snapshots) > 0 || slices.ContainsFunc(m.Top.Authors, func(a format.Author) bool { return a.Volume != m.o.Volume }) {
+	m.Top.Shares = slices.ContainsFunc(m.Top.Authors, func(a format.Author) bool { return a.Volume != m.o.Volume })
+	if len(m.Top.Snapshots) > 0 || m.Top.Shares {
 		m.Top.Used = m.used
 	}
 	m.sum = summarize(m.Top, &m.o, m.version, m.spared)
