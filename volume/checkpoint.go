@@ -45,8 +45,9 @@ func (v *Volume) merge(next *layout.Merge, rests bool) {
 // merger makes a checkpoint: it reads the pages of the map that change, and stores the new ones. Then it merges objects that hold little.
 type merger struct {
 	*layout.Merge
-	v     *Volume
-	rests bool // the guest does
+	v      *Volume
+	rests  bool      // the guest does
+	moving time.Time // since when it moves blocks; zero before
 
 	name    format.Name // of the object of pages that is being made
 	builder *format.Builder
@@ -64,7 +65,7 @@ func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	if err == nil {
 		err = m.forgetDeleted(ctx)
 	}
-	if err == nil && !m.IsAwaited() {
+	if err == nil {
 		err = m.collect(ctx)
 	}
 	if err != nil {

@@ -24,9 +24,13 @@ const (
 // since the last checkpoint, and at their pace, so that the guest keeps most of the store's rate.
 func (m *merger) collect(ctx context.Context) error {
 	pace, budget := m.v.collectPace(m)
+	defer func() { m.leave(budget, int(pace.Limit())) }()
 	for goOn := true; goOn; {
 		groups := m.Sparse(budget)
 		if len(groups) == 0 {
+			return nil
+		}
+		if m.PutOff = m.PutOff || m.IsAwaited(); m.putsOff() {
 			return nil
 		}
 		for goOn && len(groups) > 0 {
@@ -45,7 +49,7 @@ func (m *merger) collect(ctx context.Context) error {
 
 // collectSome merges some groups. It returns how many blocks it has moved, and whether there is time and room for more.
 func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *rate.Limiter) (moved int, goOn bool, err error) {
-	if err := m.readDirectories(ctx, groups); err != nil {
+	if err := m.readDirectories(ctx, groups); err != nil || m.putsOff() {
 		return 0, false, err
 	}
 	tree, err := m.tree(ctx, groups[0].Tree)
@@ -63,9 +67,15 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 	}
 	for i := range groups {
 		g := &groups[i]
+		if m.putsOff() {
+			return moved, false, nil
+		}
 		if !g.Movable() {
 			m.Spare(g)
 			continue
+		}
+		if m.moving.IsZero() {
+			m.moving = time.Now()
 		}
 		if err := pace.WaitN(ctx, len(g.Living)*block); err != nil {
 			return moved, false, err
@@ -99,7 +109,8 @@ func (v *Volume) collectPace(m *merger) (*rate.Limiter, int) {
 	budget := int(float64(bytes) * restTurn.Seconds() / block)
 	if !m.rests {
 		budget = m.NewBlocks()
-		bytes = max(bytes, 2*budget*block/int(max(1, time.Since(v.merged).Seconds())))
+		bytes = max(bytes, v.backlog.rate, 2*budget*block/int(max(1, time.Since(v.merged).Seconds())))
+		budget += v.backlog.blocks
 	}
 	v.merged = time.Now()
 	return rate.NewLimiter(rate.Limit(bytes), max(bytes, format.MaxBlocks*block)), budget
@@ -111,6 +122,9 @@ func (m *merger) readDirectories(ctx context.Context, groups []layout.Group) err
 	g.SetLimit(gets)
 	for i := range groups {
 		for j := range groups[i].Victims {
+			if m.putsOff() {
+				return g.Wait()
+			}
 			victim := &groups[i].Victims[j]
 			g.Go(func() error {
 				one, cancel := context.WithTimeout(gctx, giveUp)

@@ -60,6 +60,9 @@ func (v *Volume) commitHead() (bool, error) {
 	before := v.layout.Head().Checkpoint
 	v.mu.Unlock()
 	if !some {
+		if v.hasHeadRoom() {
+			v.startMerge()
+		}
 		return false, v.nameCopies()
 	}
 	if err := v.appendHead(v.ctx, &h); err != nil {

@@ -56,6 +56,7 @@ func (v *Volume) Resize(ctx context.Context, size uint64) error {
 // checkpointUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
 // is to be called later.
 func (v *Volume) checkpointUntil(ctx context.Context, next func() *layout.Merge, isLast func(*layout.Merge) bool) error {
+	defer v.awaiting(layout.AnySnapshot)()
 	for last := false; !last; {
 		var m *layout.Merge
 		if err := v.await(ctx, func() bool { m = next(); return m != nil }); err != nil {

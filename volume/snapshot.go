@@ -206,6 +206,7 @@ func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	if err := v.pack(ctx); err != nil {
 		return err
 	}
+	defer v.awaiting(layout.AnySnapshot)()
 	var s format.Snapshot
 	isIt := func(s *format.Snapshot) bool { return s.ID == id }
 	err := v.await(ctx, func() bool {

@@ -50,6 +50,9 @@ func (m *merger) tree(ctx context.Context, i int) ([]format.Ref, error) {
 // pages returns a function that reads pages of any map while there is time.
 func (m *merger) pages(ctx context.Context) layout.Pages {
 	return func(refs []format.Ref) ([]*format.Page, error) {
+		if m.putsOff() {
+			return nil, errPutOff
+		}
 		ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
 		defer cancel()
 		return m.v.pagesOrLost(inTree(ctx, m.Top), refs)
@@ -65,7 +68,7 @@ func (m *merger) forgetDeleted(ctx context.Context) error {
 	isLate := func() bool { return !m.v.canDelayMerge() } // for the first one: else the table would grow while snapshots come and go
 	for ; ; isLate = m.v.isDue {
 		i, some := m.Deleted()
-		if !some || isLate() {
+		if !some || isLate() || m.putsOff() {
 			return nil
 		}
 		err := m.Forget(i, func(at int) ([]format.Ref, error) {

@@ -151,6 +151,7 @@ type Volume struct {
 	refused rate.Sometimes // says that the store deletes nothing
 	noRoom  atomic.Bool    // the store was full for the last object of a checkpoint
 	merged  time.Time      // when the last collection began; only merges use it
+	backlog backlog        // only merges use it
 	urgent  atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
 
 	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one

@@ -23,7 +23,7 @@ func (s *Snapshots) hold(ctx context.Context, snapshot format.ID, t *openapi.Sna
 		return true, fmt.Errorf("the clone's ID %q is no UUID", t.TaskID)
 	}
 	if err := s.disk.HoldSnapshot(ctx, snapshot, clone, true); err != nil {
-		return true, err
+		return ctx.Err() == nil, err // one that takes long goes on, and the task comes again
 	}
 	if err := s.report(context.WithoutCancel(ctx)); err != nil {
 		s.log.Warn("the control plane does not know yet that a snapshot is kept for a clone; retrying", "err", err)
@@ -52,7 +52,7 @@ func (s *Snapshots) Settle(ctx context.Context) error {
 			return err
 		}
 		if s.result = s.carryOut(ctx, task); s.result == nil && task.Kind == openapi.SnapshotTaskHold {
-			return fmt.Errorf("volume %s: the control plane does not take the checkpoint that keeps snapshot %s", s.g.Volume, task.Name)
+			return fmt.Errorf("volume %s: the store or the control plane does not take the checkpoint that keeps snapshot %s", s.g.Volume, task.Name)
 		}
 	}
 }

@@ -101,3 +101,21 @@ func TestSettle(t *testing.T) {
 		}
 	})
 }
+
+// A hold that takes long has not failed: it comes again.
+func TestSlowHold(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a, d := &tasksAPI{tasks: make(chan *openapi.SnapshotTask)}, withOne()
+		d.away = true
+		_, stop := runSnapshots(t, a, d, slog.New(slog.DiscardHandler))
+		defer stop()
+		a.tasks <- cloneTask("hold", "1")
+		time.Sleep(time.Minute)
+		for _, r := range a.requests() {
+			if r.Result != nil {
+				t.Errorf("it reports %+v", r.Result)
+			}
+		}
+	})
+}

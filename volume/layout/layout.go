@@ -43,6 +43,8 @@ type Layout struct {
 	merged      *merged               // a stored checkpoint that no head names yet
 	dropped     []Dropped             // see Dropped
 	futile      bool                  // the newest checkpoint has freed nothing, and nothing has come since
+	putOff      bool                  // see [Merge.PutOff]; of the newest checkpoint
+	awaiting    map[string]int        // by the name of a snapshot: how many callers wait for its checkpoint
 
 	lastCut uint64                   // the newest segment that was cut
 	records []*format.SnapshotRecord // committed changes of snapshots that the checkpoint does not include, in the order of LSNs
@@ -65,6 +67,7 @@ type merged struct {
 	sum     summary
 	dropped []Dropped
 	awaited bool // see [Merge.IsAwaited]
+	putOff  bool // see [Merge.PutOff]
 }
 
 // Object is an object with blocks.
@@ -117,7 +120,7 @@ type Directory struct {
 func New(o Options, head *format.Head, top *format.Checkpoint, segments []Directory, changes []Change) *Layout {
 	l := &Layout{
 		o: o, head: *head, top: top, layers: []*layer{{}}, newSegments: map[uint64]segmentRow{}, lastCut: head.LastSegment,
-		filling: &Segment{First: head.Upto}, spared: map[format.Ref]int64{}, reading: map[format.ID]int{},
+		filling: &Segment{First: head.Upto}, spared: map[format.Ref]int64{}, reading: map[format.ID]int{}, awaiting: map[string]int{},
 	}
 	l.addSegments(head.Records, segments)
 	if l.head.Version < o.Version {

@@ -13,6 +13,7 @@ import (
 type Merge struct {
 	Before format.Number      // names the last checkpoint
 	Top    *format.Checkpoint // the new map; Start makes it
+	PutOff bool               // the caller has left space that it could free to the next checkpoint, which is then made at once
 
 	o       Options
 	version uint32
@@ -84,7 +85,7 @@ func (l *Layout) startMerge() *Merge {
 // due reports whether so much is behind the checkpoint that the next one has to be made. That of a large disk is not made for a few blocks.
 func (l *Layout) due() bool {
 	n := len(l.newSegments)
-	return len(l.layers) > 1 || l.mustDelete() || l.mustHold() || l.waiting() >= mergeAt || len(l.head.Writers) == format.MaxWriters || n >= l.o.CheckpointSegments ||
+	return len(l.layers) > 1 || l.mustDelete() || l.mustHold() || l.mustCatchUp() || l.waiting() >= mergeAt || len(l.head.Writers) == format.MaxWriters || n >= l.o.CheckpointSegments ||
 		n >= l.checkpointAfter() && blocksOf(l.newSegments) >= 4*uint64(l.top.Bytes())/format.BlockSize
 }
 
@@ -115,7 +116,7 @@ func (l *Layout) gain(known uint64) uint64 {
 
 // Merged takes a checkpoint that has been stored. The next head names it.
 func (l *Layout) Merged(name format.Number, m *Merge) {
-	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, awaited: m.IsAwaited()}
+	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, awaited: m.IsAwaited(), putOff: m.PutOff}
 }
 
 // NewBlocks is how many blocks the new segments have.
