@@ -36,7 +36,7 @@ func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, ne
 	held := false
 	err := v.await(ctx, func() bool {
 		held = v.layout.Holds(snapshot, clone)
-		return held == needs || needs && !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return s.ID == snapshot })
+		return held == needs && !v.layout.HoldWaits(snapshot, clone) || needs && !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return s.ID == snapshot })
 	})
 	if err == nil && needs && !held {
 		err = ErrNoSnapshot

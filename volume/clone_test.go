@@ -210,3 +210,28 @@ func TestEmptyCloneIsMarked(t *testing.T) {
 		}
 	})
 }
+
+// A clone is deleted while the checkpoint that keeps its snapshot is being made. The release is done when a later one says so.
+func TestReleaseOvertakesHold(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := newSpace(t, 64<<20, func(o *Options) { o.Store = slow{o.Store.(*memory)} })
+		v := d.open()
+		a, clone := take(t, v, "a"), format.ID{2}
+		openSnapshot(t, v, "a").Close()
+		short, cancel := context.WithTimeout(context.Background(), time.Millisecond)
+		defer cancel()
+		if err := v.HoldSnapshot(short, a, clone, true); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatal(err)
+		}
+		if err := v.HoldSnapshot(context.Background(), a, clone, false); err != nil {
+			t.Fatal(err)
+		}
+		released := v.Stats().Checkpoint
+		time.Sleep(time.Minute)
+		kill(v)
+		if now := v.Stats().Checkpoint; v.layout.Holds(a, clone) || now != released {
+			t.Errorf("held: %v; released with checkpoint %s, and the last is %s", v.layout.Holds(a, clone), released, now)
+		}
+	})
+}

@@ -42,7 +42,7 @@ func (h hold) apply(top *format.Checkpoint) {
 func (l *Layout) Hold(snapshot, clone format.ID, needs bool) bool {
 	l.holds = slices.DeleteFunc(l.holds, func(o hold) bool { return o.snapshot == snapshot && o.clone == clone })
 	h := hold{snapshot, clone, needs}
-	if h.isDone(l.top) {
+	if h.isDone(l.top) && !slices.Contains(l.noting, hold{snapshot, clone, !needs}) {
 		return true
 	}
 	if needs && l.holders(h) >= format.MaxHolders {
@@ -69,6 +69,11 @@ func (l *Layout) holders(h hold) (n int) {
 func (l *Layout) Holds(snapshot, clone format.ID) bool {
 	s := hold{snapshot: snapshot}.find(l.top)
 	return s != nil && slices.Contains(s.Holders, clone)
+}
+
+// HoldWaits reports whether a hold, or its end, waits for a checkpoint.
+func (l *Layout) HoldWaits(snapshot, clone format.ID) bool {
+	return slices.ContainsFunc(l.holds, func(h hold) bool { return h.snapshot == snapshot && h.clone == clone })
 }
 
 // mustHold reports whether a hold waits for the next checkpoint. That of a snapshot without a map waits for this one.

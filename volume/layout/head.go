@@ -71,7 +71,7 @@ func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 			}
 		}
 		l.dropped, l.futile = append(l.dropped, m.dropped...), len(m.dropped) == 0 && !m.awaited && !m.putOff
-		l.putOff = m.putOff
+		l.putOff, l.noting = m.putOff, nil
 		l.top, l.sum, l.layers, l.merging, l.merged = m.top, m.sum, l.layers[1:], false, nil
 		l.holds = slices.DeleteFunc(l.holds, func(h hold) bool { return h.isDone(m.top) })
 		l.records = slices.DeleteFunc(l.records, func(r *format.SnapshotRecord) bool { return r.End <= m.top.Upto })

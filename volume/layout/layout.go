@@ -50,6 +50,7 @@ type Layout struct {
 	records []*format.SnapshotRecord // committed changes of snapshots that the checkpoint does not include, in the order of LSNs
 	reading map[format.ID]int        // by snapshot: how many readers it has
 	holds   []hold                   // that the checkpoint does not have
+	noting  []hold                   // those that the checkpoint gets which is being made
 }
 
 // segmentRow is a segment behind the checkpoint.

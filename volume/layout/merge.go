@@ -73,11 +73,11 @@ func (l *Layout) startMerge() *Merge {
 	if len(l.layers) == 1 {
 		l.endLayer(l.head.LastSegment, l.head.Upto, nil)
 	}
-	l.merging = true
+	l.merging, l.noting = true, slices.Clone(l.holds)
 	first, rows := l.layers[0], maps.Clone(l.newSegments)
 	maps.DeleteFunc(rows, func(number uint64, _ segmentRow) bool { return number > first.last.Number })
 	return &Merge{
-		spared: l.spared, below: sparseBelow, records: slices.Clone(l.records), reading: maps.Clone(l.reading), holds: slices.Clone(l.holds),
+		spared: l.spared, below: sparseBelow, records: slices.Clone(l.records), reading: maps.Clone(l.reading), holds: l.noting,
 		Before: l.head.Checkpoint, o: l.o, version: l.head.Version, old: l.top, layer: first, rows: rows,
 	}
 }
