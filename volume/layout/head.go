@@ -70,7 +70,7 @@ func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 				l.dropped = append(l.dropped, Dropped{format.Name{Volume: l.o.Volume, Kind: kind, Number: old}, l.top.Bytes()})
 			}
 		}
-		l.dropped, l.futile = append(l.dropped, m.dropped...), len(m.dropped) == 0 && !m.awaited && !m.putOff
+		l.dropped, l.futile = append(l.dropped, m.dropped...), len(m.dropped) == 0 && !m.goesOn
 		l.putOff, l.noting = m.putOff, nil
 		l.top, l.sum, l.layers, l.merging, l.merged = m.top, m.sum, l.layers[1:], false, nil
 		l.holds = slices.DeleteFunc(l.holds, func(h hold) bool { return h.isDone(m.top) })

@@ -67,7 +67,7 @@ type merged struct {
 	top     *format.Checkpoint
 	sum     summary
 	dropped []Dropped
-	awaited bool // see [Merge.IsAwaited]
+	goesOn  bool // the next one may free something, also if this one has not
 	putOff  bool // see [Merge.PutOff]
 }
 

@@ -116,7 +116,12 @@ func (l *Layout) gain(known uint64) uint64 {
 
 // Merged takes a checkpoint that has been stored. The next head names it.
 func (l *Layout) Merged(name format.Number, m *Merge) {
-	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, awaited: m.IsAwaited(), putOff: m.PutOff}
+	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, goesOn: m.IsAwaited() || m.PutOff || m.letsGo(), putOff: m.PutOff}
+}
+
+// letsGo reports whether a snapshot or a clone has gone with this checkpoint. What they needed may have to be merged to be freed.
+func (m *Merge) letsGo() bool {
+	return len(m.Top.Snapshots) < len(m.old.Snapshots) || slices.ContainsFunc(m.holds, func(h hold) bool { return !h.needs })
 }
 
 // NewBlocks is how many blocks the new segments have.
