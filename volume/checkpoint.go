@@ -20,16 +20,16 @@ func (v *Volume) startMerge() {
 	v.mu.Lock()
 	next := v.layout.NextMerge()
 	v.mu.Unlock()
-	v.merge(next, false)
+	v.merge(next, 0)
 }
 
-// merge makes a checkpoint in the background. Nil stands for none.
-func (v *Volume) merge(next *layout.Merge, rests bool) {
+// merge makes a checkpoint in the background. Nil stands for none. rest is for how long it may move blocks while the guest rests, and 0 if that writes.
+func (v *Volume) merge(next *layout.Merge, rest time.Duration) {
 	if next == nil {
 		return
 	}
 	v.running.Go(func() {
-		m := &merger{v: v, Merge: next, rests: rests}
+		m := &merger{v: v, Merge: next, rest: rest}
 		name, object, err := m.run(v.ctx)
 		if err != nil {
 			return // the volume has ended
@@ -46,8 +46,8 @@ func (v *Volume) merge(next *layout.Merge, rests bool) {
 type merger struct {
 	*layout.Merge
 	v      *Volume
-	rests  bool      // the guest does
-	moving time.Time // since when it moves blocks; zero before
+	rest   time.Duration // see merge
+	moving time.Time     // since when it moves blocks; zero before
 
 	name    format.Name // of the object of pages that is being made
 	builder *format.Builder

@@ -106,8 +106,8 @@ func (v *Volume) isDue() bool {
 // collectPace returns at which rate, in bytes a second, a checkpoint may move blocks, and how many.
 func (v *Volume) collectPace(m *merger) (*rate.Limiter, int) {
 	bytes := v.opts.CollectRate
-	budget := int(float64(bytes) * restTurn.Seconds() / block)
-	if !m.rests {
+	budget := int(float64(bytes) * m.rest.Seconds() / block)
+	if m.rest == 0 {
 		budget = m.NewBlocks()
 		bytes = max(bytes, v.backlog.rate, 2*budget*block/int(max(1, time.Since(v.merged).Seconds())))
 		budget += v.backlog.blocks

@@ -26,6 +26,8 @@ type freer struct {
 	recorded uint64    // the number of the newest checkpoint that was reported
 	told     string    // the name in the last report, which may come before the sweep has found anything
 	bytes    uint64    // of what waits
+	finders  int       // goroutines that may still bring objects
+	refused  bool      // the store has not deleted the last ones
 }
 
 // waiting is objects that may go once a checkpoint is reported.
@@ -78,6 +80,28 @@ func (f *freer) some() bool {
 	return f.bytes > 0
 }
 
+// isIdle reports whether all is deleted that can be for now, given that the newest checkpoint is on record.
+func (f *freer) isIdle() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.finders == 0 && (f.bytes == 0 || f.refused)
+}
+
+// finding runs a function in the background that may have objects deleted.
+func (v *Volume) finding(f func()) {
+	count := func(by int) {
+		v.freer.mu.Lock()
+		v.freer.finders += by
+		v.freer.mu.Unlock()
+		wake(v.tidied)
+	}
+	count(1)
+	v.running.Go(func() {
+		defer count(-1)
+		f()
+	})
+}
+
 // next returns some objects that may go now.
 func (f *freer) next() []layout.Dropped {
 	f.mu.Lock()
@@ -104,10 +128,14 @@ func (v *Volume) frees() {
 			return
 		}
 		for some := v.freer.next(); len(some) > 0; some = v.freer.next() {
-			if left := v.deleteSome(some); len(left) > 0 {
-				v.freer.mu.Lock()
+			left := v.deleteSome(some)
+			v.freer.mu.Lock()
+			if v.freer.refused = len(left) > 0; v.freer.refused {
 				v.freer.waiting = append([]waiting{{format.Number{}, left}}, v.freer.waiting...)
-				v.freer.mu.Unlock()
+			}
+			v.freer.mu.Unlock()
+			wake(v.tidied)
+			if len(left) > 0 {
 				again.Reset(freeAgain)
 				break
 			}
@@ -154,10 +182,8 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 	return left
 }
 
-// sweep counts what the store has of the volume, and finds what crashes and earlier gateways have left there: objects of other writers that
-// nothing names. Their late requests may still bring some; the next gateway finds these. A copy of the store that was away may also have some.
-func (v *Volume) sweep() {
-	v.stored.Add(v.sweepOnce())
+// sweepLater sweeps again when a copy of the store has returned, which may have what nothing needs.
+func (v *Volume) sweepLater() {
 	for {
 		select {
 		case <-v.sweepAgain:
@@ -168,7 +194,8 @@ func (v *Volume) sweep() {
 	}
 }
 
-// sweepOnce returns how many bytes the store has.
+// sweepOnce finds what crashes and earlier gateways have left in the store: objects of other writers that nothing names. Their late requests may
+// still bring some; the next gateway finds these. It returns how many bytes the store has of the volume.
 func (v *Volume) sweepOnce() (sum int64) {
 	isOld := func(n format.Name, ok bool) bool {
 		return ok && n.Volume == v.opts.ID && n.Epoch < v.opts.Term.Epoch

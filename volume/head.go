@@ -26,7 +26,7 @@ func (v *Volume) heads() {
 			v.mu.Lock()
 			next := v.layout.RestMerge()
 			v.mu.Unlock()
-			v.merge(next, true)
+			v.merge(next, restTurn)
 			continue
 		case <-v.ctx.Done():
 			return
@@ -74,7 +74,7 @@ func (v *Volume) commitHead() (bool, error) {
 	if h.Checkpoint != before {
 		v.checkpoint = nil
 		v.size.Store(h.Size)
-		v.running.Go(func() { v.committed(h.Checkpoint, checkpoint, dropped) })
+		v.finding(func() { v.committed(h.Checkpoint, checkpoint, dropped) })
 	}
 	v.mu.Unlock()
 	if err := v.log.Trim(h.Upto); err != nil {

@@ -40,7 +40,10 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		}
 	})
 	v.running.Go(v.frees)
-	v.running.Go(v.sweep)
+	v.finding(func() {
+		v.stored.Add(v.sweepOnce())
+		v.running.Go(v.sweepLater)
+	})
 	v.startMerge()
 	wake(v.wakeCut)
 	return v, nil
@@ -52,7 +55,7 @@ func newVolume(o Options) (*Volume, error) {
 	v := &Volume{
 		opened: time.Now(), opts: o, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
 		freed: make(chan struct{}), changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
-		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), sweepAgain: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
+		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), tidied: make(chan struct{}, 1), sweepAgain: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)

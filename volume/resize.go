@@ -63,7 +63,7 @@ func (v *Volume) checkpointUntil(ctx context.Context, next func() *layout.Merge,
 			return err
 		}
 		last = isLast(m)
-		v.merge(m, true)
+		v.merge(m, restTurn)
 		if err := v.await(ctx, func() bool { return !v.layout.Merging() }); err != nil {
 			return err
 		}

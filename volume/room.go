@@ -53,5 +53,5 @@ func (v *Volume) mergeForRoom() {
 	if next == nil {
 		v.urgent.Store(0)
 	}
-	v.merge(next, true)
+	v.merge(next, restTurn)
 }

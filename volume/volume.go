@@ -170,6 +170,7 @@ type Volume struct {
 	mend bool // a copy of the checkpoint was damaged at the open
 
 	wakeCut, wakeHead, wakeFree chan struct{}        // capacity 1
+	tidied                      chan struct{}        // capacity 1: the freer may be idle
 	sweepAgain                  chan struct{}        // capacity 1: a copy may have what nothing needs
 	left                        chan struct{}        // capacity 1: a request has failed, and may have left records that nobody waits for
 	toPut                       chan *layout.Segment // segments to be stored

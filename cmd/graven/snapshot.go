@@ -24,7 +24,8 @@ While a guest uses the disk, the snapshot is what the disk would have after a
 power cut. Sync or freeze its file systems first to have more.
 
 A volume that no gateway serves is opened for this, so its store must be
-reachable from this host.`,
+reachable from this host. The command then waits until the store has the
+snapshot, for up to half a minute.`,
 		Example: `  graven volume snapshot create v1@monday
   graven volume snapshot create v1@$(date +%FT%H:%M)`,
 		Args: exactly("VOLUME@SNAPSHOT"),
@@ -101,7 +102,8 @@ func newSnapshotRm(a *app) *cobra.Command {
 snapshots stay as they are. The store's space is freed soon afterwards.
 
 A volume that no gateway serves is opened for this, so its store must be
-reachable from this host.`,
+reachable from this host. The command then frees space for up to a second. The
+volume's next gateway or import frees the rest.`,
 		Example: `  graven volume snapshot rm v1@monday
   graven volume snapshot rm v1@monday v1@tuesday`,
 		Args: func(cmd *cobra.Command, args []string) error {

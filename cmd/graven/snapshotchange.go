@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -14,6 +15,9 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
+// freeTime is for how long a command that has opened a volume frees space before it ends.
+const freeTime = time.Second
+
 // snapshots changes the snapshots of one volume. Only the writer of the volume's log can do that: while a gateway serves the volume, the
 // control plane has the gateway do it, and otherwise this process opens the volume.
 type snapshots struct {
@@ -21,7 +25,8 @@ type snapshots struct {
 	fl     serveFlags
 	api    *openapi.ClientWithResponses
 	volume openapi.Volume
-	reads  bool // the volume is opened to read a snapshot, and other commands may change it meanwhile
+	reads  bool          // the volume is opened to read a snapshot, and other commands may change it meanwhile
+	frees  time.Duration // for how long space is freed after a change, beyond freeTime
 }
 
 func (a *app) snapshotsOf(ctx context.Context, fl serveFlags, name string) (*snapshots, error) {
@@ -133,9 +138,11 @@ func (c *snapshots) open(ctx context.Context, rolledBackTo string, change func(*
 	}
 	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true}
 	return g.with(ctx, c.volume.VolumeID, func(net.Listener, *volumeMetrics) error {
-		stop := func() {}
+		var stop func()
 		if c.reads {
 			stop = g.doTasks(ctx)
+		} else {
+			stop = runAside(ctx, g.report.Run) // what a long import overwrites is deleted after its reports
 		}
 		err := change(g.vol)
 		stop()
@@ -143,9 +150,21 @@ func (c *snapshots) open(ctx context.Context, rolledBackTo string, change func(*
 			if rerr := g.snaps.Report(ctx, rolledBackTo); rerr != nil {
 				log.Warn("the control plane does not know of this yet; the volume's next gateway reports it", "err", rerr)
 			}
+			c.free(ctx, &g)
 		}
 		return errors.Join(err, g.close(context.WithoutCancel(ctx)))
 	})
+}
+
+// free frees space for a while, since a volume that gets backups may never have a gateway that stays.
+func (c *snapshots) free(ctx context.Context, g *gateway) {
+	ctx, cancel := context.WithTimeout(ctx, freeTime+c.frees)
+	defer cancel()
+	stop := g.showWhile(func() string { return "freeing space in the store: " + humanSize(g.vol.Stats().Freeing) + " left" })
+	defer stop()
+	if err := g.vol.Tidy(ctx, g.report.Record); err != nil {
+		g.log.Debug("not all space is freed; the next command or gateway goes on", "err", err)
+	}
 }
 
 // explain adds what to do to the error of a change of a snapshot.

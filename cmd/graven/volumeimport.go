@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
@@ -37,7 +38,9 @@ The last step takes the snapshot that was exported. If the command was cut off
 before, repeat it, with --rollback or --yes. If it was complete, to repeat it
 changes nothing.
 
-The disk grows if the file is of a larger one.`,
+The disk grows if the file is of a larger one. In the end, the command frees the
+space that the volume no longer needs, also that of deleted snapshots: for up to
+a minute more than the import took.`,
 		Example: `  graven volume import v1 monday.diff
   graven volume import v1 tuesday.diff --rollback
   graven volume import v1 debian.qcow2 --yes  # replace what the disk has
@@ -87,10 +90,18 @@ func (i *importer) run(ctx context.Context) error {
 			}
 		}
 	}
-	err := i.open(ctx, "", func(v *volume.Volume) error { return i.into(ctx, v, h) })
+	begun := time.Now()
+	into := func(v *volume.Volume) error {
+		err := i.into(ctx, v, h)
+		if err == nil {
+			i.frees = time.Minute + time.Since(begun) // so that freeing keeps up with imports of any size
+		}
+		return err
+	}
+	err := i.open(ctx, "", into)
 	if errors.Is(err, errChanged) && i.rollback {
 		if err = i.rollBackTo(ctx, h.From); err == nil {
-			err = i.open(ctx, "", func(v *volume.Volume) error { return i.into(ctx, v, h) })
+			err = i.open(ctx, "", into)
 		}
 	}
 	if err != nil {

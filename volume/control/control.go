@@ -23,6 +23,7 @@ const (
 	checkpointEvery = 10 * time.Second // between reports that have only another checkpoint, progress of a copy, or a store that has grown or shrunk much
 	numbersEvery    = 30 * time.Second // between reports that have only other numbers
 	answerTime      = 10 * time.Second
+	recordPause     = 5 * time.Millisecond
 	muchBytes       = 16 << 20
 	maxText         = 512 // bytes of a text in a report
 )
@@ -138,6 +139,33 @@ func (r *Reporter) Now(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.send(ctx, r.report())
+}
+
+// Record reports the newest checkpoint at once, and returns when it is on record; see [Reporter.Recorded].
+func (r *Reporter) Record(ctx context.Context) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := r.report()
+	if r.find == nil || now.Checkpoint == r.told {
+		return nil
+	}
+	if err := r.send(ctx, now); err != nil {
+		return err
+	}
+	for wait := recordPause; ; wait *= 2 { // the server that answers may not know of the report yet
+		v, err := r.find(ctx)
+		switch {
+		case err != nil:
+			return err
+		case v.Report != nil && v.Report.Checkpoint == now.Checkpoint:
+			r.told = now.Checkpoint
+			r.tell(r.told)
+			return nil
+		case wait > troubleEvery/2:
+			return fmt.Errorf("volume %s: the control plane has not put checkpoint %s on record: its server may be of an older release", r.g.Volume, now.Checkpoint)
+		}
+		pause(ctx, wait)
+	}
 }
 
 func (r *Reporter) send(ctx context.Context, now openapi.ReportVolumeRequest) error {

@@ -1,0 +1,71 @@
+package volume
+
+import (
+	"context"
+	"time"
+
+	"github.com/gravenio/graven/volume/layout"
+)
+
+// StoreSnapshots returns when each snapshot has its checkpoint. Until then only the log knows of it.
+func (v *Volume) StoreSnapshots(ctx context.Context) error {
+	defer v.awaiting(layout.AnySnapshot)()
+	return v.await(ctx, func() bool {
+		_, taken := v.layout.Changes()
+		return taken == 0
+	})
+}
+
+// Tidy frees now what a volume frees in time while it stays open, until that is done or ctx ends. record puts the newest checkpoint on record, and
+// calls [Volume.Reported]. Nothing may be written meanwhile.
+func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) error {
+	if err := v.pack(ctx); err != nil {
+		return err
+	}
+	for done := false; !done; {
+		v.mu.Lock()
+		at := v.layout.Head().Checkpoint
+		v.mu.Unlock()
+		if err := record(ctx); err != nil {
+			return err
+		}
+		var next *layout.Merge
+		err := v.await(ctx, func() bool {
+			switch {
+			case v.layout.Head().Checkpoint != at:
+				return true
+			case v.layout.Merging():
+				return false
+			case v.hasHeadRoom():
+				if next = v.layout.NextMerge(); next == nil {
+					next = v.layout.RestMerge()
+				}
+			}
+			done = next == nil
+			return true
+		})
+		if err != nil {
+			return err
+		}
+		v.merge(next, turnWithin(ctx))
+	}
+	for !v.freer.isIdle() {
+		select {
+		case <-v.tidied:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-v.ctx.Done():
+			return v.Err()
+		}
+	}
+	return nil
+}
+
+// turnWithin returns for how long a checkpoint may move blocks, if it is to be complete before ctx ends: else it frees nothing.
+func turnWithin(ctx context.Context) time.Duration {
+	end, ok := ctx.Deadline()
+	if !ok {
+		return restTurn
+	}
+	return min(restTurn, max(time.Millisecond, time.Until(end)/2))
+}
