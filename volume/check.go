@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -29,11 +30,14 @@ type Damage struct {
 	Why    error
 }
 
-// Check reads everything that the store has of a volume, also while a gateway serves it. It changes nothing. recorded is the name of the checkpoint
+// Check reads everything that the store has of a volume, and what a clone needs of other volumes, also while a gateway serves it. It changes nothing. recorded is the name of the checkpoint
 // that is on record, or "". progress may be nil.
 func Check(ctx context.Context, store objects.Store, id format.ID, recorded string, progress func(done, of int64)) (*Checked, error) {
 	c := &checker{store: store, id: id, recorded: recorded, out: &Checked{}, suspects: map[format.Name]Damage{}, newer: map[uint64]segmentBefore{}}
 	if err := c.list(ctx); err != nil {
+		return nil, err
+	}
+	if err := c.addShared(ctx); err != nil {
 		return nil, err
 	}
 	all, total := []format.Name{}, int64(0)
@@ -113,6 +117,27 @@ func (c *checker) list(ctx context.Context) error {
 	return c.listInto(ctx, c.stored, "")
 }
 
+// addShared adds the objects that a clone shares to those that are read. Its gateway may delete pages of the map meanwhile: then there is a newer one.
+func (c *checker) addShared(ctx context.Context) error {
+	var last *format.Checkpoint
+	for range attempts {
+		top, _, err := c.needed(ctx)
+		if err != nil || top == nil || last != nil && top.Time == last.Time {
+			return err
+		}
+		s, err := findShared(ctx, c.store, c.id, top)
+		if err != nil {
+			return fmt.Errorf("look for the objects that it shares: %w", err)
+		}
+		maps.Copy(c.stored, s.sizes)
+		maps.Copy(c.suspects, s.damaged)
+		if last = top; !s.partial {
+			break
+		}
+	}
+	return nil
+}
+
 // listInto adds the sizes of objects to a map. An attempt that fails may leave some there: they were there a moment ago.
 func (c *checker) listInto(ctx context.Context, sizes map[format.Name]int64, prefix string) error {
 	return c.try(ctx, func() error {
@@ -153,7 +178,7 @@ func (c *checker) verify(ctx context.Context, store objects.Store, n format.Name
 	if err := c.try(ctx, func() error { return store.Get(ctx, n.String(), 0, b) }); err != nil {
 		return 0, err
 	}
-	if blocks, err = format.Verify(b, n); err == nil && n.Kind == format.KindSegment {
+	if blocks, err = format.Verify(b, n); err == nil && n.Kind == format.KindSegment && n.Volume == c.id {
 		c.follow(b, n)
 	}
 	return blocks, err

@@ -107,23 +107,32 @@ func (p *pruner) mark(ctx context.Context, held []format.Snapshot) error {
 		if err != nil {
 			return err
 		}
-		var refs []format.Ref // of pages that the last map did not have
-		for at, ref := range tree.Pages {
-			if at >= len(before) || before[at] != ref {
-				refs = append(refs, ref)
-			}
-		}
-		p.need(refs)
-		for some := range slices.Chunk(refs, mergeStep) {
-			pages, err := p.v.manyPages(inTree(ctx, p.top), some)
-			if err != nil {
-				return err
-			}
-			for _, page := range pages {
-				p.need(page[:])
-			}
+		err = p.markTree(tree.Pages, before, func(refs []format.Ref) ([]*format.Page, error) { return p.v.manyPages(inTree(ctx, p.top), refs) })
+		if err != nil {
+			return err
 		}
 		before = tree.Pages
+	}
+	return nil
+}
+
+// markTree finds the objects to which a map leads, by the pages in which it differs from one that was marked before.
+func (p *pruner) markTree(tree, before []format.Ref, read layout.Pages) error {
+	var refs []format.Ref
+	for at, ref := range tree {
+		if ref.Stored() && (at >= len(before) || before[at] != ref) {
+			refs = append(refs, ref)
+		}
+	}
+	p.need(refs)
+	for some := range slices.Chunk(refs, mergeStep) {
+		pages, err := read(some)
+		if err != nil {
+			return err
+		}
+		for _, page := range pages {
+			p.need(page[:])
+		}
 	}
 	return nil
 }

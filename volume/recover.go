@@ -90,12 +90,27 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 			r.Missing++
 		}
 	}
+	r.countShared(ctx)
 	if err := r.follow(ctx, head, segments); err != nil {
 		return nil, err
 	}
 	r.joinLog(head)
 	r.fit()
 	return r, nil
+}
+
+// countShared counts what is missing of the objects that a clone shares. Their store may be away, which does not keep it from being recovered.
+func (r *Recovery) countShared(ctx context.Context) {
+	s, err := findShared(ctx, r.v.store, r.v.opts.ID, r.top)
+	if err != nil {
+		r.v.opts.Logger.Warn("it is not known whether the store has all objects that the clone shares", "err", err)
+		return
+	}
+	for _, d := range s.damaged {
+		if isMissing(d.Why) {
+			r.Missing++
+		}
+	}
 }
 
 // findTop reads the newest checkpoint that can be read.

@@ -29,7 +29,8 @@ func newVolumeCheck(a *app) *cobra.Command {
 		Long: `Read all that a volume's store has, its snapshots too, and list objects
 that are damaged or missing. Nothing is changed. It can run while guests use the
 volume, on any host that reaches the store; it takes as long as reading the
-store takes. The exit status is 1 if something is damaged.`,
+store takes. Of a clone, it also reads what that needs of other volumes. The
+exit status is 1 if something is damaged.`,
 		Example: `  graven volume check v1`,
 		Args:    exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -98,6 +99,10 @@ func TestVolumeClones(t *testing.T) {
 	s1.stop()
 	rm("v1")
 	whole()
+	var found struct{ Bytes int }
+	if err := json.Unmarshal([]byte(must(t, "volume", "check", "v3", "-o", "json", "--api", c.api)), &found); err != nil || found.Bytes < 40<<20 {
+		t.Errorf("a check of v3 has read %d bytes, without those that it shares: %v", found.Bytes, err)
+	}
 	create("v1", "--size", "32MiB") // the name is free
 	rm("v1")
 	rm("v3")

@@ -1,0 +1,102 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// sharing is the objects of other volumes that a clone needs. Its table names more: what its snapshot did not need, the other volume may have deleted.
+type sharing struct {
+	sizes   map[format.Name]int64
+	damaged map[format.Name]Damage // those whose end can't be read
+	partial bool                   // a part of a map can't be read, and may lead to others
+}
+
+// findShared follows the maps of a checkpoint and of its snapshots.
+func findShared(ctx context.Context, store objects.Store, id format.ID, top *format.Checkpoint) (*sharing, error) {
+	s := &sharing{sizes: map[format.Name]int64{}, damaged: map[format.Name]Damage{}}
+	if top == nil || !top.Shares {
+		return s, nil
+	}
+	v, err := newVolume(Options{ID: id, Store: store, Log: noLog{}, Ring: 8 * headReserve, AbsentAfter: time.Nanosecond, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return nil, err
+	}
+	defer v.cancel()
+	p := &pruner{v: v, top: top, needed: map[format.Name]bool{}}
+	if err := s.mark(ctx, p); err != nil {
+		return nil, err
+	}
+	return s, s.measure(ctx, p)
+}
+
+// mark finds the objects to which the maps lead.
+func (s *sharing) mark(ctx context.Context, p *pruner) error {
+	read := func(refs []format.Ref) ([]*format.Page, error) {
+		ctx, cancel := context.WithTimeout(ctx, giveUp)
+		defer cancel()
+		pages, err := p.v.manyPages(inTree(ctx, p.top), refs)
+		if errors.Is(err, ErrDamaged) {
+			s.partial = true
+			return p.v.pagesOrLost(inTree(ctx, p.top), refs)
+		}
+		return pages, err
+	}
+	if err := p.markTree(p.top.Pages, nil, read); err != nil {
+		return err
+	}
+	newer := p.top.Pages
+	for i := len(p.top.Snapshots) - 1; i >= 0; i-- {
+		one, cancel := context.WithTimeout(ctx, giveUp)
+		tree, err := p.v.treeOf(one, &p.top.Snapshots[i])
+		cancel()
+		if errors.Is(err, ErrDamaged) {
+			s.partial = true
+			continue
+		}
+		if err == nil {
+			err = p.markTree(tree.Pages, newer, read)
+		}
+		if err != nil {
+			return err
+		}
+		newer = tree.Pages
+	}
+	return nil
+}
+
+// measure reads the ends of the marked objects of other volumes.
+func (s *sharing) measure(ctx context.Context, p *pruner) error {
+	var mu sync.Mutex
+	g, gctx := errgroup.WithContext(ctx)
+	g.SetLimit(gets)
+	for i := range p.top.Objects {
+		o, ok := layout.Find(p.top, p.top.Objects[i].First)
+		if !ok || o.Volume == p.v.opts.ID || !p.needed[o.Name] {
+			continue
+		}
+		g.Go(func() error {
+			one, cancel := context.WithTimeout(gctx, giveUp)
+			defer cancel()
+			d, err := p.v.directory(one, o)
+			mu.Lock()
+			defer mu.Unlock()
+			if damage, ok := errors.AsType[*DamagedError](err); ok {
+				s.damaged[o.Name] = Damage{o.String(), o.Blocks, damage.Why}
+				return nil
+			}
+			s.sizes[o.Name] = d.Size()
+			return err
+		})
+	}
+	return g.Wait()
+}
