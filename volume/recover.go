@@ -143,6 +143,12 @@ func (r *Recovery) findTop(ctx context.Context, known map[format.Number]bool) er
 	return checkSize(r.v.opts.Size)
 }
 
+// Keeps reports whether the checkpoint says that a clone needs one of its snapshots. An older one does not name the objects that were merged before the
+// clone was made, so the next open would delete them.
+func (r *Recovery) Keeps(clone format.ID) bool {
+	return slices.ContainsFunc(r.top.Snapshots, func(s format.Snapshot) bool { return slices.Contains(s.Holders, clone) })
+}
+
 // isGone reports whether an object is damaged or missing. One that may not be read is neither.
 func isGone(err error) bool { return errors.Is(err, ErrDamaged) && !errors.Is(err, objects.ErrRefused) }
 

@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -34,7 +34,8 @@ loss. The command says when that was, and asks for the volume's name. What was
 written later is lost. Snapshots stay, except those of the last seconds.
 
 If an object is damaged, put it back from the store's backup instead if you can:
-then nothing is lost.
+then nothing is lost. A volume is not recovered to a moment before one of its
+clones was made, as long as that clone exists.
 
 If all replicas of the log are lost for good, --new-log gives the volume a new
 log first. What only the old one had is lost, even if its replicas return.`,
@@ -56,8 +57,7 @@ log first. What only the old one had is lost, even if its replicas return.`,
 		r.person = question{in: a.in, out: a.err}
 		g := gateway{app: a, serveFlags: fl, log: log, brief: true, recovery: r}
 		return g.with(cmd.Context(), args[0], func(net.Listener, *volumeMetrics) error {
-			held := r.holdAgain(cmd.Context(), &g)
-			if err := errors.Join(held, g.close(context.WithoutCancel(cmd.Context()))); err != nil {
+			if err := g.close(context.WithoutCancel(cmd.Context())); err != nil {
 				return err
 			}
 			if !r.changed() {
@@ -141,20 +141,18 @@ func (r *volumeRecovery) giveUpCopies(g *gateway) func(context.Context, []mirror
 	}
 }
 
-// holdAgain has the volume keep what its clones need: an older checkpoint may not say so.
-func (r *volumeRecovery) holdAgain(ctx context.Context, g *gateway) error {
-	if r.found == nil {
-		return nil
-	}
+// spareClones returns an error if the recovered volume would not keep what its clones need.
+func spareClones(ctx context.Context, g *gateway, found *volume.Recovery) error {
 	v, err := findVolume(ctx, g.api, g.record.VolumeID)
-	for _, c := range v.Clones {
+	v.Clones = slices.DeleteFunc(v.Clones, func(c openapi.Clone) bool {
 		id, _ := format.ParseID(c.VolumeID)
-		snapshot, _ := format.ParseID(c.SnapshotID)
-		if herr := g.vol.HoldSnapshot(ctx, snapshot, id, true); c.Held && herr != nil {
-			err = errors.Join(err, fmt.Errorf("the volume no longer has the snapshot of its clone %s, whose blocks can be lost: copy that volume to a new one: %w", c.Name, herr))
-		}
+		return !c.Held || found.Keeps(id)
+	})
+	if err != nil || len(v.Clones) == 0 {
+		return err
 	}
-	return err
+	return withHint(fmt.Errorf("volume %s was not recovered: its newest checkpoint is lost, and with an older one it could delete objects that its clones need: %s", v.Name, cloneNames(&v)),
+		"put that checkpoint back from the store's backup; or copy these clones to new volumes (`graven volume export`), delete them, and repeat the command")
 }
 
 func (r *volumeRecovery) confirm(ctx context.Context, g *gateway) error {
@@ -175,6 +173,9 @@ func (r *volumeRecovery) run(ctx context.Context, g *gateway, o volume.Options) 
 		recorded = g.record.Report.Checkpoint
 	}
 	found, err := volume.FindRecovery(ctx, o, recorded)
+	if err == nil {
+		err = spareClones(ctx, g, found)
+	}
 	if err != nil {
 		return err
 	}

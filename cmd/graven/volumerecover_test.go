@@ -43,3 +43,24 @@ func TestVolumeRecover(t *testing.T) {
 	s.must("read -P 1 0 1M", "write -P 3 0 1M", "read -P 3 0 1M")
 	s.stop()
 }
+
+// A volume is not recovered from a checkpoint that knows nothing of its clone: its next gateway could delete what that one needs.
+func TestRecoverSparesClones(t *testing.T) {
+	skipShort(t)
+	c := volumeCluster(t)
+	store, _ := idleVolume(t, c)
+	must(t, "volume", "snapshot", "create", "v1@a", "--api", c.api)
+	must(t, "volume", "create", "v2", "--from", "v1@a", "--capacity", "64MiB", "--api", c.api)
+	v := c.volume("v1")
+	for _, kind := range []string{"c", "d"} {
+		if err := os.RemoveAll(filepath.Join(store, v.VolumeID, kind, v.Report.Checkpoint)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, errs, status := graven(t, nil, "volume", "recover", "v1", "--yes", "--api", c.api); status != exitFailed || !strings.Contains(errs, "its clones need: v2") {
+		t.Fatalf("with a clone: %d, %s", status, errs)
+	}
+	must(t, "volume", "check", "v2", "--api", c.api)
+	must(t, "volume", "rm", "v2", "--yes", "--api", c.api)
+	must(t, "volume", "recover", "v1", "--yes", "--api", c.api)
+}
