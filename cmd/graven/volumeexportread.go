@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
+	"os"
 	"slices"
 	"syscall"
 
@@ -66,23 +68,47 @@ func (e *exporter) connect(ctx context.Context) (*nbd.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	conn, err := e.dial(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+	return e.choose(ctx, conn)
+}
+
+// dial connects to the first of some sockets at which a gateway serves the volume.
+func (e *exporter) dial(ctx context.Context, paths []string) (net.Conn, error) {
+	crashed := false
 	for _, path := range paths {
+		if servesAnother(path, e.volume.VolumeID) {
+			continue
+		}
 		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			continue
-		case errors.Is(err, syscall.ECONNREFUSED): // it has crashed
-			return nil, errNoGateway
+		case errors.Is(err, syscall.ECONNREFUSED):
+			crashed = true
+			continue
 		case err != nil:
 			return nil, withHint(fmt.Errorf("connect to the volume's gateway: %w", err), "run the command as the gateway's user, or as root")
 		}
-		return e.choose(ctx, conn)
+		return conn, nil
 	}
-	if w := e.volume.Log.Writer; w != nil {
-		err = fmt.Errorf("volume %s is served by %s, and has no socket at %s", e.volume.Name, writerText(w), paths[0])
+	if w := e.volume.Log.Writer; w != nil && !crashed {
+		err := fmt.Errorf("volume %s is served by %s, and has no socket at %s", e.volume.Name, writerText(w), paths[0])
 		return nil, withHint(err, "run the command on that host, and name the gateway's socket with --socket if it has another one")
 	}
 	return nil, errNoGateway
+}
+
+// servesAnother reports whether the lock file of a socket says that it is not for this volume. One in another cluster can have the same name.
+func servesAnother(socket, volumeID string) bool {
+	text, err := os.ReadFile(socket + ".lock")
+	if err != nil { // a socket that is forwarded from another host has none
+		return false
+	}
+	var r gatewayRecord
+	return json.Unmarshal(text, &r) != nil || r.VolumeID != volumeID
 }
 
 func (e *exporter) choose(ctx context.Context, conn net.Conn) (*nbd.Client, error) {
