@@ -60,7 +60,7 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 		err = nil
 	}
 	if err == nil {
-		err = m.Find(groups, tree, mergeStep, m.pages(ctx))
+		err = m.FindIn(groups, tree, mergeStep, m.pages(ctx))
 	}
 	if err != nil {
 		return 0, false, context.Cause(ctx) // the next checkpoint tries again

@@ -134,12 +134,15 @@ func (r *Reporter) turn(ctx context.Context) {
 	}
 }
 
-// Now sends a report at once: before the log is closed, or when the newest checkpoint has to be on record.
+// Now sends a report at once, when the newest checkpoint has to be on record.
 func (r *Reporter) Now(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.send(ctx, r.report())
 }
+
+// Last sends a final report, before the log is closed.
+func (r *Reporter) Last(ctx context.Context) error { return r.Now(ctx) }
 
 // Record reports the newest checkpoint at once, and returns when it is on record; see [Reporter.Recorded].
 func (r *Reporter) Record(ctx context.Context) error {

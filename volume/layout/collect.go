@@ -60,7 +60,7 @@ func summarize(top *format.Checkpoint, o *Options, version uint32, spared map[fo
 // Group is neighbours in the table that are merged into one object, or deleted if nothing in them is alive.
 type Group struct {
 	Victims       []Victim // see [Merge.Open]
-	Living        []Living // in the order of references; see [Merge.Find]
+	Living        []Living // in the order of references; see [Merge.FindIn]
 	Tree          int      // the snapshot whose map says what is alive, as its index in the checkpoint; after the last one, the new map
 	at, n         int      // in the table
 	alive, blocks int      // as the table counts them
@@ -179,9 +179,19 @@ type lookup struct {
 	group  *Group
 }
 
-// Find finds out which blocks of the groups are alive: those to which the map leads that is the groups' Tree. Counts in the table are no reason
+// Find is [Merge.FindIn] for the new map. It spares groups for which the map of a snapshot says what is alive.
+func (m *Merge) Find(all []Group, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
+	for i := range all {
+		if all[i].Tree < len(m.Top.Snapshots) {
+			all[i].Unknown()
+		}
+	}
+	return m.FindIn(all, m.Top.Pages, some, pages)
+}
+
+// FindIn finds out which blocks of the groups are alive: those to which the map leads that is the groups' Tree. Counts in the table are no reason
 // to delete. pages returns pages of the map, of which it is asked for some at a time.
-func (m *Merge) Find(all []Group, tree []format.Ref, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
+func (m *Merge) FindIn(all []Group, tree []format.Ref, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
 	var looks []lookup
 	for i := range all {
 		g := &all[i]

@@ -316,7 +316,13 @@ func (w *world) collect(m *Merge) {
 	if len(all) == 0 {
 		return
 	}
-	if err := m.Find(all, w.tree(m, all[0].Tree), 1+w.rng.IntN(2), w.pages(m)); err != nil {
+	find := m.Find
+	if all[0].Tree < len(m.Top.Snapshots) {
+		find = func(all []Group, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
+			return m.FindIn(all, w.tree(m, all[0].Tree), some, pages)
+		}
+	}
+	if err := find(all, 1+w.rng.IntN(2), w.pages(m)); err != nil {
 		w.t.Fatal(err)
 	}
 	for i := range all {
