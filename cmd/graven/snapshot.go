@@ -25,7 +25,8 @@ power cut. Sync or freeze its file systems first to have more.
 
 A volume that no gateway serves is opened for this, so its store must be
 reachable from this host. The command then waits until the store has the
-snapshot, for up to half a minute.`,
+snapshot, for up to half a minute. If the volume has the format of an older
+release, it is upgraded first, as by ` + "`graven volume upgrade`.",
 		Example: `  graven volume snapshot create v1@monday
   graven volume snapshot create v1@$(date +%FT%H:%M)`,
 		Args: exactly("VOLUME@SNAPSHOT"),

@@ -22,11 +22,12 @@ const freeTime = time.Second
 // control plane has the gateway do it, and otherwise this process opens the volume.
 type snapshots struct {
 	*app
-	fl     serveFlags
-	api    *openapi.ClientWithResponses
-	volume openapi.Volume
-	reads  bool          // the volume is opened to read a snapshot, and other commands may change it meanwhile
-	frees  time.Duration // for how long space is freed after a change, beyond freeTime
+	fl       serveFlags
+	api      *openapi.ClientWithResponses
+	volume   openapi.Volume
+	reads    bool          // the volume is opened to read a snapshot, and other commands may change it meanwhile
+	upgrades bool          // the volume gets the newest format when it is opened
+	frees    time.Duration // for how long space is freed after a change, beyond freeTime
 }
 
 func (a *app) snapshotsOf(ctx context.Context, fl serveFlags, name string) (*snapshots, error) {
@@ -51,6 +52,7 @@ func (c *snapshots) create(ctx context.Context, name string) (openapi.Snapshot, 
 		}
 	}
 	var made volume.SnapshotInfo
+	c.upgrades = true
 	err := c.open(ctx, "", func(v *volume.Volume) (err error) {
 		made, err = v.TakeSnapshot(ctx, format.ID(uuid.New()), name)
 		return err
@@ -136,8 +138,11 @@ func (c *snapshots) open(ctx context.Context, rolledBackTo string, change func(*
 	if err != nil {
 		return err
 	}
-	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true}
+	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true, upgrade: c.upgrades}
 	return g.with(ctx, c.volume.VolumeID, func(net.Listener, *volumeMetrics) error {
+		if c.upgrades && hasOldFormat(&g.record) {
+			note(c.err, "Volume %s now has the format that snapshots need. Older releases can't serve it any more.", g.record.Name)
+		}
 		var stop func()
 		if c.reads {
 			stop = g.doTasks(ctx)
@@ -184,6 +189,14 @@ func (c *snapshots) explain(err error, name string) error {
 		return withHint(err, "delete some first: `graven volume snapshot ls %s` lists them, and `graven volume snapshot rm` takes several", v)
 	}
 	return err
+}
+
+// hasOldFormat reports whether a volume's record says that it has the format of an older release. Gateways of that one report no format.
+func hasOldFormat(v *openapi.Volume) bool {
+	if v.Report == nil {
+		return v.InitialFormat < newestFormat
+	}
+	return v.Report.FormatVersion < newestFormat
 }
 
 // olderServer explains why a server does not find what is there.

@@ -89,6 +89,19 @@ func TestVolumeUpgrade(t *testing.T) {
 	s = c.serveVolumeAt(t, "v1", socket)
 	s.must(check...)
 	s.stop()
+
+	// The first snapshot upgrades a volume, too, unless it is served.
+	must(t, "volume", "rm", "v1", "--yes", "--api", c.api)
+	must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.api)
+	s = serveOld()
+	s.must("write -P 1 0 1M")
+	s.stop()
+	if _, errs, status := graven(t, nil, "volume", "snapshot", "create", "v1@a", "--api", c.api); status != 0 || !strings.Contains(errs, "Older releases can't serve it") {
+		t.Errorf("its first snapshot: %d, %s", status, errs)
+	}
+	s = c.serveVolumeAt(t, "v1", socket)
+	s.must("read -P 1 0 1M")
+	s.stop()
 }
 
 // A guest that overwrites what it has goes on in a store with little room, and gets all back with a trim.
