@@ -39,7 +39,7 @@ type Recovery struct {
 }
 
 // FindRecovery looks for the newest checkpoint in the store, and the segments after it. It changes nothing. The caller has opened the log, as
-// for [Open]. recorded is the name of the checkpoint that is on record, or "".
+// for [Open]. recorded is the name of the checkpoint that is on record, or "". Of a clone's Origin, it matters only that it is set.
 func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, error) {
 	v, err := newVolume(o)
 	if err != nil {
@@ -138,6 +138,9 @@ func (r *Recovery) findTop(ctx context.Context, known map[format.Number]bool) er
 	}
 	if first != nil {
 		return fmt.Errorf("no checkpoint can be read: %w", first)
+	}
+	if r.v.opts.Origin != nil {
+		return errors.New("the store has no checkpoint of the clone, which says what it shares")
 	}
 	r.top, r.version = layout.EmptyTop(r.v.opts.Size), r.v.opts.Version
 	return checkSize(r.v.opts.Size)

@@ -67,3 +67,36 @@ func TestCheckClone(t *testing.T) {
 		}
 	})
 }
+
+// A clone that has lost its log begins with its first checkpoint, also if that is on no record. Without it, it is not taken for an empty disk.
+func TestRecoverNewClone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx := context.Background()
+		d, store := newSpace(t, 8<<20, func(*Options) {})
+		v := d.open()
+		defer kill(v)
+		d.write(v, 1, 0, 2*block)
+		a := take(t, v, "a")
+		if err := v.HoldSnapshot(ctx, a, format.ID{2}, true); err != nil {
+			t.Fatal(err)
+		}
+		cd := d.cloneOf(v, format.ID{2}, a)
+		c := cd.open()
+		cd.write(c, 2, 0, block)
+		if err := c.Close(ctx); err != nil {
+			t.Fatal(err)
+		}
+		cd.log = newRingLog(64 << 20)
+		o := cd.options()
+		o.Size, o.Origin = 8<<20, &Origin{} // what the volume's record has
+		_ = store.Delete(ctx, c.name(format.KindCopy, 1).String())
+		if r, err := FindRecovery(ctx, o, ""); err != nil || r.Since.IsZero() || r.Segments != 1 {
+			t.Errorf("%+v, %v", r, err)
+		}
+		_ = store.Delete(ctx, c.name(format.KindCheckpoint, 1).String())
+		if r, err := FindRecovery(ctx, o, ""); err == nil {
+			t.Errorf("without a checkpoint: %+v", r)
+		}
+	})
+}

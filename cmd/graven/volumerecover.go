@@ -172,6 +172,9 @@ func (r *volumeRecovery) run(ctx context.Context, g *gateway, o volume.Options) 
 	if g.record.Report != nil {
 		recorded = g.record.Report.Checkpoint
 	}
+	if g.record.ClonedFrom != nil {
+		o.Origin = &volume.Origin{}
+	}
 	found, err := volume.FindRecovery(ctx, o, recorded)
 	if err == nil {
 		err = spareClones(ctx, g, found)
