@@ -21,6 +21,9 @@ type Checked struct {
 	Objects int
 	Bytes   int64
 	Damaged []Damage // in the order of names
+	// Gaps are segments that are missing before a later one of the same gateway. They are damage only if the log no longer has them: segments are
+	// stored several at a time.
+	Gaps []Damage
 }
 
 // Damage is an object that is damaged or missing.
@@ -210,12 +213,7 @@ func (c *checker) judge(ctx context.Context) error {
 	if top != nil {
 		last = top.LastSegment
 	}
-	for _, s := range c.newer {
-		n := format.Name{Volume: c.id, Kind: format.KindSegment, Number: s.before}
-		if _, ok := c.stored[n]; !ok && s.before.Number > last {
-			c.out.Damaged = append(c.out.Damaged, Damage{n.String(), 0, objects.ErrNotExist})
-		}
-	}
+	c.findGaps(last)
 	for n, d := range c.suspects {
 		_, isNeeded := needed[n]
 		_, isThere := c.stored[n]
@@ -226,6 +224,27 @@ func (c *checker) judge(ctx context.Context) error {
 	}
 	slices.SortFunc(c.out.Damaged, func(a, b Damage) int { return cmp.Compare(a.Object, b.Object) })
 	return nil
+}
+
+// findGaps finds the segments that are missing behind the checkpoint, whose last one is given.
+func (c *checker) findGaps(last uint64) {
+	epoch := uint64(0)
+	for _, number := range slices.Sorted(maps.Keys(c.newer)) {
+		s := c.newer[number]
+		if s.Epoch < epoch { // a later gateway has begun before it, so no head names it
+			continue
+		}
+		epoch = s.Epoch
+		n := format.Name{Volume: c.id, Kind: format.KindSegment, Number: s.before}
+		if _, ok := c.stored[n]; ok || s.before.Number <= last {
+			continue
+		}
+		if d := (Damage{n.String(), 0, objects.ErrNotExist}); s.before.Term == s.Term {
+			c.out.Gaps = append(c.out.Gaps, d)
+		} else {
+			c.out.Damaged = append(c.out.Damaged, d)
+		}
+	}
 }
 
 // hasCheckpointSince reports whether the store has a copy of the checkpoint of this name, or a newer one.

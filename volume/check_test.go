@@ -161,7 +161,52 @@ func TestCheckBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	c, err := Check(ctx, store, v.opts.ID, "", nil)
-	if _, oerr := d.tryOpen(); err != nil || !errors.Is(oerr, ErrDamaged) || len(c.Damaged) != 1 || c.Damaged[0].Object != lost {
+	if _, oerr := d.tryOpen(); err != nil || !errors.Is(oerr, ErrDamaged) || len(c.Gaps) != 1 || c.Gaps[0].Object != lost {
 		t.Errorf("%+v, %v; the open says: %v", c, err, oerr)
 	}
+}
+
+// heldBack is a store that does not take one object.
+type heldBack struct {
+	*memory
+	name string
+}
+
+func (h heldBack) Put(ctx context.Context, name string, b []byte) error {
+	if name == h.name {
+		<-ctx.Done()
+		return context.Cause(ctx)
+	}
+	return h.memory.Put(ctx, name, b)
+}
+
+// A segment is stored before the one before it, which the log still has. Nothing is damaged, also when the next gateway has stored both anew.
+func TestCheckOvertaken(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx := context.Background()
+		late := format.Name{Volume: format.ID{1}, Kind: format.KindSegment, Number: format.Number{Number: 1, Term: format.Term{Epoch: 1}}}.String()
+		d, store := newSpace(t, 8<<20, func(o *Options) { o.SegmentBlocks, o.Reports, o.Store = 64, true, heldBack{o.Store.(*memory), late} })
+		v := d.open()
+		d.write(v, 1, 0, 64*block)
+		d.write(v, 2, 64*block, 64*block)
+		time.Sleep(time.Minute)
+		kill(v)
+		second := v.name(format.KindSegment, 2).String()
+		b, err := store.get(second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, err := Check(ctx, store, v.opts.ID, "", nil); err != nil || len(c.Damaged) > 0 || len(c.Gaps) != 1 || c.Gaps[0].Object != late {
+			t.Errorf("after the crash: %+v, %v", c, err)
+		}
+		d.edit = func(o *Options) { o.Store, o.SegmentBlocks = store, 0 } // so that one segment has both
+		if err := d.open().Close(ctx); err != nil {
+			t.Fatal(err)
+		}
+		_ = store.Put(ctx, second, b) // it is not swept yet
+		if c, err := Check(ctx, store, v.opts.ID, "", nil); err != nil || len(c.Damaged)+len(c.Gaps) > 0 {
+			t.Errorf("after the next gateway: %+v, %v", c, err)
+		}
+	})
 }

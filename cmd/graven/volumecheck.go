@@ -62,6 +62,7 @@ exit status is 1 if something is damaged.`,
 			if err != nil {
 				return fmt.Errorf("check volume %s: %w", v.Name, err)
 			}
+			a.judgeGaps(&v, found)
 			damaged := make([]damagedObject, len(found.Damaged))
 			for i, d := range found.Damaged {
 				damaged[i] = damagedObject{d.Object, objectPlace(v.Stores[0].URL, d.Object), d.Blocks, d.Why.Error()}
@@ -84,6 +85,18 @@ exit status is 1 if something is damaged.`,
 			}
 			return err
 		},
+	}
+}
+
+// judgeGaps counts segments that are missing before later ones as damaged, unless the volume's log may still have them.
+func (a *app) judgeGaps(v *openapi.Volume, found *volume.Checked) {
+	if v.State != openapi.VolumeServed && v.Report != nil && v.Report.UnstoredBytes == 0 {
+		found.Damaged = append(found.Damaged, found.Gaps...)
+		return
+	}
+	for _, d := range found.Gaps {
+		note(a.err, "note: the store does not have %s, and the log may still have it. Check again after the volume's gateway has been stopped, or started and stopped.",
+			objectPlace(v.Stores[0].URL, d.Object))
 	}
 }
 
