@@ -20,7 +20,9 @@ func newVolumeRm(a *app) *cobra.Command {
 		Long: `Delete a volume, its log, and its objects in the store, for good. At a terminal,
 the command first asks for the volume's name. If it is interrupted, repeat it.
 A volume that has snapshots is deleted only with --snapshots. Its clones stay:
-the store keeps what they need until the last one is deleted.`,
+the store keeps what they need until the last one is deleted. A volume with
+clones is gone before its objects are: if the command is interrupted then, the
+rest of them goes with the last clone.`,
 		Example: `  graven volume rm v1
   graven volume rm v1 --yes           # in a script
   graven volume rm v1 --snapshots     # with its snapshots
