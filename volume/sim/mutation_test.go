@@ -42,6 +42,7 @@ func mutations() []mutate.Mutation {
 		one("a deleted snapshot stays while it is read", "layout/snapshots.go", "l.reading[id]++", "_ = id"),
 		one("what a clone needs stays where it is", "layout/clones.go", "n = i + 1", "n = 0"),
 		one("a deleted snapshot stays while a clone needs it", "layout/snapshots.go", "&& len(all[i].Holders) == 0 ", ""),
+		one("objects are deleted when the checkpoint is on record", "free.go", "told || !v.opts.Reports", "told || true"),
 	}
 }
 
