@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
 )
@@ -322,5 +324,32 @@ func tellingsOfSnapshots() []telling {
 		{kind: JournalVolumeSnapshotDeleted, stage: reports([]Snapshot{one}, listed(2))},
 		{kind: JournalVolumeResized, stage: reports(nil, sized(2, 2<<30))},
 		{kind: JournalVolumeRolledBack, stage: reports([]Snapshot{one}, SnapshotReport{RolledBackTo: one.Name})},
+	}
+}
+
+// Of snapshots that were deleted, etcd keeps nothing but the results of their tasks, which expire.
+func TestSnapshotsLeaveNothing(t *testing.T) {
+	t.Parallel()
+	s, ctx := shared.store, t.Context()
+	v, w := servedVolume(t, s)
+	fakeGateway(t, s, v, w, func(*SnapshotTask) SnapshotTaskResult { return SnapshotTaskResult{} })
+	var ids []string
+	for i := range 3 {
+		one, err := s.CreateSnapshot(ctx, v.Name, fmt.Sprint("s", i), uuid.NewString())
+		if err == nil {
+			ids, err = append(ids, one.SnapshotID), s.DeleteSnapshot(ctx, v.Name, one.SnapshotID)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	all, err := s.client.Get(ctx, "", clientv3.WithPrefix())
+	if err != nil || len(all.Kvs) == 0 {
+		t.Fatal(all, err)
+	}
+	for _, kv := range all.Kvs {
+		if kv.Lease == 0 && slices.ContainsFunc(ids, func(id string) bool { return strings.Contains(kv.String(), id) }) {
+			t.Errorf("%s is left: %s", kv.Key, kv.Value)
+		}
 	}
 }
