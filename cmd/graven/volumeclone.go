@@ -20,6 +20,11 @@ const (
 	originPoll = 100 * time.Millisecond
 )
 
+// pollPause returns how long to wait before asking again: what is asked for usually takes milliseconds.
+func pollPause(begun time.Time) time.Duration {
+	return min(originPoll, time.Millisecond+time.Since(begun)/8)
+}
+
 // errNeverHeld means that a clone can't ever be served.
 var errNeverHeld = errors.New("the snapshot can't be kept for the clone")
 
@@ -40,7 +45,7 @@ func (g *gateway) openDisk(ctx context.Context, o volume.Options) (*volume.Volum
 		if !g.isOriginOld(err) || time.Since(begun) > originTime {
 			return vol, g.explainOrigin(err)
 		}
-		if err := sleep(ctx, originPoll); err != nil {
+		if err := sleep(ctx, pollPause(begun)); err != nil {
 			return nil, err
 		}
 	}
@@ -66,7 +71,7 @@ func (g *gateway) awaitHold(ctx context.Context) error {
 		if err := g.holdHere(ctx, from); err != nil {
 			return err
 		}
-		if err := sleep(ctx, originPoll); err != nil {
+		if err := sleep(ctx, pollPause(begun)); err != nil {
 			return err
 		}
 	}
