@@ -3810,7 +3810,7 @@ components:
           minimum: 0
         copy_error: &copyError
           type: string
-          description: Why the move of the volume does not go on; absent if it does. The gateway tries again.
+          description: Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again.
           maxLength: 512
     ReportVolumeRequest:
       type: object

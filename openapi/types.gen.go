@@ -2551,7 +2551,7 @@ type ReportVolumeRequest struct {
 	// the gateway deletes nothing that it needs until a newer one is on record.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
 
-	// CopyError Why the move of the volume does not go on; absent if it does. The gateway tries again.
+	// CopyError Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again.
 	CopyError string `json:"copy_error,omitempty,omitzero"`
 
 	// Damage What is damaged or missing in the store; absent if nothing was found. Either the first such object, whose blocks can't
@@ -3099,7 +3099,7 @@ type VolumeReport struct {
 	// the gateway deletes nothing that it needs until a newer one is on record.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
 
-	// CopyError Why the move of the volume does not go on; absent if it does. The gateway tries again.
+	// CopyError Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again.
 	CopyError string `json:"copy_error,omitempty,omitzero"`
 
 	// Damage What is damaged or missing in the store; absent if nothing was found. Either the first such object, whose blocks can't

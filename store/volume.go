@@ -87,7 +87,7 @@ type VolumeReport struct {
 	// UncopiedBytes is what the copy that is being filled still lacks, or the store to which the volume is being moved, and UncopiedSeconds how long that will take; 0 if it is not known.
 	UncopiedBytes   int64 `json:"uncopied_bytes,omitempty"`
 	UncopiedSeconds int64 `json:"uncopied_seconds,omitempty"`
-	// CopyError says why the move of the volume does not go on; "" if it does.
+	// CopyError says why the move of the volume, or the filling of a copy, does not go on; "" if it does.
 	CopyError string `json:"copy_error,omitempty"`
 }
 

@@ -93,6 +93,9 @@ func (c *cluster) heal() {
 
 // healLast takes back damage of objects that no complete copy has intact. No head names the incomplete copy that has, so a restored etcd may not know it.
 func (c *cluster) healLast() {
+	if len(c.rotten) == 0 { // also before there are copies
+		return
+	}
 	copies := c.of(c.origin).copies
 	for _, r := range copies {
 		for _, name := range c.damagedOf(r) {

@@ -18,15 +18,8 @@ func TestSim(t *testing.T) { play(t, worlds(10, 500), small) }
 // TestSimLarge plays some worlds with segments of true size.
 func TestSimLarge(t *testing.T) { play(t, max(1, worlds(10, 500)/100), large) }
 
-// TestSimSpread plays worlds whose store is copies on the disks of agents. About one in a hundred still ends with a block that counts as damaged, so it is played
-// only when asked for.
-func TestSimSpread(t *testing.T) {
-	n := worlds(0, 50)
-	if n == 0 {
-		t.Skip("`make test-full` plays it, and -seeds")
-	}
-	play(t, n, spread)
-}
+// TestSimSpread plays worlds whose store is copies on the disks of agents. Each takes seconds.
+func TestSimSpread(t *testing.T) { play(t, worlds(1, 50), spread) }
 
 // worlds returns how many to play: usually, or in a full test.
 func worlds(usual, full int) int {

@@ -2582,7 +2582,7 @@ export interface components {
              * @description How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
              */
             uncopied_seconds?: number;
-            /** @description Why the move of the volume does not go on; absent if it does. The gateway tries again. */
+            /** @description Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again. */
             copy_error?: string;
         };
         ReportVolumeRequest: {
@@ -2643,7 +2643,7 @@ export interface components {
              * @description How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
              */
             uncopied_seconds?: number;
-            /** @description Why the move of the volume does not go on; absent if it does. The gateway tries again. */
+            /** @description Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again. */
             copy_error?: string;
         };
         VolumeArrivedRequest: {
