@@ -17,7 +17,7 @@
 //   - Each head in the volume's log names the complete copies. After a restore of etcd, whose record may know only copies that are gone, these count:
 //     [Restored]. So a copy is removed only when the newest head names enough others: [Set.IsSpare]. An incomplete one that stays away may go earlier if the
 //     set is full: [Set.IsHindrance].
-//   - A copy that is no longer on its disk is compared anew: [Set.Gone].
+//   - A copy that is no longer on its disk is compared anew: [Set.Gone]. It is not created again while a head names it.
 //   - An object is absent if every copy of the set says so, and one of them is complete: [Set.IsAbsent].
 //
 // The package does no I/O, and has no lock, clock or goroutine. Its simulation runs these rules against hosts that fail, disks that are replaced,

@@ -124,7 +124,7 @@ func (s *Store) findComplete(ctx context.Context, isNew bool, lost []format.ID) 
 		var err error
 		if isNew {
 			creating, cancel := context.WithTimeout(ctx, s.opts.Patience)
-			err = m.create(creating)
+			err = m.create(creating, false)
 			cancel()
 		}
 		var names map[format.Name]int64
@@ -169,7 +169,15 @@ func (s *Store) ToName() []format.ID {
 	defer s.mu.Unlock()
 	ids := s.set.ToName()
 	s.set.Naming(ids)
+	s.naming = ids
 	return ids
+}
+
+// counts reports whether a copy would be called complete after a restore of etcd, by this gateway or the next one.
+func (s *Store) counts(id format.ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Contains(s.named, id) || slices.Contains(s.naming, id) || slices.Contains(s.set.Believed(nil), id)
 }
 
 // Named says that a head has been committed that names these copies.

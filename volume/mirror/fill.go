@@ -93,7 +93,7 @@ func (s *Store) mayComplete(but format.ID) bool {
 // fill compares a copy with a complete one, and copies to it what it lacks.
 func (s *Store) fill(ctx context.Context, m *member) error {
 	if !m.is().Complete {
-		if err := m.create(ctx); err != nil {
+		if err := m.create(ctx, s.counts(m.id)); err != nil {
 			if isGone(err) {
 				s.gone(m)
 			}

@@ -130,3 +130,37 @@ func TestLostDiskStaysOnRecord(t *testing.T) {
 	c.hosts[1].start()
 	c.eventually("it is replaced when the other one is back", func() bool { return c.logged("d1 incomplete")+c.logged("d1 removed") > 0 })
 }
+
+// A copy that the newest head names would be called complete after a restore of etcd. So it is not created again, empty, before another head is committed.
+func TestNamedCopyIsNotCreatedAgain(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	s := c.gateway(c.options(), nil)
+	c.put(s, 1)
+	named := s.ToName()
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	emptied := &c.state.Copies[1]
+	folder := copies.Folder(c.hosts[1].dir, emptied.ID.String())
+	emptied.Complete = false
+	c.hosts[1].stop()
+	if err := os.RemoveAll(folder); err != nil {
+		t.Fatal(err)
+	}
+	c.hosts[1].start()
+	s, err := New(t.Context(), c.options())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.Begin(t.Context(), named, false, func() {}, func() {}); err != nil {
+		t.Fatal(err)
+	}
+	c.put(s, 2)
+	if _, err := os.Stat(folder); err == nil {
+		t.Error("it was created again")
+	}
+	s.Named(s.ToName())
+	c.eventually("it is created when no head names it", func() bool { _, err := os.Stat(folder); return err == nil })
+}

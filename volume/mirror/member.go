@@ -159,8 +159,8 @@ func (m *member) silence() time.Duration {
 	return max(1, time.Since(m.silent))
 }
 
-// create makes the disk have the copy, once. One that the disk had before must still be there: a new one would be empty, and nobody would notice.
-func (m *member) create(ctx context.Context) error {
+// create makes the disk have the copy, once. One that the disk had before, or that counts, must still be there: a new one would be empty, and nobody would notice.
+func (m *member) create(ctx context.Context, counts bool) error {
 	m.mu.Lock()
 	created, seen := m.created, m.seen
 	m.mu.Unlock()
@@ -168,7 +168,7 @@ func (m *member) create(ctx context.Context) error {
 		return nil
 	}
 	var err error
-	if seen {
+	if seen || counts {
 		_, err = m.check(ctx)
 	} else {
 		err = m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Create(ctx, m.volume.String()) })

@@ -67,6 +67,7 @@ type Store struct {
 	begun    bool // a gateway uses the store
 	tending  bool
 	named    []format.ID               // by the newest head
+	naming   []format.ID               // by the last head that was begun
 	suspects map[format.Name]bool      // objects to be checked in all copies
 	hopeless map[format.Name]time.Time // objects with blocks that are damaged in all copies, and since when
 	noDisk   time.Time                 // when no other disk had room; zero if one has

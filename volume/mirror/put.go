@@ -126,7 +126,7 @@ func (p *putting) sendTo(ctx context.Context, m *member) error {
 	}
 	for begun := time.Now(); ; pause = min(2*pause, slowestPause) {
 		if !complete {
-			if err := m.create(ctx); err != nil { // a PUT creates no copy
+			if err := m.create(ctx, p.s.counts(m.id)); err != nil { // a PUT creates no copy
 				return err
 			}
 		}
