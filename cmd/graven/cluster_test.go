@@ -312,12 +312,11 @@ func eventually(t tester, what func() string, ok func() bool) {
 // eventuallyWithin is eventually for what may take longer.
 func eventuallyWithin(t tester, limit time.Duration, what func() string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(limit)
-	for !ok() {
-		if time.Now().After(deadline) {
+	for begun := time.Now(); !ok(); {
+		if time.Since(begun) > limit {
 			t.Fatalf("waited in vain: %s", what())
 		}
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(min(20*time.Millisecond+time.Since(begun)/20, time.Second)) // a look often starts a process, which others then wait for
 	}
 }
 

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/openapi"
 )
 
 // An agent's disk is lost and formatted anew, and the agent with the other copy is lost later. Then agents are drained, for a volume that is served
@@ -25,8 +29,19 @@ func TestVolumeCopiesMove(t *testing.T) {
 	h.removeAll(h.disk(wiped))
 	h.ok(os.Mkdir(h.disk(wiped), 0o700))
 	h.graven("store", "format", h.disk(wiped))
+	h.ok(h.agentOf(stays).Kill())
+	h.until("the only complete copy is not given up", func() bool {
+		_, errs, status := graven(t, nil, "daemon", "rm", stays, "--lost", "--api", h.api)
+		if status == 0 {
+			t.Fatalf("%s was given up, with the only complete copy", stays)
+		}
+		return strings.Contains(errs, "last-copies")
+	})
+	h.ok(h.agentOf(stays).Start())
 	h.ok(h.agentOf(wiped).Start())
-	h.twoComplete("v1")
+	for _, volume := range []string{"v1", "idle"} {
+		h.twoComplete(volume, first[0].DiskID)
+	}
 	h.compareStored()
 
 	lost := h.copies("v1")[0].DaemonID
@@ -52,18 +67,19 @@ func TestVolumeCopiesMove(t *testing.T) {
 	compare(t, got, randomBytes(1, 20<<20))
 }
 
-// twoComplete waits until the volume has two copies, which are complete and not on some daemons.
+// tendPatience is longer than patience: an agent learns of an idle volume with its next report, and pauses before it serves one again.
+const tendPatience = 3 * patience
+
+// twoComplete waits until the volume has two copies, which are complete, work, and are not on some daemons or disks.
 func (h *copiesLoad) twoComplete(volume string, without ...string) {
 	h.t.Helper()
 	last := ""
-	eventually(h.t, func() string { return "volume " + volume + " has copies on " + last + ": " + h.gateway.stderr() }, func() bool {
+	eventuallyWithin(h.t, tendPatience, func() string { return "volume " + volume + " has copies on " + last + ": " + h.gateway.stderr() }, func() bool {
 		h.healthy()
-		last = h.holders(volume)
-		for _, id := range without {
-			if strings.Contains(last, id) {
-				return false
-			}
-		}
-		return strings.Count(last, " ") == 1 && !strings.Contains(last, "(")
+		all := h.copies(volume)
+		last = fmt.Sprintf("%+v", all)
+		return len(all) == 2 && !slices.ContainsFunc(all, func(c openapi.VolumeCopy) bool {
+			return !c.Complete || c.State != openapi.CopyOK || slices.Contains(without, c.DaemonID) || slices.Contains(without, c.DiskID)
+		})
 	})
 }

@@ -53,16 +53,16 @@ func TestVolumeCopiesInUse(t *testing.T) {
 			exported("v2", append(content, make([]byte, 8<<20)...))
 			run("volume", "create", "v3", "--from", image, "--store", "cluster://", "--capacity", "64MiB")
 			exported("v3", content)
-			var v3 openapi.Volume
-			if err := json.Unmarshal([]byte(run("volume", "show", "v3", "-o", "json")), &v3); err != nil {
-				t.Fatal(err)
+			if len(args) > 0 { // no gateway serves it, so an agent has to, with the rights of a daemon
+				var v3 openapi.Volume
+				if err := json.Unmarshal([]byte(run("volume", "show", "v3", "-o", "json")), &v3); err != nil {
+					t.Fatal(err)
+				}
+				run("daemon", "drain", v3.Copies[0].DaemonID)
+				eventuallyWithin(t, tendPatience, func() string { return "a copy stays on a drained disk: " + run("volume", "show", "v3") }, func() bool {
+					return !strings.Contains(run("volume", "show", "v3", "-o", "json"), v3.Copies[0].CopyID)
+				})
 			}
-			run("daemon", "drain", v3.Copies[0].DaemonID) // no gateway serves it, so an agent has to
-			eventually(t, func() string {
-				return "the copy of an idle volume stays on a drained disk: " + run("volume", "show", "v3")
-			}, func() bool {
-				return !strings.Contains(run("volume", "show", "v3", "-o", "json"), v3.Copies[0].CopyID)
-			})
 			run("volume", "recover", "v3", "--yes")
 			exported("v3", content)
 			run("volume", "rm", "v2", "--snapshots", "--yes")
