@@ -7,10 +7,11 @@ import (
 	"github.com/gravenio/graven/internal/unchanged"
 )
 
+func one(rule, file, old, weak string) mutate.Mutation {
+	return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/copyset/" + file, Old: old, New: weak}}}
+}
+
 func mutations() []mutate.Mutation {
-	one := func(rule, file, old, weak string) mutate.Mutation {
-		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/copyset/" + file, Old: old, New: weak}}}
-	}
 	return []mutate.Mutation{
 		one("a PUT succeeds when each copy that lacks the object is incomplete", "put.go", "case m.Complete || m.claimed:", "case m.claimed:"),
 		one("a copy that may be called complete late counts as one that is", "put.go", "case m.Complete || m.claimed:", "case m.Complete:"),
@@ -24,14 +25,31 @@ func mutations() []mutate.Mutation {
 
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
-	unchanged.Skip(t, "volume/copyset")
+	unchanged.Skip(t, "volume")
 	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim$", "-worlds", "20000"}, "violated")
+}
+
+// rareMutations lists rules that matter only when a restore of etcd meets other faults, which random worlds seldom play.
+func rareMutations() []mutate.Mutation {
+	return []mutate.Mutation{
+		one("a copy is complete only when a head names it", "fill.go", "m.compared && m.named && !m.left", "m.compared && !m.left"),
+		one("a copy that the next head leaves out is not complete", "fill.go", "m.named && !m.left", "m.named"),
+		one("a copy goes only when a head names enough others", "fill.go", "m.Complete && m.named && len(m.lacks) == 0", "m.Complete && len(m.lacks) == 0"),
+		one("a copy goes only when the others lack nothing", "fill.go", "m.named && len(m.lacks) == 0 && intact(o)", "m.named && intact(o)"),
+		one("a head names the copies that a restored record lacks", "copyset.go", "len(s.Complete()) == 0 && len(s.known) > 0", "false"),
+	}
+}
+
+// TestRareMutation expects the scenarios to notice when one of these is removed.
+func TestRareMutation(t *testing.T) {
+	unchanged.Skip(t, "volume")
+	mutate.Notice(t, "../..", rareMutations(), []string{"-test.skip", "Mutation|^TestSim$"}, "--- FAIL")
 }
 
 // TestMutationsFit fails when a rule has moved.
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range mutations() {
+	for _, m := range append(mutations(), rareMutations()...) {
 		mutate.Fit(t, "../..", m)
 	}
 }

@@ -1,8 +1,14 @@
 package mirror
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/volume/copies"
 )
 
 // A damaged object that nothing needs any more does not keep an incomplete copy from being complete again: nobody can mend it.
@@ -28,4 +34,33 @@ func TestDamagedAndNeedless(t *testing.T) {
 	s.mu.Unlock()
 	c.hosts[1].start()
 	c.eventually("both are complete", c.isComplete("d1", "d2"))
+}
+
+// A copy is not removed while one that stays has damage of which only its daemon knows.
+func TestAsksBeforeItRemoves(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.add(c.hosts[2])
+	s, err := New(t.Context(), c.options())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.findComplete(t.Context(), true, nil); err != nil { // and nothing looks after the copies
+		t.Fatal(err)
+	}
+	n, _ := c.put(s, 1)
+	s.Named(s.ToName())
+	all := s.all()
+	for _, m := range all[1:] { // the first one would go
+		path := filepath.Join(copies.Folder(c.places[m.id].dir, m.id.String()), n.String())
+		if err := errors.Join(os.Remove(path), os.Mkdir(path, 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		_, _ = m.client.Tail(t.Context(), n.String(), 1) // its daemon finds out
+	}
+	s.adjust()
+	if left := s.all(); !slices.Contains(left, all[0]) {
+		t.Errorf("the only intact copy was removed: %q", c.log)
+	}
 }

@@ -51,7 +51,7 @@ func (c *cluster) isRotten(file string) bool {
 func (c *cluster) damagedOf(r copyRecord) (names []string) {
 	dir := c.folder(r) + "/"
 	for file := range c.rotten {
-		if name, ok := strings.CutPrefix(file, dir); ok && c.isRotten(file) {
+		if name, ok := strings.CutPrefix(file, dir); ok && dir != "/" && c.isRotten(file) { // a lost disk has no folder
 			names = append(names, name)
 		}
 	}
