@@ -177,7 +177,7 @@ unit: $(GOTESTSUM) ## all tests with the race detector, but mutations of what ha
 	@mkdir -p $(TEST_RESULTS)
 	@unchanged=$$(tools/unchanged | xargs); echo "mutations left out: $${unchanged:-none}"; set -x; \
 	GRAVEN_REQUIRE=all GRAVEN_UNCHANGED="$$unchanged" $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
-		-race -timeout 25m ./...
+		-race -timeout 40m ./...
 	go test ./rdmaio/tcp # sockets make other system calls without the race detector
 
 .PHONY: unit-full

@@ -17,7 +17,8 @@ func TestClonesBesideReleased(t *testing.T) {
 		t.Helper()
 		p := startProgram(t, nil, old, "volume", "serve", name, "--log-level", "warn", "--socket", filepath.Join(t.TempDir(), name), "--api", c.api)
 		p.await(t, "(?m)^error: .*\n|is ready")
-		said, _, _ := strings.Cut(strings.TrimSpace(p.stderr()), "\nhint: ")
+		_, said, _ := strings.Cut(strings.TrimSpace(p.stderr()), "error: ") // before that, it warns of the variables of `make test`
+		said, _, _ = strings.Cut(said, "\nhint: ")
 		if !strings.Contains(said, want) || strings.Contains(said, "\n") {
 			t.Fatalf("the last release on %s:\n%s\nwant one line with %q", name, said, want)
 		}
