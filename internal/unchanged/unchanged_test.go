@@ -95,7 +95,7 @@ func TestOnlyChangesOfTheLastDayCount(t *testing.T) {
 	if got, want := r.unchanged(), "pmemlog replog/sim volume"; got != want {
 		t.Errorf("with a changed harness of vmtest and guesttest %q is left out, want %q", got, want)
 	}
-	r.write("internal/mutate/a", "new")
+	r.write("internal/mutate/mutate.go", "new")
 	if got := r.unchanged(); got != "pmemlog" {
 		t.Errorf("with a changed harness of mutations, too, %q is left out", got)
 	}
