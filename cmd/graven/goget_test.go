@@ -51,6 +51,7 @@ func TestGoGet(t *testing.T) {
 	}
 	run(".", "git", "clone", "--quiet", "--bare", "../..", origin)
 	commit := run(".", "git", "rev-parse", "HEAD")
+	run(".", "go", "mod", "graph") // downloads the go.mod files that go get reads, and a build does not
 	// Other modules come from what this build has downloaded and checked already.
 	env = append(env,
 		"GOPROXY=file://"+filepath.Join(run(".", "go", "env", "GOMODCACHE"), "cache", "download"), "GOCACHE="+run(".", "go", "env", "GOCACHE"),
