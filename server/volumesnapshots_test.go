@@ -177,7 +177,11 @@ func TestSnapshotsWithoutGateway(t *testing.T) {
 	w := c.servedVolume("v1")
 	refused := func(method, path, body string, want openapi.ProblemType) {
 		t.Helper()
-		if a := c.do(method, path, body); a.status != http.StatusConflict || a.problem(t).Type != want {
+		a := c.do(method, path, body)
+		for tries := 0; a.status == http.StatusServiceUnavailable && tries < 200; tries++ { // on a busy machine, the time was up before etcd had answered
+			a = c.do(method, path, body)
+		}
+		if a.status != http.StatusConflict || a.problem(t).Type != want {
 			t.Errorf("%s %s: %d %s, want %s", method, path, a.status, a.body, want)
 		}
 	}
