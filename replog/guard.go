@@ -17,10 +17,11 @@ const guardedFor = 50 * time.Millisecond
 // guard knows when an ack quorum was last asked whether this writer is still the newest. The replicas
 // are asked only while there are reads.
 type guard struct {
-	last  atomic.Pointer[time.Time] // when the replicas were asked; nil before the first time
-	wake  chan struct{}             // wakes the goroutine that asks; capacity 1
-	mu    sync.Mutex
-	asked chan struct{} // closed and replaced each time the replicas have been asked
+	last   atomic.Pointer[time.Time] // when the replicas were asked; nil before the first time
+	wanted atomic.Bool               // a caller of Confirm waits
+	wake   chan struct{}             // wakes the goroutine that asks; capacity 1
+	mu     sync.Mutex
+	asked  chan struct{} // closed and replaced each time the replicas have been asked
 }
 
 func newGuard() *guard { return &guard{wake: make(chan struct{}, 1), asked: make(chan struct{})} }
@@ -59,6 +60,28 @@ func (g *guard) since(begun time.Time) bool {
 	return last != nil && last.After(begun)
 }
 
+// Confirm is [Writer.AwaitQuorum] for answers that the replicas give after the call. It costs an exchange with them, which concurrent calls share.
+func (w *Writer) Confirm(ctx context.Context) error {
+	for g, begun := w.guard, time.Now(); ; {
+		asked := g.next()
+		if w.ended.Err() != nil {
+			return w.Err()
+		}
+		if g.since(begun) {
+			return nil
+		}
+		g.wanted.Store(true)
+		wakeUp(g.wake)
+		select {
+		case <-asked:
+		case <-w.Done():
+			return w.Err()
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
 // keepGuard asks the replicas whenever it is woken.
 func (w *Writer) keepGuard(ctx context.Context) {
 	g := w.guard
@@ -68,7 +91,7 @@ func (w *Writer) keepGuard(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if g.age() <= guardedFor/2 {
+		if !g.wanted.Swap(false) && g.age() <= guardedFor/2 {
 			continue // it was woken while it asked
 		}
 		if begun := time.Now(); w.askReplicas(ctx) {

@@ -59,6 +59,9 @@ func NewKey() (*Key, error) {
 // lower-case hexadecimal.
 func (k *Key) Digest() string { return k.digest }
 
+// Certificate returns the key with its certificate.
+func (k *Key) Certificate() tls.Certificate { return k.cert }
+
 func digestOf(c *x509.Certificate) string {
 	sum := sha256.Sum256(c.RawSubjectPublicKeyInfo)
 	return hex.EncodeToString(sum[:])
