@@ -21,14 +21,15 @@ type conn struct {
 	*export            // what the client has chosen; the disk until then
 	opened     *export // the snapshot that is open, or nil
 	net        net.Conn
-	in         *bufio.Reader      // used by the worker whose turn it is
-	ctx        context.Context    //nolint:containedctx // the connection's
-	cancel     context.CancelFunc // closes the socket
-	running    sync.WaitGroup     // workers
-	number     uint64             // in the order in which connections were accepted
-	structured bool               // replies to READ are; Linux does not ask for it
-	contexts   []string           // what the client may ask of parts; the ID of the first is 1
-	contextsOf string             // the export that they were chosen for
+	in         *bufio.Reader                // used by the worker whose turn it is
+	ctx        context.Context              //nolint:containedctx // the connection's
+	cancel     context.CancelFunc           // closes the socket
+	running    sync.WaitGroup               // workers
+	number     uint64                       // in the order in which connections were accepted
+	structured bool                         // replies to READ are; Linux does not ask for it
+	contexts   []string                     // what the client may ask of parts; the ID of the first is 1
+	admitted   map[bool]func(byClient bool) // by Visitor.Snapshot: what Options.Admit has returned
+	contextsOf string                       // the export that they were chosen for
 
 	turn    chan struct{} // to read the next request; capacity 1
 	unread  *request      // was read by the worker before; used by the worker whose turn it is

@@ -44,7 +44,7 @@ func (s *server) newMemory() *semaphore.Weighted {
 // find returns what the client means. The disk also has the empty name.
 func (c *conn) find(name []byte) (*export, error) {
 	if len(name) == 0 || string(name) == c.opts.Name {
-		return c.live, nil
+		return c.live, c.admit(false)
 	}
 	return c.openSnapshot(string(name))
 }
@@ -55,6 +55,10 @@ func (c *conn) refuse(option uint32, err error) error {
 		if _, hangUp := c.codeOf(err); hangUp != nil {
 			return hangUp
 		}
+	}
+	if refused, ok := errors.AsType[notAdmitted](err); ok {
+		text := refused.Error()
+		return c.reply(option, repErrPolicy, []byte(text[:min(len(text), maxName)]))
 	}
 	text := fmt.Sprintf("%v; this server has %s", err, c.opts.Name)
 	if names := c.snapshotNames(); len(names) > 0 {

@@ -36,6 +36,7 @@ const (
 	repMetaContext = 4
 	repIsError     = 1 << 31
 	repErrUnsup    = 1<<31 + 1
+	repErrPolicy   = 1<<31 + 2
 	repErrInvalid  = 1<<31 + 3
 	repErrUnknown  = 1<<31 + 6
 	repErrTooBig   = 1<<31 + 9

@@ -13,7 +13,7 @@ import (
 
 // Disk is what is served. Its methods return when the request is done.
 type Disk interface {
-	// Size returns the size in bytes. It never changes.
+	// Size returns the size in bytes. It may grow; a client learns of that when it connects.
 	Size() uint64
 	Read(ctx context.Context, p []byte, off uint64) error
 	Write(ctx context.Context, p []byte, off uint64) error
@@ -58,6 +58,9 @@ type Options struct {
 	// Code returns the error number for an error of the disk or a snapshot. With hangUp the connection ends without an answer, so
 	// that the client reconnects and repeats its requests.
 	Code func(error) (code Code, hangUp bool)
+	// Admit, unless nil, is called when a client asks for an export. It may take its time. The client gets the text of an error, unless Code hangs up.
+	// Otherwise, leave is called when the connection has ended; byClient says that the client has ended it.
+	Admit func(ctx context.Context, c Visitor) (leave func(byClient bool), err error)
 	// Memory limits the data of all running requests to the disk, in bytes; 64 MiB if zero. Those to snapshots get half as much, together.
 	Memory int64
 	Logger *slog.Logger // slog.Default() if nil
@@ -154,8 +157,10 @@ func (s *server) serve(c *conn) {
 		delete(s.conns, c)
 	}()
 	defer c.closeSnapshot()
+	defer c.dismiss()
 	_ = c.net.SetDeadline(time.Now().Add(negotiationTime))
 	if err := c.handshake(); err != nil {
+		defer c.end(err)
 		if !errors.Is(err, errDone) && c.ctx.Err() == nil {
 			s.opts.Logger.Info("an NBD client did not choose an export", "err", err)
 		}

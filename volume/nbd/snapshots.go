@@ -66,6 +66,9 @@ func (c *conn) openSnapshot(export string) (*export, error) {
 		return c.opened, nil
 	}
 	c.closeSnapshot()
+	if err := c.admit(true); err != nil {
+		return nil, err
+	}
 	var snapshot Snapshot
 	var err error
 	c.whileConnected(func() { snapshot, err = c.opts.Snapshots.Open(c.ctx, name) })

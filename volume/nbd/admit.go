@@ -1,0 +1,71 @@
+package nbd
+
+import (
+	"errors"
+	"io"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Visitor is a client that asks for an export.
+type Visitor struct {
+	PID      int  // of its process; 0 if that is not known
+	Snapshot bool // it asks for a snapshot, and not for the disk
+	// Reconnects says that it may connect again, and repeat its requests, when Disconnect is called. Linux does not.
+	Reconnects bool
+	Disconnect func()
+}
+
+// notAdmitted is an error of [Options].Admit.
+type notAdmitted struct{ error }
+
+func (e notAdmitted) Unwrap() error { return e.error }
+
+var errDisconnected = errors.New("the client has to connect again")
+
+// admit asks once whether the client may use the disk, and once whether it may use snapshots.
+func (c *conn) admit(snapshot bool) error {
+	if c.opts.Admit == nil || c.admitted[snapshot] != nil {
+		return nil
+	}
+	v := Visitor{PID: c.peer(), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }}
+	var leave func(bool)
+	var err error
+	c.whileConnected(func() { leave, err = c.opts.Admit(c.ctx, v) })
+	if err != nil {
+		return notAdmitted{err}
+	}
+	if c.admitted == nil {
+		c.admitted = map[bool]func(bool){}
+	}
+	c.admitted[snapshot] = leave
+	return nil
+}
+
+// dismiss ends what admit has begun.
+func (c *conn) dismiss() {
+	why, byClient := c.reason(), false
+	for _, gone := range []error{errLeaves, errDone, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
+		byClient = byClient || errors.Is(why, gone)
+	}
+	for _, leave := range c.admitted {
+		leave(byClient)
+	}
+}
+
+// peer returns the ID of the client's process, or 0.
+func (c *conn) peer() (pid int) {
+	sc, ok := c.net.(syscall.Conn)
+	if !ok {
+		return 0
+	}
+	if raw, err := sc.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { // it fails for a connection that has ended
+			if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
+				pid = int(cred.Pid)
+			}
+		})
+	}
+	return pid
+}
