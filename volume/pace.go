@@ -29,6 +29,9 @@ const (
 // fill is how full the log is: of bytes, or of extents in the index, whichever is more.
 func (v *Volume) fill() float64 {
 	used := float64(v.log.Tail()-v.log.TrimLSN()) / float64(v.opts.Ring)
+	if v.light.Load() {
+		used = min(1, used*max(1, float64(v.opts.Ring)/lightRing))
+	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return max(used, float64(v.layout.Extents())/float64(v.opts.MaxIndexed))

@@ -150,6 +150,7 @@ type Volume struct {
 	kept    sync.Once      // says that the store keeps what was deleted
 	refused rate.Sometimes // says that the store deletes nothing
 	noRoom  atomic.Bool    // the store was full for the last object of a checkpoint
+	light   atomic.Bool    // see Lighten
 	merged  time.Time      // when the last collection began; only merges use it
 	backlog backlog        // only merges use it
 	urgent  atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open

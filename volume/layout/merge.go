@@ -49,6 +49,14 @@ func (l *Layout) NextMerge() *Merge {
 	return l.startMerge()
 }
 
+// EarlyMerge is NextMerge for when the next open shall be quick: it is time after so many segments, whose directories that would have to read.
+func (l *Layout) EarlyMerge(segments int) *Merge {
+	if l.merging || len(l.newSegments) < segments {
+		return nil
+	}
+	return l.startMerge()
+}
+
 // RestMerge is NextMerge for when the guest rests: it is time as soon as that may free clearly more than it costs. If the last one has freed
 // nothing, it waits for new segments: each takes room in the log for its head.
 func (l *Layout) RestMerge() *Merge {

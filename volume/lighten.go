@@ -1,0 +1,45 @@
+package volume
+
+import (
+	"context"
+	"time"
+)
+
+// What the next open has to read while a volume is lightened.
+const (
+	lightRing     = 64 << 20    // writes are slowed down as in a log of this size: from half of it on
+	lightEvery    = time.Second // how long a change waits at most before it is stored
+	lightSegments = 64          // since the last checkpoint
+)
+
+// Lighten keeps what the next open has to read small, until ctx or the volume ends. The guest of a live migration waits for that open.
+func (v *Volume) Lighten(ctx context.Context) {
+	v.light.Store(true)
+	defer v.light.Store(false)
+	for {
+		select {
+		case v.flush <- make(chan struct{}):
+		case <-ctx.Done():
+			return
+		case <-v.ctx.Done():
+			return
+		}
+		v.mergeEarly()
+		select {
+		case <-time.After(lightEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (v *Volume) mergeEarly() {
+	if !v.hasHeadRoom() {
+		return
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !v.closed { // Close waits for what has begun before
+		v.merge(v.layout.EarlyMerge(lightSegments), 0)
+	}
+}
