@@ -208,7 +208,7 @@ POWERCUTS ?= 2
 
 .PHONY: guesttest
 guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, and POWERCUTS power cuts under SQLite
-	GRAVEN_REQUIRE=all go test ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore))$$' -count=1 -timeout 0 -v \
+	GRAVEN_REQUIRE=all go test ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates(UnderFaults)?|GrowsUnderGuest)$$' -count=1 -timeout 0 -v \
 		-guestkernel $(LINUX) -powercuts $(POWERCUTS) $(GUESTFLAGS)
 
 .PHONY: guesttest-if-changed

@@ -618,6 +618,58 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
 	ChangeCopies(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// GetVolumeHosts Get a volume's list of hosts, or wait until it changes
+	//
+	// The answer is read from etcd, so it is never out of date. Each gateway always has one such request open.
+	//
+	// Corresponds with GET /v1/volumes/{volume}/hosts (the `GetVolumeHosts` operationId).
+	GetVolumeHosts(ctx context.Context, volume VolumeRef, params *GetVolumeHostsParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListHostWithBody Put a host into a volume's list
+	//
+	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+	ListHostWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ListHost Put a host into a volume's list
+	//
+	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+	ListHost(ctx context.Context, volume VolumeRef, body ListHostJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReleaseHost Remove a host from a volume's list
+	//
+	// A request that arrives late removes nothing, because the host's next entry has another ID.
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/hosts/{entry_id} (the `ReleaseHost` operationId).
+	ReleaseHost(ctx context.Context, volume VolumeRef, entryID UUID, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// AnnounceGatewayWithBody Say how the gateway of a listed host is reached
+	//
+	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+	AnnounceGatewayWithBody(ctx context.Context, volume VolumeRef, entryID UUID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// AnnounceGateway Say how the gateway of a listed host is reached
+	//
+	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+	AnnounceGateway(ctx context.Context, volume VolumeRef, entryID UUID, body AnnounceGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ReplaceVolumeLogWithBody Give a volume a new, empty log
 	//
 	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
@@ -661,6 +713,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
 	MoveVolume(ctx context.Context, volume VolumeRef, body MoveVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RenameVolumeWithBody Give a volume another name
+	//
+	// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+	RenameVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// RenameVolume Give a volume another name
+	//
+	// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+	RenameVolume(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ReportVolumeWithBody Report how full a volume is and what is wrong with its store
 	//
@@ -1918,6 +1988,118 @@ func (c *Client) ChangeCopies(ctx context.Context, volume VolumeRef, body Change
 	return c.Client.Do(req)
 }
 
+// GetVolumeHosts Get a volume's list of hosts, or wait until it changes
+//
+// The answer is read from etcd, so it is never out of date. Each gateway always has one such request open.
+//
+// Corresponds with GET /v1/volumes/{volume}/hosts (the `GetVolumeHosts` operationId).
+func (c *Client) GetVolumeHosts(ctx context.Context, volume VolumeRef, params *GetVolumeHostsParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetVolumeHostsRequest(c.Server, volume, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListHostWithBody Put a host into a volume's list
+//
+// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+func (c *Client) ListHostWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListHostRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ListHost Put a host into a volume's list
+//
+// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+func (c *Client) ListHost(ctx context.Context, volume VolumeRef, body ListHostJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewListHostRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReleaseHost Remove a host from a volume's list
+//
+// A request that arrives late removes nothing, because the host's next entry has another ID.
+//
+// Corresponds with DELETE /v1/volumes/{volume}/hosts/{entry_id} (the `ReleaseHost` operationId).
+func (c *Client) ReleaseHost(ctx context.Context, volume VolumeRef, entryID UUID, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReleaseHostRequest(c.Server, volume, entryID)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// AnnounceGatewayWithBody Say how the gateway of a listed host is reached
+//
+// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+func (c *Client) AnnounceGatewayWithBody(ctx context.Context, volume VolumeRef, entryID UUID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewAnnounceGatewayRequestWithBody(c.Server, volume, entryID, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// AnnounceGateway Say how the gateway of a listed host is reached
+//
+// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+func (c *Client) AnnounceGateway(ctx context.Context, volume VolumeRef, entryID UUID, body AnnounceGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewAnnounceGatewayRequest(c.Server, volume, entryID, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // ReplaceVolumeLogWithBody Give a volume a new, empty log
 //
 // For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
@@ -1992,6 +2174,44 @@ func (c *Client) MoveVolumeWithBody(ctx context.Context, volume VolumeRef, conte
 // Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
 func (c *Client) MoveVolume(ctx context.Context, volume VolumeRef, body MoveVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewMoveVolumeRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RenameVolumeWithBody Give a volume another name
+//
+// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+func (c *Client) RenameVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRenameVolumeRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// RenameVolume Give a volume another name
+//
+// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+func (c *Client) RenameVolume(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewRenameVolumeRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -4609,6 +4829,205 @@ func NewChangeCopiesRequestWithBody(server string, volume VolumeRef, contentType
 	return req, nil
 }
 
+// NewGetVolumeHostsRequest constructs an http.Request for the GetVolumeHosts method
+func NewGetVolumeHostsRequest(server string, volume VolumeRef, params *GetVolumeHostsParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/hosts", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "known", params.Known, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewListHostRequest calls the generic ListHost builder with application/json body
+func NewListHostRequest(server string, volume VolumeRef, body ListHostJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewListHostRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewListHostRequestWithBody constructs an http.Request for the ListHost method, with any body, and a specified content type
+func NewListHostRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/hosts", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewReleaseHostRequest constructs an http.Request for the ReleaseHost method
+func NewReleaseHostRequest(server string, volume VolumeRef, entryID UUID) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "entry_id", entryID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/hosts/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewAnnounceGatewayRequest calls the generic AnnounceGateway builder with application/json body
+func NewAnnounceGatewayRequest(server string, volume VolumeRef, entryID UUID, body AnnounceGatewayJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewAnnounceGatewayRequestWithBody(server, volume, entryID, "application/json", bodyReader)
+}
+
+// NewAnnounceGatewayRequestWithBody constructs an http.Request for the AnnounceGateway method, with any body, and a specified content type
+func NewAnnounceGatewayRequestWithBody(server string, volume VolumeRef, entryID UUID, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "entry_id", entryID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/hosts/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewReplaceVolumeLogRequest calls the generic ReplaceVolumeLog builder with application/json body
 func NewReplaceVolumeLogRequest(server string, volume VolumeRef, params *ReplaceVolumeLogParams, body ReplaceVolumeLogJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -4709,6 +5128,53 @@ func NewMoveVolumeRequestWithBody(server string, volume VolumeRef, contentType s
 	}
 
 	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewRenameVolumeRequest calls the generic RenameVolume builder with application/json body
+func NewRenameVolumeRequest(server string, volume VolumeRef, body RenameVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewRenameVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewRenameVolumeRequestWithBody constructs an http.Request for the RenameVolume method, with any body, and a specified content type
+func NewRenameVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/name", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
 	if err != nil {
 		return nil, err
 	}
@@ -5735,6 +6201,62 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/copies (the `ChangeCopies` operationId).
 	ChangeCopiesWithResponse(ctx context.Context, volume VolumeRef, body ChangeCopiesJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeCopiesResponse, error)
 
+	// GetVolumeHostsWithResponse Get a volume's list of hosts, or wait until it changes
+	//
+	// The answer is read from etcd, so it is never out of date. Each gateway always has one such request open.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/hosts (the `GetVolumeHosts` operationId).
+	GetVolumeHostsWithResponse(ctx context.Context, volume VolumeRef, params *GetVolumeHostsParams, reqEditors ...RequestEditorFn) (*GetVolumeHostsResponse, error)
+
+	// ListHostWithBodyWithResponse Put a host into a volume's list
+	//
+	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+	ListHostWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ListHostResponse, error)
+
+	// ListHostWithResponse Put a host into a volume's list
+	//
+	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+	ListHostWithResponse(ctx context.Context, volume VolumeRef, body ListHostJSONRequestBody, reqEditors ...RequestEditorFn) (*ListHostResponse, error)
+
+	// ReleaseHostWithResponse Remove a host from a volume's list
+	//
+	// A request that arrives late removes nothing, because the host's next entry has another ID.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/hosts/{entry_id} (the `ReleaseHost` operationId).
+	ReleaseHostWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, reqEditors ...RequestEditorFn) (*ReleaseHostResponse, error)
+
+	// AnnounceGatewayWithBodyWithResponse Say how the gateway of a listed host is reached
+	//
+	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+	AnnounceGatewayWithBodyWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AnnounceGatewayResponse, error)
+
+	// AnnounceGatewayWithResponse Say how the gateway of a listed host is reached
+	//
+	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+	AnnounceGatewayWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, body AnnounceGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*AnnounceGatewayResponse, error)
+
 	// ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
 	//
 	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
@@ -5778,6 +6300,24 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/move (the `MoveVolume` operationId).
 	MoveVolumeWithResponse(ctx context.Context, volume VolumeRef, body MoveVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveVolumeResponse, error)
+
+	// RenameVolumeWithBodyWithResponse Give a volume another name
+	//
+	// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+	RenameVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error)
+
+	// RenameVolumeWithResponse Give a volume another name
+	//
+	// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+	RenameVolumeWithResponse(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error)
 
 	// ReportVolumeWithBodyWithResponse Report how full a volume is and what is wrong with its store
 	//
@@ -9263,6 +9803,317 @@ func (r ChangeCopiesResponse) ContentType() string {
 	return ""
 }
 
+// GetVolumeHostsResponse503Headers the declared response headers of an HTTP 503 response for GetVolumeHosts
+type GetVolumeHostsResponse503Headers struct {
+	RetryAfter int
+}
+
+type GetVolumeHostsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeHosts
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *GetVolumeHostsResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetVolumeHostsResponse) GetJSON200() *VolumeHosts {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r GetVolumeHostsResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r GetVolumeHostsResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r GetVolumeHostsResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetVolumeHostsResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetVolumeHostsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetVolumeHostsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetVolumeHostsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetVolumeHostsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ListHostResponse503Headers the declared response headers of an HTTP 503 response for ListHost
+type ListHostResponse503Headers struct {
+	RetryAfter int
+}
+
+type ListHostResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeHosts
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ListHostResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ListHostResponse) GetJSON200() *VolumeHosts {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ListHostResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ListHostResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ListHostResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ListHostResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ListHostResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ListHostResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ListHostResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ListHostResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ListHostResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ReleaseHostResponse503Headers the declared response headers of an HTTP 503 response for ReleaseHost
+type ReleaseHostResponse503Headers struct {
+	RetryAfter int
+}
+
+type ReleaseHostResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ReleaseHostResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ReleaseHostResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ReleaseHostResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ReleaseHostResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ReleaseHostResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ReleaseHostResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ReleaseHostResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReleaseHostResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReleaseHostResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReleaseHostResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// AnnounceGatewayResponse503Headers the declared response headers of an HTTP 503 response for AnnounceGateway
+type AnnounceGatewayResponse503Headers struct {
+	RetryAfter int
+}
+
+type AnnounceGatewayResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *AnnounceGatewayResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r AnnounceGatewayResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r AnnounceGatewayResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r AnnounceGatewayResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r AnnounceGatewayResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r AnnounceGatewayResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r AnnounceGatewayResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r AnnounceGatewayResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r AnnounceGatewayResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r AnnounceGatewayResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ReplaceVolumeLogResponse201Headers the declared response headers of an HTTP 201 response for ReplaceVolumeLog
 type ReplaceVolumeLogResponse201Headers struct {
 	ETag string
@@ -9437,6 +10288,82 @@ func (r MoveVolumeResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r MoveVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// RenameVolumeResponse503Headers the declared response headers of an HTTP 503 response for RenameVolume
+type RenameVolumeResponse503Headers struct {
+	RetryAfter int
+}
+
+type RenameVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *RenameVolumeResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r RenameVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r RenameVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r RenameVolumeResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r RenameVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r RenameVolumeResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r RenameVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r RenameVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r RenameVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r RenameVolumeResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -11030,6 +11957,98 @@ func (c *ClientWithResponses) ChangeCopiesWithResponse(ctx context.Context, volu
 	return ParseChangeCopiesResponse(rsp)
 }
 
+// GetVolumeHostsWithResponse Get a volume's list of hosts, or wait until it changes
+//
+// The answer is read from etcd, so it is never out of date. Each gateway always has one such request open.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/hosts (the `GetVolumeHosts` operationId).
+func (c *ClientWithResponses) GetVolumeHostsWithResponse(ctx context.Context, volume VolumeRef, params *GetVolumeHostsParams, reqEditors ...RequestEditorFn) (*GetVolumeHostsResponse, error) {
+	rsp, err := c.GetVolumeHosts(ctx, volume, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetVolumeHostsResponse(rsp)
+}
+
+// ListHostWithBodyWithResponse Put a host into a volume's list
+//
+// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+func (c *ClientWithResponses) ListHostWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ListHostResponse, error) {
+	rsp, err := c.ListHostWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListHostResponse(rsp)
+}
+
+// ListHostWithResponse Put a host into a volume's list
+//
+// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/hosts (the `ListHost` operationId).
+func (c *ClientWithResponses) ListHostWithResponse(ctx context.Context, volume VolumeRef, body ListHostJSONRequestBody, reqEditors ...RequestEditorFn) (*ListHostResponse, error) {
+	rsp, err := c.ListHost(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseListHostResponse(rsp)
+}
+
+// ReleaseHostWithResponse Remove a host from a volume's list
+//
+// A request that arrives late removes nothing, because the host's next entry has another ID.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/volumes/{volume}/hosts/{entry_id} (the `ReleaseHost` operationId).
+func (c *ClientWithResponses) ReleaseHostWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, reqEditors ...RequestEditorFn) (*ReleaseHostResponse, error) {
+	rsp, err := c.ReleaseHost(ctx, volume, entryID, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReleaseHostResponse(rsp)
+}
+
+// AnnounceGatewayWithBodyWithResponse Say how the gateway of a listed host is reached
+//
+// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+func (c *ClientWithResponses) AnnounceGatewayWithBodyWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AnnounceGatewayResponse, error) {
+	rsp, err := c.AnnounceGatewayWithBody(ctx, volume, entryID, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseAnnounceGatewayResponse(rsp)
+}
+
+// AnnounceGatewayWithResponse Say how the gateway of a listed host is reached
+//
+// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
+func (c *ClientWithResponses) AnnounceGatewayWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, body AnnounceGatewayJSONRequestBody, reqEditors ...RequestEditorFn) (*AnnounceGatewayResponse, error) {
+	rsp, err := c.AnnounceGateway(ctx, volume, entryID, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseAnnounceGatewayResponse(rsp)
+}
+
 // ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
 //
 // For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
@@ -11096,6 +12115,36 @@ func (c *ClientWithResponses) MoveVolumeWithResponse(ctx context.Context, volume
 		return nil, err
 	}
 	return ParseMoveVolumeResponse(rsp)
+}
+
+// RenameVolumeWithBodyWithResponse Give a volume another name
+//
+// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+func (c *ClientWithResponses) RenameVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error) {
+	rsp, err := c.RenameVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRenameVolumeResponse(rsp)
+}
+
+// RenameVolumeWithResponse Give a volume another name
+//
+// Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/name (the `RenameVolume` operationId).
+func (c *ClientWithResponses) RenameVolumeWithResponse(ctx context.Context, volume VolumeRef, body RenameVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*RenameVolumeResponse, error) {
+	rsp, err := c.RenameVolume(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseRenameVolumeResponse(rsp)
 }
 
 // ReportVolumeWithBodyWithResponse Report how full a volume is and what is wrong with its store
@@ -14341,6 +15390,287 @@ func ParseChangeCopiesResponse(rsp *http.Response) (*ChangeCopiesResponse, error
 	return response, nil
 }
 
+// ParseGetVolumeHostsResponse parses an HTTP response from a GetVolumeHostsWithResponse call
+func ParseGetVolumeHostsResponse(rsp *http.Response) (*GetVolumeHostsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetVolumeHostsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeHosts
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers GetVolumeHostsResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseListHostResponse parses an HTTP response from a ListHostWithResponse call
+func ParseListHostResponse(rsp *http.Response) (*ListHostResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ListHostResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeHosts
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ListHostResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseReleaseHostResponse parses an HTTP response from a ReleaseHostWithResponse call
+func ParseReleaseHostResponse(rsp *http.Response) (*ReleaseHostResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReleaseHostResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ReleaseHostResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseAnnounceGatewayResponse parses an HTTP response from a AnnounceGatewayWithResponse call
+func ParseAnnounceGatewayResponse(rsp *http.Response) (*AnnounceGatewayResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &AnnounceGatewayResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers AnnounceGatewayResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseReplaceVolumeLogResponse parses an HTTP response from a ReplaceVolumeLogWithResponse call
 func ParseReplaceVolumeLogResponse(rsp *http.Response) (*ReplaceVolumeLogResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -14496,6 +15826,76 @@ func ParseMoveVolumeResponse(rsp *http.Response) (*MoveVolumeResponse, error) {
 	switch {
 	case rsp.StatusCode == 503:
 		var headers MoveVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseRenameVolumeResponse parses an HTTP response from a RenameVolumeWithResponse call
+func ParseRenameVolumeResponse(rsp *http.Response) (*RenameVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &RenameVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers RenameVolumeResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
 			var value int
 			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {

@@ -58,6 +58,7 @@ info:
     | `urn:graven:problem:log-in-use` | 409 | another writer has the log open; `writer` names it; wait, or open with `takeover` |
     | `urn:graven:problem:log-of-volume` | 409 | the log belongs to a volume, and can be opened only by its gateway and deleted only with the volume |
     | `urn:graven:problem:name-taken` | 409 | another log or volume has this name |
+    | `urn:graven:problem:other-host` | 409 | the volume is on another host, which `detail` names; `graven volume takeover` takes it from there |
     | `urn:graven:problem:not-served` | 409 | no gateway serves the volume, and only a gateway can do this; `graven volume snapshot` then opens the volume itself |
     | `urn:graven:problem:gateway-silent` | 409 | the volume's gateway has not answered in time: it is of an older release, has crashed, or its log is not available; the change may still be made |
     | `urn:graven:problem:no-placement` | 409 | too few daemons meet the placement rules; `placement` names the rule and has the counts |
@@ -557,9 +558,9 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            A writer has the log open, the log belongs to a volume, it was changed at the same time, or its replicas name a newer
-            replica set than etcd and some members of that set have not been found.
-          x-problem-types: [log-in-use, log-of-volume, conflict, set-behind]
+            A writer has the log open, the log belongs to a volume, that is on another host, the log was changed at the same time, or its
+            replicas name a newer replica set than etcd and some members of that set have not been found.
+          x-problem-types: [log-in-use, log-of-volume, other-host, conflict, set-behind]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1222,6 +1223,135 @@ paths:
         '409':
           description: No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger.
           x-problem-types: [not-served, gateway-silent, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/name:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    put:
+      operationId: renameVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Give a volume another name
+      description: Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RenameVolumeRequest'}
+      responses:
+        '204':
+          description: The volume has the name.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: Another volume has the name, a gateway serves this one, or it is being deleted (conflict).
+          x-problem-types: [name-taken, log-in-use, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/hosts:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    get:
+      operationId: getVolumeHosts
+      x-roles: [viewer, client, daemon]
+      tags: [volumes]
+      summary: Get a volume's list of hosts, or wait until it changes
+      description: The answer is read from etcd, so it is never out of date. Each gateway always has one such request open.
+      parameters:
+        - name: known
+          in: query
+          description: A `version` that the client has. The server waits for another one, for up to 20 seconds.
+          schema: {type: string, maxLength: 64}
+      responses:
+        '200':
+          description: The hosts.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/VolumeHosts'}
+              examples: {VolumeHosts: {$ref: '#/components/examples/VolumeHosts'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    post:
+      operationId: listHost
+      x-roles: [client]
+      tags: [volumes]
+      summary: Put a host into a volume's list
+      description: |
+        Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+        guest's first write. If it has had no gateway for a minute, another one can join in its place.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ListHostRequest'}
+      responses:
+        '200':
+          description: The host is listed.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/VolumeHosts'}
+              examples: {VolumeHosts: {$ref: '#/components/examples/VolumeHosts'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: |
+            Another host uses the volume, there is no gateway to join (not-served), the volume is being deleted, or API servers of an older release
+            run (conflict).
+          x-problem-types: [other-host, not-served, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/hosts/{entry_id}:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+      - name: entry_id
+        in: path
+        required: true
+        description: The ID of an entry in the volume's list of hosts.
+        schema: {$ref: '#/components/schemas/UUID'}
+    put:
+      operationId: announceGateway
+      x-ignores-unknown: true
+      x-audit: refusals
+      x-roles: [client]
+      tags: [volumes]
+      summary: Say how the gateway of a listed host is reached
+      description: While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/AnnounceGatewayRequest'}
+      responses:
+        '204':
+          description: It is on record.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The entry is no longer listed (other-host).
+          x-problem-types: [other-host, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: releaseHost
+      x-roles: [client]
+      tags: [volumes]
+      summary: Remove a host from a volume's list
+      description: A request that arrives late removes nothing, because the host's next entry has another ID.
+      responses:
+        '204':
+          description: The entry is not listed.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The list has changed too often meanwhile; repeat the request.
+          x-problem-types: [conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
@@ -2138,6 +2268,16 @@ components:
         size_bytes: 10737418240
         alone_bytes: 1048576
     SnapshotList: {value: {items: [*snapshot]}}
+    VolumeHosts:
+      value:
+        version: 3fa94c1be07d2a55
+        generation: 0
+        hosts:
+          - {entry_id: 2c9e6a52-0d0b-4f0e-8a43-5b1f7c3d8e01, host: h1, pinned: true, since: '2026-05-04T08:30:00Z'}
+          - {entry_id: 7b0c1d0e-52a4-4c1b-9d57-3f6f0c2a9e11, host: h2, pinned: true, since: '2026-05-04T09:30:00Z'}
+        last_host: h1
+        writer: *writer
+        size_bytes: 10737418240
     NextSnapshotTask:
       value:
         task:
@@ -3632,7 +3772,112 @@ components:
           type: array
           description: Its copies on the cluster's own disks; absent if the volume's store is elsewhere.
           items: {$ref: '#/components/schemas/VolumeCopy'}
+        hosts:
+          type: array
+          description: The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
+          items: {$ref: '#/components/schemas/VolumeHost'}
         created_at: {type: string, format: date-time}
+    HostName:
+      type: string
+      description: The name of a host, as its gateways and commands give it.
+      minLength: 1
+      maxLength: 255
+      example: h1
+    VolumeHost:
+      type: object
+      description: A host's entry in a volume's list.
+      required: [entry_id, host, pinned, since]
+      properties:
+        entry_id: {$ref: '#/components/schemas/UUID'}
+        host: {$ref: '#/components/schemas/HostName'}
+        pinned:
+          type: boolean
+          description: |
+            A command has listed the host, and only a command or a live migration removes it. Else another host that has a client can replace
+            it while no gateway has the volume.
+        kept:
+          type: boolean
+          description: Its last gateway has ended under clients, so it is not replaced before the next one has started.
+        since: {type: string, format: date-time}
+        address: &gatewayAddress
+          type: string
+          description: IP address and port at which its gateway serves reads to the other host of a live migration.
+          maxLength: 128
+          example: 10.0.0.1:7100
+        key: &gatewayKey
+          description: The key by which the other gateway of a live migration recognizes this one.
+          allOf:
+            - $ref: '#/components/schemas/ClientKey'
+    VolumeHosts:
+      type: object
+      description: All that the gateways of a volume obey.
+      required: [version, generation, hosts, size_bytes]
+      properties:
+        version:
+          type: string
+          description: Differs if anything else does.
+        generation:
+          type: integer
+          format: int64
+          description: The cluster generation. Each restore of etcd begins a new one, with empty lists.
+          minimum: 0
+        hosts:
+          type: array
+          items: {$ref: '#/components/schemas/VolumeHost'}
+        last_host:
+          description: The host whose gateway has opened the volume last.
+          allOf:
+            - $ref: '#/components/schemas/HostName'
+        writer:
+          x-go-type-skip-optional-pointer: false
+          description: The process that has the lease of the volume's log; absent if none has.
+          allOf:
+            - $ref: '#/components/schemas/Writer'
+        size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+    HostAction:
+      type: string
+      description: |
+        `join`: be the second host, to which the guest is about to migrate. `takeover`: be the only one. `enter`: be the only one, unless
+        another host uses the volume.
+      enum: [join, takeover, enter]
+      x-enum-varnames: [HostJoin, HostTakeover, HostEnter]
+    ListHostRequest:
+      type: object
+      required: [action, entry_id, host]
+      additionalProperties: false
+      properties:
+        action: {$ref: '#/components/schemas/HostAction'}
+        entry_id:
+          description: A new random ID for the entry. A request that is repeated with it changes nothing.
+          allOf:
+            - $ref: '#/components/schemas/UUID'
+        host: {$ref: '#/components/schemas/HostName'}
+        pin:
+          type: boolean
+          description: Set by commands and managers of virtual machines, which release the entry later.
+        wanted:
+          type: boolean
+          description: With `enter`, says that a client waits on this host. Only then an entry that is not pinned is replaced.
+        replaces:
+          description: With `enter`, the entry of the gateway's predecessor on the same socket, whose host may have had another name.
+          allOf:
+            - $ref: '#/components/schemas/UUID'
+      example: {action: join, entry_id: 7b0c1d0e-52a4-4c1b-9d57-3f6f0c2a9e11, host: h2, pin: true}
+    AnnounceGatewayRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        address: *gatewayAddress
+        key: *gatewayKey
+        ending:
+          type: boolean
+          description: The gateway ends under its clients, which wait for the next one on this host.
+    RenameVolumeRequest:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties:
+        name: {$ref: '#/components/schemas/ID'}
     VolumeCopyState:
       type: string
       description: |
@@ -3858,6 +4103,11 @@ components:
       additionalProperties: false
       properties:
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+        reconnect:
+          type: boolean
+          description: |
+            The gateway then ends its connections to the disk, except those of the kernel. QEMU with `reconnect-delay` connects again with its
+            next request, and learns the size.
     SnapshotName:
       type: string
       description: Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
@@ -3987,6 +4237,9 @@ components:
           description: The new size of the disk; only for `resize`.
           allOf:
             - $ref: '#/components/schemas/VolumeSize'
+        reconnect:
+          type: boolean
+          description: With `resize`, the gateway then ends its connections to the disk, except those of the kernel.
     NextSnapshotTask:
       type: object
       properties:
@@ -4031,6 +4284,15 @@ components:
           description: |
             Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
             of an older release would serve an empty disk.
+        host_entry:
+          description: |
+            The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
+            only with `writes`. Without an entry, a gateway is refused if a command has put the volume on another host.
+          allOf:
+            - $ref: '#/components/schemas/UUID'
+        writes:
+          type: boolean
+          description: Set with `host_entry` when the guest waits with a write. The open then removes the host before this one from the list.
         recovering:
           type: boolean
           description: Set by an agent that recovers the log without a client; a client's open takes precedence.
@@ -4234,6 +4496,9 @@ components:
         | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
         | `volume-resized` | a volume's disk has another size; `detail` has both |
         | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+        | `volume-renamed` | a volume has another name; `detail` has both |
+        | `volume-hosts-changed` | a host has got a volume that no other one had, has joined one for a live migration, or has left one |
+        | `volume-taken-over` | a host has taken a volume from another one |
         | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
         | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
         | `log-opened` | a writer opened a log, in the next epoch |
@@ -4250,8 +4515,8 @@ components:
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored]
       example: log-taken-over
     JournalEntry:
       type: object
@@ -4534,6 +4799,7 @@ components:
         - urn:graven:problem:log-of-volume
         - urn:graven:problem:name-taken
         - urn:graven:problem:not-served
+        - urn:graven:problem:other-host
         - urn:graven:problem:gateway-silent
         - urn:graven:problem:no-placement
         - urn:graven:problem:incarnation-ahead
@@ -4554,7 +4820,7 @@ components:
         - urn:graven:problem:rate-limited
         - urn:graven:problem:etcd-no-space
         - urn:graven:problem:unavailable
-      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable]
+      x-enum-varnames: [ProblemBlank, ProblemInvalidRequest, ProblemTTLTooShort, ProblemUnauthenticated, ProblemTokenInvalid, ProblemTokenExpired, ProblemForbidden, ProblemForeignDaemon, ProblemForeignLog, ProblemForbiddenOrigin, ProblemNotFound, ProblemLeaseExpired, ProblemMethodNotAllowed, ProblemAddressInUse, ProblemConflict, ProblemDaemonInUse, ProblemSetBehind, ProblemLastCopies, ProblemKeyInUse, ProblemLogInUse, ProblemLogOfVolume, ProblemNameTaken, ProblemNotServed, ProblemOtherHost, ProblemGatewaySilent, ProblemNoPlacement, ProblemIncarnationAhead, ProblemPoolCloned, ProblemPoolMismatch, ProblemPoolRolledBack, ProblemPoolWiped, ProblemReplacementAbandoned, ProblemReplacementInProgress, ProblemStaleIncarnation, ProblemSuperseded, ProblemDaemonGone, ProblemEventsGap, ProblemPreconditionFailed, ProblemTooLarge, ProblemUnsupportedMediaType, ProblemIdempotencyMismatch, ProblemRateLimited, ProblemEtcdNoSpace, ProblemUnavailable]
     Problem:
       type: object
       description: An error (RFC 9457).

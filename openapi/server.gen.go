@@ -150,12 +150,27 @@ type ServerInterface interface {
 	// ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
 	// (POST /v1/volumes/{volume}/copies)
 	ChangeCopies(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// GetVolumeHosts Get a volume's list of hosts, or wait until it changes
+	// (GET /v1/volumes/{volume}/hosts)
+	GetVolumeHosts(w http.ResponseWriter, r *http.Request, volume VolumeRef, params GetVolumeHostsParams)
+	// ListHost Put a host into a volume's list
+	// (POST /v1/volumes/{volume}/hosts)
+	ListHost(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// ReleaseHost Remove a host from a volume's list
+	// (DELETE /v1/volumes/{volume}/hosts/{entry_id})
+	ReleaseHost(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID)
+	// AnnounceGateway Say how the gateway of a listed host is reached
+	// (PUT /v1/volumes/{volume}/hosts/{entry_id})
+	AnnounceGateway(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID)
 	// ReplaceVolumeLog Give a volume a new, empty log
 	// (POST /v1/volumes/{volume}/log)
 	ReplaceVolumeLog(w http.ResponseWriter, r *http.Request, volume VolumeRef, params ReplaceVolumeLogParams)
 	// MoveVolume Move a volume to another store while it is used
 	// (POST /v1/volumes/{volume}/move)
 	MoveVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// RenameVolume Give a volume another name
+	// (PUT /v1/volumes/{volume}/name)
+	RenameVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// ReportVolume Report how full a volume is and what is wrong with its store
 	// (POST /v1/volumes/{volume}/report)
 	ReportVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
@@ -450,6 +465,30 @@ func (_ Unimplemented) ChangeCopies(w http.ResponseWriter, r *http.Request, volu
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
+// GetVolumeHosts Get a volume's list of hosts, or wait until it changes
+// (GET /v1/volumes/{volume}/hosts)
+func (_ Unimplemented) GetVolumeHosts(w http.ResponseWriter, r *http.Request, volume VolumeRef, params GetVolumeHostsParams) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ListHost Put a host into a volume's list
+// (POST /v1/volumes/{volume}/hosts)
+func (_ Unimplemented) ListHost(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ReleaseHost Remove a host from a volume's list
+// (DELETE /v1/volumes/{volume}/hosts/{entry_id})
+func (_ Unimplemented) ReleaseHost(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// AnnounceGateway Say how the gateway of a listed host is reached
+// (PUT /v1/volumes/{volume}/hosts/{entry_id})
+func (_ Unimplemented) AnnounceGateway(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
 // ReplaceVolumeLog Give a volume a new, empty log
 // (POST /v1/volumes/{volume}/log)
 func (_ Unimplemented) ReplaceVolumeLog(w http.ResponseWriter, r *http.Request, volume VolumeRef, params ReplaceVolumeLogParams) {
@@ -459,6 +498,12 @@ func (_ Unimplemented) ReplaceVolumeLog(w http.ResponseWriter, r *http.Request, 
 // MoveVolume Move a volume to another store while it is used
 // (POST /v1/volumes/{volume}/move)
 func (_ Unimplemented) MoveVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// RenameVolume Give a volume another name
+// (PUT /v1/volumes/{volume}/name)
+func (_ Unimplemented) RenameVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -2308,6 +2353,144 @@ func (siw *ServerInterfaceWrapper) ChangeCopies(w http.ResponseWriter, r *http.R
 	handler.ServeHTTP(w, r)
 }
 
+// GetVolumeHosts operation middleware
+func (siw *ServerInterfaceWrapper) GetVolumeHosts(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	// Parameter object where we will unmarshal all parameters from the context
+	var params GetVolumeHostsParams
+
+	// ------------- Optional query parameter "known" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "known", r.URL.Query(), &params.Known, runtime.BindQueryParameterOptions{Type: "string", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "known"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "known", Err: err})
+		}
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.GetVolumeHosts(w, r, volume, params)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ListHost operation middleware
+func (siw *ServerInterfaceWrapper) ListHost(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ListHost(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ReleaseHost operation middleware
+func (siw *ServerInterfaceWrapper) ReleaseHost(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	// ------------- Path parameter "entry_id" -------------
+	var entryID UUID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "entry_id", chi.URLParam(r, "entry_id"), &entryID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "entry_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ReleaseHost(w, r, volume, entryID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// AnnounceGateway operation middleware
+func (siw *ServerInterfaceWrapper) AnnounceGateway(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	// ------------- Path parameter "entry_id" -------------
+	var entryID UUID
+
+	err = runtime.BindStyledParameterWithOptions("simple", "entry_id", chi.URLParam(r, "entry_id"), &entryID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "entry_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.AnnounceGateway(w, r, volume, entryID)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 // ReplaceVolumeLog operation middleware
 func (siw *ServerInterfaceWrapper) ReplaceVolumeLog(w http.ResponseWriter, r *http.Request) {
 
@@ -2375,6 +2558,32 @@ func (siw *ServerInterfaceWrapper) MoveVolume(w http.ResponseWriter, r *http.Req
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.MoveVolume(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// RenameVolume operation middleware
+func (siw *ServerInterfaceWrapper) RenameVolume(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.RenameVolume(w, r, volume)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -2890,6 +3099,21 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/resize", wrapper.ResizeVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/name", wrapper.RenameVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/hosts", wrapper.GetVolumeHosts)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/hosts", wrapper.ListHost)
+	})
+	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/volumes/{volume}/hosts/{entry_id}", wrapper.ReleaseHost)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/hosts/{entry_id}", wrapper.AnnounceGateway)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots", wrapper.ListSnapshots)
@@ -7002,6 +7226,393 @@ func (response ChangeCopiesdefaultApplicationProblemPlusJSONResponse) VisitChang
 	return err
 }
 
+type GetVolumeHostsRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Params GetVolumeHostsParams
+}
+
+type GetVolumeHostsResponseObject interface {
+	VisitGetVolumeHostsResponse(w http.ResponseWriter) error
+}
+
+type GetVolumeHosts200JSONResponse VolumeHosts
+
+func (response GetVolumeHosts200JSONResponse) VisitGetVolumeHostsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeHosts400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response GetVolumeHosts400ApplicationProblemPlusJSONResponse) VisitGetVolumeHostsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeHosts404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response GetVolumeHosts404ApplicationProblemPlusJSONResponse) VisitGetVolumeHostsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeHosts503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response GetVolumeHosts503ApplicationProblemPlusJSONResponse) VisitGetVolumeHostsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeHostsdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response GetVolumeHostsdefaultApplicationProblemPlusJSONResponse) VisitGetVolumeHostsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListHostRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *ListHostJSONRequestBody
+}
+
+type ListHostResponseObject interface {
+	VisitListHostResponse(w http.ResponseWriter) error
+}
+
+type ListHost200JSONResponse VolumeHosts
+
+func (response ListHost200JSONResponse) VisitListHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListHost400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response ListHost400ApplicationProblemPlusJSONResponse) VisitListHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListHost404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response ListHost404ApplicationProblemPlusJSONResponse) VisitListHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListHost409ApplicationProblemPlusJSONResponse Problem
+
+func (response ListHost409ApplicationProblemPlusJSONResponse) VisitListHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListHost503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response ListHost503ApplicationProblemPlusJSONResponse) VisitListHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ListHostdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response ListHostdefaultApplicationProblemPlusJSONResponse) VisitListHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReleaseHostRequestObject struct {
+	Volume  VolumeRef `json:"volume"`
+	EntryID UUID      `json:"entry_id"`
+}
+
+type ReleaseHostResponseObject interface {
+	VisitReleaseHostResponse(w http.ResponseWriter) error
+}
+
+type ReleaseHost204Response struct {
+}
+
+func (response ReleaseHost204Response) VisitReleaseHostResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type ReleaseHost400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response ReleaseHost400ApplicationProblemPlusJSONResponse) VisitReleaseHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReleaseHost404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response ReleaseHost404ApplicationProblemPlusJSONResponse) VisitReleaseHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReleaseHost409ApplicationProblemPlusJSONResponse Problem
+
+func (response ReleaseHost409ApplicationProblemPlusJSONResponse) VisitReleaseHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReleaseHost503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response ReleaseHost503ApplicationProblemPlusJSONResponse) VisitReleaseHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReleaseHostdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response ReleaseHostdefaultApplicationProblemPlusJSONResponse) VisitReleaseHostResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceGatewayRequestObject struct {
+	Volume  VolumeRef `json:"volume"`
+	EntryID UUID      `json:"entry_id"`
+	Body    *AnnounceGatewayJSONRequestBody
+}
+
+type AnnounceGatewayResponseObject interface {
+	VisitAnnounceGatewayResponse(w http.ResponseWriter) error
+}
+
+type AnnounceGateway204Response struct {
+}
+
+func (response AnnounceGateway204Response) VisitAnnounceGatewayResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type AnnounceGateway400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response AnnounceGateway400ApplicationProblemPlusJSONResponse) VisitAnnounceGatewayResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceGateway404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response AnnounceGateway404ApplicationProblemPlusJSONResponse) VisitAnnounceGatewayResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceGateway409ApplicationProblemPlusJSONResponse Problem
+
+func (response AnnounceGateway409ApplicationProblemPlusJSONResponse) VisitAnnounceGatewayResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceGateway503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response AnnounceGateway503ApplicationProblemPlusJSONResponse) VisitAnnounceGatewayResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceGatewaydefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response AnnounceGatewaydefaultApplicationProblemPlusJSONResponse) VisitAnnounceGatewayResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type ReplaceVolumeLogRequestObject struct {
 	Volume VolumeRef `json:"volume"`
 	Params ReplaceVolumeLogParams
@@ -7230,6 +7841,103 @@ type MoveVolumedefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveVolumedefaultApplicationProblemPlusJSONResponse) VisitMoveVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RenameVolumeRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *RenameVolumeJSONRequestBody
+}
+
+type RenameVolumeResponseObject interface {
+	VisitRenameVolumeResponse(w http.ResponseWriter) error
+}
+
+type RenameVolume204Response struct {
+}
+
+func (response RenameVolume204Response) VisitRenameVolumeResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type RenameVolume400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response RenameVolume400ApplicationProblemPlusJSONResponse) VisitRenameVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RenameVolume404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response RenameVolume404ApplicationProblemPlusJSONResponse) VisitRenameVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RenameVolume409ApplicationProblemPlusJSONResponse Problem
+
+func (response RenameVolume409ApplicationProblemPlusJSONResponse) VisitRenameVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RenameVolume503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response RenameVolume503ApplicationProblemPlusJSONResponse) VisitRenameVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type RenameVolumedefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response RenameVolumedefaultApplicationProblemPlusJSONResponse) VisitRenameVolumeResponse(w http.ResponseWriter) error {
 
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
@@ -8195,12 +8903,27 @@ type StrictServerInterface interface {
 	// ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
 	// (POST /v1/volumes/{volume}/copies)
 	ChangeCopies(ctx context.Context, request ChangeCopiesRequestObject) (ChangeCopiesResponseObject, error)
+	// GetVolumeHosts Get a volume's list of hosts, or wait until it changes
+	// (GET /v1/volumes/{volume}/hosts)
+	GetVolumeHosts(ctx context.Context, request GetVolumeHostsRequestObject) (GetVolumeHostsResponseObject, error)
+	// ListHost Put a host into a volume's list
+	// (POST /v1/volumes/{volume}/hosts)
+	ListHost(ctx context.Context, request ListHostRequestObject) (ListHostResponseObject, error)
+	// ReleaseHost Remove a host from a volume's list
+	// (DELETE /v1/volumes/{volume}/hosts/{entry_id})
+	ReleaseHost(ctx context.Context, request ReleaseHostRequestObject) (ReleaseHostResponseObject, error)
+	// AnnounceGateway Say how the gateway of a listed host is reached
+	// (PUT /v1/volumes/{volume}/hosts/{entry_id})
+	AnnounceGateway(ctx context.Context, request AnnounceGatewayRequestObject) (AnnounceGatewayResponseObject, error)
 	// ReplaceVolumeLog Give a volume a new, empty log
 	// (POST /v1/volumes/{volume}/log)
 	ReplaceVolumeLog(ctx context.Context, request ReplaceVolumeLogRequestObject) (ReplaceVolumeLogResponseObject, error)
 	// MoveVolume Move a volume to another store while it is used
 	// (POST /v1/volumes/{volume}/move)
 	MoveVolume(ctx context.Context, request MoveVolumeRequestObject) (MoveVolumeResponseObject, error)
+	// RenameVolume Give a volume another name
+	// (PUT /v1/volumes/{volume}/name)
+	RenameVolume(ctx context.Context, request RenameVolumeRequestObject) (RenameVolumeResponseObject, error)
 	// ReportVolume Report how full a volume is and what is wrong with its store
 	// (POST /v1/volumes/{volume}/report)
 	ReportVolume(ctx context.Context, request ReportVolumeRequestObject) (ReportVolumeResponseObject, error)
@@ -9517,6 +10240,127 @@ func (sh *strictHandler) ChangeCopies(w http.ResponseWriter, r *http.Request, vo
 	}
 }
 
+// GetVolumeHosts operation middleware
+func (sh *strictHandler) GetVolumeHosts(w http.ResponseWriter, r *http.Request, volume VolumeRef, params GetVolumeHostsParams) {
+	var request GetVolumeHostsRequestObject
+
+	request.Volume = volume
+	request.Params = params
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.GetVolumeHosts(ctx, request.(GetVolumeHostsRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "GetVolumeHosts")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(GetVolumeHostsResponseObject); ok {
+		if err := validResponse.VisitGetVolumeHostsResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// ListHost operation middleware
+func (sh *strictHandler) ListHost(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request ListHostRequestObject
+
+	request.Volume = volume
+
+	var body ListHostJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ListHost(ctx, request.(ListHostRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ListHost")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ListHostResponseObject); ok {
+		if err := validResponse.VisitListHostResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// ReleaseHost operation middleware
+func (sh *strictHandler) ReleaseHost(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID) {
+	var request ReleaseHostRequestObject
+
+	request.Volume = volume
+	request.EntryID = entryID
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ReleaseHost(ctx, request.(ReleaseHostRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ReleaseHost")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ReleaseHostResponseObject); ok {
+		if err := validResponse.VisitReleaseHostResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// AnnounceGateway operation middleware
+func (sh *strictHandler) AnnounceGateway(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID) {
+	var request AnnounceGatewayRequestObject
+
+	request.Volume = volume
+	request.EntryID = entryID
+
+	var body AnnounceGatewayJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.AnnounceGateway(ctx, request.(AnnounceGatewayRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "AnnounceGateway")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(AnnounceGatewayResponseObject); ok {
+		if err := validResponse.VisitAnnounceGatewayResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
 // ReplaceVolumeLog operation middleware
 func (sh *strictHandler) ReplaceVolumeLog(w http.ResponseWriter, r *http.Request, volume VolumeRef, params ReplaceVolumeLogParams) {
 	var request ReplaceVolumeLogRequestObject
@@ -9577,6 +10421,39 @@ func (sh *strictHandler) MoveVolume(w http.ResponseWriter, r *http.Request, volu
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(MoveVolumeResponseObject); ok {
 		if err := validResponse.VisitMoveVolumeResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// RenameVolume operation middleware
+func (sh *strictHandler) RenameVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request RenameVolumeRequestObject
+
+	request.Volume = volume
+
+	var body RenameVolumeJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.RenameVolume(ctx, request.(RenameVolumeRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "RenameVolume")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(RenameVolumeResponseObject); ok {
+		if err := validResponse.VisitRenameVolumeResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

@@ -244,6 +244,27 @@ func (e HealthState) Valid() bool {
 	}
 }
 
+// Defines values for HostAction.
+const (
+	HostEnter    HostAction = "enter"
+	HostJoin     HostAction = "join"
+	HostTakeover HostAction = "takeover"
+)
+
+// Valid indicates whether the value is a known member of the HostAction enum.
+func (e HostAction) Valid() bool {
+	switch e {
+	case HostEnter:
+		return true
+	case HostJoin:
+		return true
+	case HostTakeover:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for JournalKind.
 const (
 	JournalDaemonDeleted         JournalKind = "daemon-deleted"
@@ -274,12 +295,15 @@ const (
 	JournalVolumeCreated         JournalKind = "volume-created"
 	JournalVolumeDeleted         JournalKind = "volume-deleted"
 	JournalVolumeDeleting        JournalKind = "volume-deleting"
+	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
 	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
+	JournalVolumeRenamed         JournalKind = "volume-renamed"
 	JournalVolumeResized         JournalKind = "volume-resized"
 	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
 	JournalVolumeSnapshotCreated JournalKind = "volume-snapshot-created"
 	JournalVolumeSnapshotDeleted JournalKind = "volume-snapshot-deleted"
 	JournalVolumeStoreMoved      JournalKind = "volume-store-moved"
+	JournalVolumeTakenOver       JournalKind = "volume-taken-over"
 )
 
 // Valid indicates whether the value is a known member of the JournalKind enum.
@@ -341,7 +365,11 @@ func (e JournalKind) Valid() bool {
 		return true
 	case JournalVolumeDeleting:
 		return true
+	case JournalVolumeHosts:
+		return true
 	case JournalVolumeLogReplaced:
+		return true
+	case JournalVolumeRenamed:
 		return true
 	case JournalVolumeResized:
 		return true
@@ -352,6 +380,8 @@ func (e JournalKind) Valid() bool {
 	case JournalVolumeSnapshotDeleted:
 		return true
 	case JournalVolumeStoreMoved:
+		return true
+	case JournalVolumeTakenOver:
 		return true
 	default:
 		return false
@@ -559,6 +589,7 @@ const (
 	ProblemNoPlacement           ProblemType = "urn:graven:problem:no-placement"
 	ProblemNotFound              ProblemType = "urn:graven:problem:not-found"
 	ProblemNotServed             ProblemType = "urn:graven:problem:not-served"
+	ProblemOtherHost             ProblemType = "urn:graven:problem:other-host"
 	ProblemPoolCloned            ProblemType = "urn:graven:problem:pool-cloned"
 	ProblemPoolMismatch          ProblemType = "urn:graven:problem:pool-mismatch"
 	ProblemPoolRolledBack        ProblemType = "urn:graven:problem:pool-rolled-back"
@@ -631,6 +662,8 @@ func (e ProblemType) Valid() bool {
 	case ProblemNotFound:
 		return true
 	case ProblemNotServed:
+		return true
+	case ProblemOtherHost:
 		return true
 	case ProblemPoolCloned:
 		return true
@@ -870,6 +903,20 @@ type Alarm struct {
 
 // AlarmKind defines model for AlarmKind.
 type AlarmKind string
+
+// AnnounceGatewayRequest defines model for AnnounceGatewayRequest.
+type AnnounceGatewayRequest struct {
+	// Address IP address and port at which its gateway serves reads to the other host of a live migration.
+	//
+	// Example: 10.0.0.1:7100
+	Address string `json:"address,omitempty,omitzero"`
+
+	// Ending The gateway ends under its clients, which wait for the next one on this host.
+	Ending bool `json:"ending,omitempty,omitzero"`
+
+	// Key The key by which the other gateway of a live migration recognizes this one.
+	Key ClientKey `json:"key,omitempty,omitzero"`
+}
 
 // Bytes A size in bytes, at most 1 PiB.
 //
@@ -1515,6 +1562,15 @@ type HeartbeatRequest struct {
 // Example: 127.0.0.1
 type Host = string
 
+// HostAction `join`: be the second host, to which the guest is about to migrate. `takeover`: be the only one. `enter`: be the only one, unless
+// another host uses the volume.
+type HostAction string
+
+// HostName The name of a host, as its gateways and commands give it.
+//
+// Example: h1
+type HostName = string
+
 // ID An ID or name.
 //
 // Example: d1
@@ -1588,6 +1644,9 @@ type JournalEntry struct {
 // | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
 // | `volume-resized` | a volume's disk has another size; `detail` has both |
 // | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+// | `volume-renamed` | a volume has another name; `detail` has both |
+// | `volume-hosts-changed` | a host has got a volume that no other one had, has joined one for a live migration, or has left one |
+// | `volume-taken-over` | a host has taken a volume from another one |
 // | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
 // | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
 // | `log-opened` | a writer opened a log, in the next epoch |
@@ -1658,6 +1717,30 @@ type LeaseTTL = int64
 // LeftSetVersion For a removal: the version of the log's replica set when this replica left it. The daemon keeps the replica if its
 // seal names it as a member of a higher version, because etcd was then rolled back. 0 or absent: not known.
 type LeftSetVersion = int64
+
+// ListHostRequest Example: {"action":"join","entry_id":"7b0c1d0e-52a4-4c1b-9d57-3f6f0c2a9e11","host":"h2","pin":true}
+type ListHostRequest struct {
+	// Action `join`: be the second host, to which the guest is about to migrate. `takeover`: be the only one. `enter`: be the only one, unless
+	// another host uses the volume.
+	Action HostAction `json:"action"`
+
+	// EntryID A new random ID for the entry. A request that is repeated with it changes nothing.
+	EntryID UUID `json:"entry_id"`
+
+	// Host The name of a host, as its gateways and commands give it.
+	//
+	// Example: h1
+	Host HostName `json:"host"`
+
+	// Pin Set by commands and managers of virtual machines, which release the entry later.
+	Pin bool `json:"pin,omitempty,omitzero"`
+
+	// Replaces With `enter`, the entry of the gateway's predecessor on the same socket, whose host may have had another name.
+	Replaces UUID `json:"replaces,omitempty,omitzero"`
+
+	// Wanted With `enter`, says that a client waits on this host. Only then an entry that is not pinned is replaced.
+	Wanted bool `json:"wanted,omitempty,omitzero"`
+}
 
 // Log defines model for Log.
 type Log struct {
@@ -1813,6 +1896,10 @@ type OpenLogRequest struct {
 	// of an older release would serve an empty disk.
 	Clone bool `json:"clone,omitempty,omitzero"`
 
+	// HostEntry The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
+	// only with `writes`. Without an entry, a gateway is refused if a command has put the volume on another host.
+	HostEntry UUID `json:"host_entry,omitempty,omitzero"`
+
 	// LeaseTTLSeconds Requested lease, in seconds. The server refuses one that is too short for it (`ttl-too-short`).
 	//
 	// Example: 10
@@ -1836,6 +1923,9 @@ type OpenLogRequest struct {
 
 	// Writer Describes the writer, for information only.
 	Writer WriterInfo `json:"writer"`
+
+	// Writes Set with `host_entry` when the guest waits with a write. The open then removes the host before this one from the list.
+	Writes bool `json:"writes,omitempty,omitzero"`
 }
 
 // OpenedLog defines model for OpenedLog.
@@ -2323,6 +2413,14 @@ type Registration struct {
 	Replicas []ReplicaVerdict `json:"replicas"`
 }
 
+// RenameVolumeRequest defines model for RenameVolumeRequest.
+type RenameVolumeRequest struct {
+	// Name An ID or name.
+	//
+	// Example: d1
+	Name ID `json:"name"`
+}
+
 // RenewedLog defines model for RenewedLog.
 type RenewedLog struct {
 	// Grant A grant for the same epoch and nonce that names the current replica set and the learner. It is absent if another
@@ -2638,6 +2736,10 @@ type ReportedSnapshot struct {
 
 // ResizeVolumeRequest defines model for ResizeVolumeRequest.
 type ResizeVolumeRequest struct {
+	// Reconnect The gateway then ends its connections to the disk, except those of the kernel. QEMU with `reconnect-delay` connects again with its
+	// next request, and learns the size.
+	Reconnect bool `json:"reconnect,omitempty,omitzero"`
+
 	// SizeBytes Size of the disk in bytes.
 	//
 	// Example: 10737418240
@@ -2717,6 +2819,9 @@ type SnapshotTask struct {
 	//
 	// Example: monday
 	Name SnapshotName `json:"name,omitempty,omitzero"`
+
+	// Reconnect With `resize`, the gateway then ends its connections to the disk, except those of the kernel.
+	Reconnect bool `json:"reconnect,omitempty,omitzero"`
 
 	// SizeBytes The new size of the disk; only for `resize`.
 	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
@@ -2975,6 +3080,9 @@ type Volume struct {
 	// stopped while it removed the volume's objects there may go on later.
 	FormerStores []FormerStore `json:"former_stores,omitempty,omitzero"`
 
+	// Hosts The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
+	Hosts []VolumeHost `json:"hosts,omitempty,omitzero"`
+
 	// InitialFormat The format in which the volume's first gateway makes the disk; `format_version` in the report says what it has now. Absent
 	// from servers of older releases, for 1.
 	InitialFormat int32 `json:"initial_format,omitempty,omitzero"`
@@ -3079,6 +3187,56 @@ type VolumeCopy struct {
 // VolumeCopyState `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
 // its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
 type VolumeCopyState string
+
+// VolumeHost A host's entry in a volume's list.
+type VolumeHost struct {
+	// Address IP address and port at which its gateway serves reads to the other host of a live migration.
+	//
+	// Example: 10.0.0.1:7100
+	Address string `json:"address,omitempty,omitzero"`
+
+	// EntryID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	EntryID UUID `json:"entry_id"`
+
+	// Host The name of a host, as its gateways and commands give it.
+	//
+	// Example: h1
+	Host HostName `json:"host"`
+
+	// Kept Its last gateway has ended under clients, so it is not replaced before the next one has started.
+	Kept bool `json:"kept,omitempty,omitzero"`
+
+	// Key The key by which the other gateway of a live migration recognizes this one.
+	Key ClientKey `json:"key,omitempty,omitzero"`
+
+	// Pinned A command has listed the host, and only a command or a live migration removes it. Else another host that has a client can replace
+	// it while no gateway has the volume.
+	Pinned bool      `json:"pinned"`
+	Since  time.Time `json:"since"`
+}
+
+// VolumeHosts All that the gateways of a volume obey.
+type VolumeHosts struct {
+	// Generation The cluster generation. Each restore of etcd begins a new one, with empty lists.
+	Generation int64        `json:"generation"`
+	Hosts      []VolumeHost `json:"hosts"`
+
+	// LastHost The host whose gateway has opened the volume last.
+	LastHost HostName `json:"last_host,omitempty,omitzero"`
+
+	// SizeBytes Size of the disk in bytes.
+	//
+	// Example: 10737418240
+	SizeBytes VolumeSize `json:"size_bytes"`
+
+	// Version Differs if anything else does.
+	Version string `json:"version"`
+
+	// Writer The process that has the lease of the volume's log; absent if none has.
+	Writer *Writer `json:"writer,omitempty"`
+}
 
 // VolumeList defines model for VolumeList.
 type VolumeList struct {
@@ -3533,6 +3691,12 @@ type DeleteVolumeParams struct {
 	IfMatch *IfMatch `json:"If-Match,omitempty"`
 }
 
+// GetVolumeHostsParams defines parameters for GetVolumeHosts.
+type GetVolumeHostsParams struct {
+	// Known A `version` that the client has. The server waits for another one, for up to 20 seconds.
+	Known string `form:"known,omitempty" json:"known,omitempty,omitzero"`
+}
+
 // ReplaceVolumeLogParams defines parameters for ReplaceVolumeLog.
 type ReplaceVolumeLogParams struct {
 	// IdempotencyKey A string that the client chooses for this request. Repeating the request with the same key within an hour returns
@@ -3609,11 +3773,20 @@ type VolumeArrivedJSONRequestBody = VolumeArrivedRequest
 // ChangeCopiesJSONRequestBody defines body for ChangeCopies for application/json ContentType.
 type ChangeCopiesJSONRequestBody = ChangeCopiesRequest
 
+// ListHostJSONRequestBody defines body for ListHost for application/json ContentType.
+type ListHostJSONRequestBody = ListHostRequest
+
+// AnnounceGatewayJSONRequestBody defines body for AnnounceGateway for application/json ContentType.
+type AnnounceGatewayJSONRequestBody = AnnounceGatewayRequest
+
 // ReplaceVolumeLogJSONRequestBody defines body for ReplaceVolumeLog for application/json ContentType.
 type ReplaceVolumeLogJSONRequestBody = ReplaceVolumeLogRequest
 
 // MoveVolumeJSONRequestBody defines body for MoveVolume for application/json ContentType.
 type MoveVolumeJSONRequestBody = NewVolumeStore
+
+// RenameVolumeJSONRequestBody defines body for RenameVolume for application/json ContentType.
+type RenameVolumeJSONRequestBody = RenameVolumeRequest
 
 // ReportVolumeJSONRequestBody defines body for ReportVolume for application/json ContentType.
 type ReportVolumeJSONRequestBody = ReportVolumeRequest

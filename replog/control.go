@@ -71,6 +71,11 @@ type OpenRequest struct {
 	Volume bool
 	// Clone must be set, too, if that volume is a clone: it says that the gateway knows this.
 	Clone bool
+	// Host is the name of this host; the machine's if "".
+	Host string
+	// HostEntry is the ID of its entry in that volume's list of hosts, and Writes says that the volume's guest waits there with a write.
+	HostEntry string
+	Writes    bool
 
 	// Recovering opens the log only to recover it. Another writer may take it over at any time,
 	// without Takeover.

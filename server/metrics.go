@@ -88,7 +88,7 @@ func (m *metrics) observe(method, route string, status int, took time.Duration) 
 		route = "none"
 	}
 	m.requests.WithLabelValues(route, method, strconv.Itoa(status)).Inc()
-	if route != eventsPath && route != snapshotTasksPath {
+	if route != eventsPath && route != snapshotTasksPath && route != hostsPath {
 		m.seconds.WithLabelValues(route, method).Observe(took.Seconds())
 	}
 }

@@ -106,6 +106,8 @@ func kindOf(t openapi.ProblemType) kind {
 		return kind{http.StatusConflict, "The log belongs to a volume"}
 	case openapi.ProblemNameTaken:
 		return kind{http.StatusConflict, "The name is taken"}
+	case openapi.ProblemOtherHost:
+		return kind{http.StatusConflict, "The volume is on another host"}
 	case openapi.ProblemNotServed:
 		return kind{http.StatusConflict, "No gateway serves the volume"}
 	case openapi.ProblemGatewaySilent:
@@ -190,6 +192,7 @@ func typeOf(err error) openapi.ProblemType {
 		{store.ErrVolumeLog, openapi.ProblemLogOfVolume},
 		{store.ErrOlderServers, openapi.ProblemConflict},
 		{store.ErrNotServed, openapi.ProblemNotServed},
+		{store.ErrOtherHost, openapi.ProblemOtherHost},
 		{store.ErrGatewaySilent, openapi.ProblemGatewaySilent},
 		{store.ErrSuperseded, openapi.ProblemSuperseded},
 		{store.ErrEpochAhead, openapi.ProblemConflict},

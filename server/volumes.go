@@ -130,6 +130,14 @@ func retired(r *store.RetiredVolume) *openapi.RetiredVolume {
 	return &openapi.RetiredVolume{Checkpoint: r.Checkpoint, Clones: append([]string{}, r.Clones...)}
 }
 
+// RenameVolume implements openapi.StrictServerInterface.
+func (s *Server) RenameVolume(ctx context.Context, r openapi.RenameVolumeRequestObject) (openapi.RenameVolumeResponseObject, error) {
+	if err := s.store.RenameVolume(ctx, r.Volume, r.Body.Name); err != nil {
+		return nil, err
+	}
+	return openapi.RenameVolume204Response{}, nil
+}
+
 // MoveVolumeStore implements openapi.StrictServerInterface.
 func (s *Server) MoveVolumeStore(ctx context.Context, r openapi.MoveVolumeStoreRequestObject) (openapi.MoveVolumeStoreResponseObject, error) {
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error {
@@ -189,7 +197,7 @@ func volume(v *store.Volume) openapi.Volume {
 			Retired: retired(c.Retired),
 		}
 	}
-	out.Copies = volumeCopies(v.Copies)
+	out.Copies, out.Hosts = volumeCopies(v.Copies), hostEntries(v.Hosts, nil)
 	for i, st := range v.Stores {
 		out.Stores[i] = openapi.VolumeStore{StoreID: st.StoreID, URL: st.URL}
 	}

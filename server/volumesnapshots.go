@@ -54,7 +54,11 @@ func (s *Server) DeleteSnapshot(ctx context.Context, r openapi.DeleteSnapshotReq
 func (s *Server) ResizeVolume(ctx context.Context, r openapi.ResizeVolumeRequestObject) (openapi.ResizeVolumeResponseObject, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.o.GatewayTimeout)
 	defer cancel()
-	if err := s.store.ResizeVolume(ctx, r.Volume, r.Body.SizeBytes); err != nil {
+	resize := s.store.ResizeVolume
+	if r.Body.Reconnect {
+		resize = s.store.ResizeVolumeUnderGuest
+	}
+	if err := resize(ctx, r.Volume, r.Body.SizeBytes); err != nil {
 		return nil, err
 	}
 	return openapi.ResizeVolume204Response{}, nil
@@ -76,7 +80,7 @@ func (s *Server) NextSnapshotTask(ctx context.Context, r openapi.NextSnapshotTas
 	defer cancel()
 	var answer openapi.NextSnapshotTask200JSONResponse
 	if t := view.NextSnapshotTask(ctx, v.VolumeID, !b.NoReleases); t != nil {
-		answer.Task = &openapi.SnapshotTask{TaskID: t.TaskID, Kind: openapi.SnapshotTaskKind(t.Kind), SnapshotID: t.SnapshotID, Name: t.Name, SizeBytes: t.SizeBytes}
+		answer.Task = &openapi.SnapshotTask{TaskID: t.TaskID, Kind: openapi.SnapshotTaskKind(t.Kind), SnapshotID: t.SnapshotID, Name: t.Name, SizeBytes: t.SizeBytes, Reconnect: t.Reconnect}
 	}
 	return answer, nil
 }

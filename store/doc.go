@@ -66,6 +66,9 @@
 //	                                       size (snapshotTaskRecord)              or snapshotTaskTTL or longer
 //	/graven/clones/<volume>/<clone>        which snapshot its gateway has to      until the clone is deleted and
 //	                                       keep for a clone (cloneRecord)         the gateway has let go
+//	/graven/hosts/<volume_id>              on which hosts it is (hostsRecord)     as the volume
+//	/graven/gateways/<volume>/<entry>      address and key of a gateway in a      a minute
+//	                                       live migration (gatewayRecord)
 //	/graven/retired/<volume_id>            a deleted volume whose objects its     until its last clone is deleted
 //	                                       clones need (retiredRecord)
 //	/graven/stores/<daemon>                its last report about its disk for     as the daemon
@@ -111,7 +114,7 @@
 //	                    unchanged; the daemon of a replica that is condemned not given up; the
 //	                    cluster's record unchanged
 //	OpenLog             log and grant keys unchanged, writer unchanged or absent; the cluster's record
-//	                    unchanged; key absent; a volume's: the volume unchanged
+//	                    unchanged; key absent; a volume's: the volume unchanged, and for a gateway its hosts
 //	RotateKeys          grant keys unchanged
 //	RetireKey           grant keys unchanged
 //	let a key sign      grant keys unchanged; no live record is newer than the view in which none
@@ -135,6 +138,8 @@
 //	DropOrigin          volume and the retired record unchanged; then what DeleteLog compares for a clone, and
 //	                    for copies
 //	ReportVolume        log unchanged (and with it the writer)
+//	change hosts        hosts, volume and writer unchanged
+//	RenameVolume        volume and writer unchanged, the new name absent
 //	MoveVolume          volume unchanged, no clone is newer than the view in which there was none; to the daemons'
 //	                    disks: as CreateLog for the copies
 //	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set
@@ -221,6 +226,11 @@
 // The size of a disk takes the same way: its gateway resizes it, and reports the size with the list.
 //
 // Servers of a release without snapshots ignore these keys. If one of them deletes a volume, they are left.
+//
+// # Hosts
+//
+// Package hostlist has the rules for a volume's list of hosts. The list has a key of its own, which servers of older releases leave alone. The
+// transaction in which a gateway opens the log also changes the list. A list of an earlier cluster generation counts as empty.
 //
 // # Clones
 //

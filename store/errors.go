@@ -61,6 +61,8 @@ var (
 	ErrOlderServers = errors.New("store: this can't be done while API servers of an older release run")
 	// ErrNotServed: no gateway serves the volume.
 	ErrNotServed = errors.New("store: no gateway serves the volume")
+	// ErrOtherHost: the volume's list of hosts does not allow this host what it wants.
+	ErrOtherHost = errors.New("store: another host has the volume")
 	// ErrGatewaySilent: the volume's gateway has not carried out a task in time. It may still do so.
 	ErrGatewaySilent = errors.New("store: the volume's gateway does not answer")
 	// ErrSuperseded: another writer has opened the log since; see SupersededError.

@@ -25,6 +25,9 @@ const (
 	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
 	JournalVolumeResized         JournalKind = "volume-resized"
 	JournalVolumeCopies          JournalKind = "volume-copies-changed"
+	JournalVolumeRenamed         JournalKind = "volume-renamed"
+	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
+	JournalVolumeTakenOver       JournalKind = "volume-taken-over"
 	JournalLogOwnerChanged       JournalKind = "log-owner-changed"
 	JournalLogOpened             JournalKind = "log-opened"
 	JournalLogTakenOver          JournalKind = "log-taken-over"
@@ -64,7 +67,7 @@ func (k JournalKind) class() journalClass {
 	switch k {
 	case JournalDaemonRefused:
 		return classRefused
-	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
+	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
 		return classRoutine
 	}
 	return classRare
@@ -104,7 +107,7 @@ func (o *opening) tell(l *logEntries, rec *logRecord) JournalEntry {
 	}
 	if before := l.writerRec; before != nil {
 		e.Detail += fmt.Sprintf("; ends epoch %d of %s", before.Epoch, before.describe())
-		if !before.Recovering {
+		if !before.Recovering && !o.host.migrates(before.Host) {
 			e.Kind = JournalLogTakenOver
 		}
 	}

@@ -74,7 +74,7 @@ func (s *Store) resolve(ctx context.Context, idOrName string) (string, error) {
 //
 // Errors: ErrInvalid; ErrNotFound; ErrVolumeLog, as a VolumeLogError, for a volume's log without Volume or Recovering;
 // ErrLogInUse, as an InUseError, while another writer's lease is
-// valid, unless this is a takeover, or only the other one is a recovery; ErrSetBehind; ErrConflict
+// valid, unless this is a takeover, or only the other one is a recovery or on a host that has to give way; ErrOtherHost; ErrSetBehind; ErrConflict
 // (retry); ErrIdempotencyMismatch; ErrUnavailable.
 func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, error) {
 	if r.LeaseTTL == 0 {
@@ -135,6 +135,7 @@ type opening struct {
 	ttl        time.Duration
 	leaseTaken bool
 	promised   promises
+	host       *hostOpen // nil unless it is a gateway's
 }
 
 func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
@@ -155,12 +156,14 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if err := o.req.mayOpen(l, owner); err != nil {
 		return nil, err
 	}
-	takeover := o.req.Takeover || l.writerRec != nil && l.writerRec.WriterID == o.req.TakeoverFrom
-	if w := l.writerRec; w != nil && !takeover && (!w.Recovering || o.req.Recovering) {
-		return nil, &InUseError{LogID: l.id, Writer: w.Writer}
-	}
 	if o.ident, err = s.identityIn(ctx, l.asOf); err != nil {
 		return nil, err
+	}
+	if o.host, err = s.openAsHost(ctx, o, l, owner); err != nil {
+		return nil, err
+	}
+	if w := l.writerRec; w != nil && !o.mayFence(w) {
+		return nil, &InUseError{LogID: l.id, Writer: w.Writer}
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
 		return nil, again(err)
@@ -171,6 +174,16 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 			return nil, err
 		}
 	}
+	return s.commitOpen(ctx, o, l, owner)
+}
+
+// mayFence reports whether the open goes before a writer whose lease is valid.
+func (o *opening) mayFence(w *writerRecord) bool {
+	return o.req.Takeover || w.WriterID == o.req.TakeoverFrom || w.Recovering && !o.req.Recovering || o.host != nil && o.host.fences
+}
+
+// commitOpen returns nil if the log has to be read again.
+func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner *volumeEntries) (*OpenAnswer, error) {
 	rec, writer, err := o.next(l)
 	if err != nil {
 		return nil, err
@@ -189,13 +202,18 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if err != nil {
 		return nil, err
 	}
-	told, err := s.journal(ctx, &logEntries{id: l.id, rec: rec}, o.tell(l, &rec))
+	opened := &logEntries{id: l.id, rec: rec}
+	told, err := s.journal(ctx, opened, o.tell(l, &rec))
+	if err != nil {
+		return nil, err
+	}
+	hostsIf, hostsOps, err := o.host.change(ctx, s, owner, opened, o.ident.life)
 	if err != nil {
 		return nil, err
 	}
 	_, ok, err := s.commit(ctx,
-		append(append(o.unchanged(l), owner.unchanged()...), rememberIf...),
-		append([]clientv3.Op{told, put(l.log.key, rec), put(l.writer.key, writer, clientv3.WithLease(o.lease))}, rememberOp...))
+		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, rememberIf),
+		slices.Concat([]clientv3.Op{told, put(l.log.key, rec), put(l.writer.key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
 	if errors.Is(err, errLeaseLost) {
 		s.revokeLease(ctx, o.lease) // it may be the lost one
 		o.lease = 0

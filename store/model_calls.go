@@ -134,6 +134,9 @@ type OpenLogRequest struct {
 	Volume bool `json:"volume,omitempty"`
 	// Clone is set by a gateway that knows that its volume is a clone. Others can't open the log of one.
 	Clone bool `json:"clone,omitempty"`
+	// HostEntry is the gateway's entry in the volume's list of hosts, and Writes says that its guest waits with a write; see package hostlist.
+	HostEntry string `json:"host_entry,omitempty"`
+	Writes    bool   `json:"writes,omitempty"`
 	// Recovering is set by an agent that opens the log to recover it. A client can open the log
 	// meanwhile without Takeover.
 	Recovering bool `json:"recovering"`

@@ -11,7 +11,8 @@ import (
 
 // serverLevel rises with each release whose servers protect something that older ones don't. An upgrade should not leave those for
 // long: for those before level 1, which write no serverRecord, the log of a volume is a log like any other; those before level 2 delete a volume
-// whose clones need its data, give a volume's new log epochs that the old one has had, and leave the copies of a deleted volume on the daemons' disks.
+// whose clones need its data, give a volume's new log epochs that the old one has had, leave the copies of a deleted volume on the daemons' disks, and let a
+// host open a volume that is on another one.
 const serverLevel = 2
 
 // serverRecord stands beside a server's key in the election.

@@ -59,6 +59,14 @@ func (t *tables) set(e entry, now time.Time) error {
 		return load(e, func(rec *snapshotTaskRecord) { t.setSnapshotTask(id, rec, e.made) })
 	case tableClones:
 		return load(e, func(rec *cloneRecord) { t.setClone(id, rec) })
+	case tableHosts:
+		return load(e, func(rec *hostsRecord) {
+			t.volumeRow(id).hosts = rec
+			t.snapshotsChanged(id)
+		})
+	case tableGateways:
+		volumeID, _, _ := strings.Cut(id, "/")
+		t.snapshotsChanged(volumeID)
 	case tableRetired:
 		return load(e, func(rec *retiredRecord) { t.retired[id] = rec })
 	case tableStores:

@@ -32,7 +32,7 @@ func (t *tables) removeSnapshotTask(key string) {
 	t.snapshotsChanged(volumeID)
 }
 
-// snapshotsChanged wakes the calls that wait for a change of a volume's snapshot tasks, or of its gateway.
+// snapshotsChanged wakes the calls that wait for a change of a volume, of its snapshot tasks, or of its gateways and hosts.
 func (t *tables) snapshotsChanged(volumeID string) {
 	if c := t.snapshotWaits[volumeID]; c != nil {
 		close(c)

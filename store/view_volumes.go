@@ -8,14 +8,17 @@ type volumeRow struct {
 	mod       int64
 	report    *VolumeReport
 	snapshots []Snapshot
+	hosts     *hostsRecord
 	tasks     map[string]*snapshotTaskRow // by ID
 	clones    map[string]*cloneRecord     // by ID
 }
 
 func (t *tables) setVolume(id string, rec *volumeRecord, mod int64) {
 	v := t.volumeRow(id)
+	t.forgetName(id)
 	v.rec, v.mod = rec, mod
 	t.volumeNames.Set(rec.Name, id)
+	t.snapshotsChanged(id)
 }
 
 func (t *tables) setVolumeReport(id string, r *VolumeReport) {
@@ -38,12 +41,17 @@ func (t *tables) volumeRow(id string) *volumeRow {
 	return v
 }
 
-func (t *tables) removeVolume(id string) {
+// forgetName frees the name of a volume, unless another one has it by now.
+func (t *tables) forgetName(id string) {
 	if v := t.volumes[id]; v != nil && v.rec != nil {
 		if now, _ := t.volumeNames.Get(v.rec.Name); now == id {
 			t.volumeNames.Delete(v.rec.Name)
 		}
 	}
+}
+
+func (t *tables) removeVolume(id string) {
+	t.forgetName(id)
 	delete(t.volumes, id)
 	delete(t.troubledVolumes, id)
 	t.snapshotsChanged(id)
@@ -62,7 +70,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out := publicVolume(id, v.rec, t.log(v.rec.LogID, l))
 	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
-	out.Copies = t.volumeCopies(id)
+	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.in(t.life).Entries
 	if v.report != nil {
 		r := *v.report
 		out.Report = &r

@@ -3,6 +3,8 @@ package store
 import (
 	"strings"
 	"time"
+
+	"github.com/gravenio/graven/hostlist"
 )
 
 // VolumeState is the state of a volume.
@@ -58,7 +60,9 @@ type Volume struct {
 	ClonedFrom *ClonedFrom // nil unless it is a clone
 	Clones     int         // how many it has
 	// Copies are on the cluster's own disks; nil if the volume's store is elsewhere.
-	Copies    []VolumeCopy
+	Copies []VolumeCopy
+	// Hosts are where it is: one, or two during a live migration.
+	Hosts     []hostlist.Entry
 	CreatedAt time.Time
 	// ModRevision is the etcd revision of the volume's record.
 	ModRevision int64

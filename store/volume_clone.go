@@ -140,7 +140,7 @@ func (v *View) Clones(volumeID string) (all []Clone, seen int64) {
 	if row := v.t.volumes[volumeID]; row != nil {
 		for id, c := range row.clones {
 			if c.State != cloneDeleted {
-				all = append(all, Clone{VolumeID: id, Name: c.Name, SnapshotID: c.SnapshotID, Held: c.State == cloneHeld, Error: c.Error})
+				all = append(all, Clone{VolumeID: id, Name: v.t.volumeName(id, c.Name), SnapshotID: c.SnapshotID, Held: c.State == cloneHeld, Error: c.Error})
 			}
 		}
 	}
@@ -196,6 +196,7 @@ func (t *tables) clonedFrom(id string, o *VolumeOrigin) *ClonedFrom {
 		return nil
 	}
 	out := &ClonedFrom{VolumeOrigin: *o}
+	out.Volume = t.volumeName(o.VolumeID, o.Volume)
 	rec, parent := t.retired[o.VolumeID], t.volumes[o.VolumeID]
 	switch {
 	case rec != nil && slices.Contains(rec.Clones, id):

@@ -12,6 +12,16 @@ import (
 //
 // Errors: those of DeleteSnapshot.
 func (s *Store) ResizeVolume(ctx context.Context, idOrName string, bytes int64) error {
+	return s.resizeVolume(ctx, idOrName, SnapshotTask{SizeBytes: bytes})
+}
+
+// ResizeVolumeUnderGuest is ResizeVolume after which the gateway ends its connections to QEMU, which learns a size only when it connects.
+func (s *Store) ResizeVolumeUnderGuest(ctx context.Context, idOrName string, bytes int64) error {
+	return s.resizeVolume(ctx, idOrName, SnapshotTask{SizeBytes: bytes, Reconnect: true})
+}
+
+func (s *Store) resizeVolume(ctx context.Context, idOrName string, task SnapshotTask) error {
+	bytes := task.SizeBytes
 	if err := checkVolumeSize(bytes); err != nil {
 		return err
 	}
@@ -19,7 +29,7 @@ func (s *Store) ResizeVolume(ctx context.Context, idOrName string, bytes int64) 
 	if err != nil {
 		return err
 	}
-	task := SnapshotTask{TaskID: uuid.NewString(), Kind: VolumeResize, SizeBytes: bytes}
+	task.TaskID, task.Kind = uuid.NewString(), VolumeResize
 	_, err = s.carryOut(ctx, v, task, JournalEntry{Kind: JournalVolumeResized, Detail: resizeDetail(v.rec.SizeBytes, bytes)})
 	return err
 }

@@ -46,6 +46,7 @@ type SnapshotTask struct {
 	SnapshotID string           `json:"snapshot_id,omitempty"`
 	Name       string           `json:"name,omitempty"`
 	SizeBytes  int64            `json:"size_bytes,omitempty"` // only for VolumeResize
+	Reconnect  bool             `json:"reconnect,omitempty"`  // the same
 }
 
 // String says what is to be done.

@@ -80,7 +80,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	root.AddCommand(
 		newDev(a), newServer(a), newAgent(a),
 		newDaemon(a), newPlace(a), newVolume(a), newLog(a), newKey(a), newPool(a), newStoreCommand(a), newOperator(a), newCA(a), newToken(a),
-		newStatus(a), newDoctor(a), newWatch(a), newEvents(a), newBench(a), newVersion(a), newPackageFiles(a),
+		newStatus(a), newDoctor(a), newWatch(a), newEvents(a), newBench(a), newVersion(a), newPackageFiles(a), newLibvirtHook(a),
 	)
 	readDecimal(root)
 	a.complete(root)

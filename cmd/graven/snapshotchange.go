@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"time"
 
@@ -139,7 +138,7 @@ func (c *snapshots) open(ctx context.Context, rolledBackTo string, change func(*
 		return err
 	}
 	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true, upgrade: c.upgrades}
-	return g.with(ctx, c.volume.VolumeID, func(net.Listener, *volumeMetrics) error {
+	return g.with(ctx, c.volume.VolumeID, func() error {
 		if c.upgrades && hasOldFormat(&g.record) {
 			note(c.err, "Volume %s now has the format that snapshots need. Older releases can't serve it any more.", g.record.Name)
 		}

@@ -18,7 +18,8 @@ import (
 
 func newVolume(a *app) *cobra.Command {
 	return group("volume", "Create block volumes and serve them as disks", "",
-		newVolumeCreate(a), newVolumeServe(a), newVolumeLs(a), newVolumeShow(a), newVolumeSet(a), newVolumeMove(a), newVolumeResize(a), newVolumeUpgrade(a), newSnapshot(a),
+		newVolumeCreate(a), newVolumeServe(a), newVolumeLs(a), newVolumeShow(a), newVolumeTakeover(a), newVolumeJoin(a), newVolumeRelease(a),
+		newVolumeSet(a), newVolumeRename(a), newVolumeMove(a), newVolumeResize(a), newVolumeUpgrade(a), newSnapshot(a),
 		newVolumeExport(a), newVolumeImport(a), newVolumeCheck(a), newVolumeRecover(a), newVolumeRm(a))
 }
 
@@ -295,6 +296,8 @@ func volumeRows(t *table, volumes []openapi.Volume) {
 		}
 		if v.Log.Writer != nil {
 			gateway = writerText(v.Log.Writer)
+		} else if len(v.Hosts) > 0 {
+			gateway = "none on " + v.Hosts[0].Host
 		}
 		t.row(v.Name, v.State, humanSize(v.SizeBytes), used, unstored, v.Log.State, gateway, placesText(v))
 	}
@@ -342,6 +345,9 @@ func volumeDetails(t *table, v *openapi.Volume) {
 	t.row("size", humanSize(v.SizeBytes))
 	if r := v.Report; r != nil {
 		t.row("used", humanSize(r.UsedBytes))
+	}
+	if len(v.Hosts) > 0 {
+		t.row("host", listedText(v.Hosts))
 	}
 	if w := v.Log.Writer; w != nil {
 		t.row("gateway", writerText(w)+", since "+t.stamp(w.Since))

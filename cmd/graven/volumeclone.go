@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
@@ -84,7 +83,7 @@ func (g *gateway) holdHere(ctx context.Context, from *openapi.ClonedFrom) error 
 		return err
 	}
 	o := gateway{app: g.app, serveFlags: serveFlags{replaceAfter: g.replaceAfter, way: g.way}, log: g.log, brief: true}
-	err = o.with(ctx, other.VolumeID, func(net.Listener, *volumeMetrics) error {
+	err = o.with(ctx, other.VolumeID, func() error {
 		return errors.Join(o.snaps.Settle(ctx), o.close(context.WithoutCancel(ctx)))
 	})
 	if err != nil {

@@ -58,8 +58,7 @@ func (e *exporter) sockets() ([]string, error) {
 		return []string{path}, err
 	}
 	usual, err := socketOf("", name)
-	service, serr := socketOf("/run/graven-"+name+"/"+name+".sock", name) // of graven-volume@.service
-	return []string{usual, service}, errors.Join(err, serr)
+	return []string{usual, unitSocket(name)}, err
 }
 
 // connect returns the snapshot as the volume's gateway serves it.

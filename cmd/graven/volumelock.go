@@ -11,8 +11,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/serving"
 )
 
 // maxSocketPath is how long the path of a unix socket can be.
@@ -24,7 +27,10 @@ const maxSocketPath = 107
 type socketLock struct {
 	file   *os.File
 	socket string
+
+	mu     sync.Mutex
 	last   gatewayRecord
+	length int // of the file, without its last byte
 }
 
 var errSocketInUse = errors.New("another `graven volume serve`")
@@ -33,6 +39,7 @@ type gatewayRecord struct {
 	VolumeID string `json:"volume_id,omitempty"`
 	WriterID string `json:"writer_id,omitempty"`
 	PID      int    `json:"pid"`
+	serving.Memory
 }
 
 // defaultSocket is where a volume is served if the user names no socket.
@@ -83,6 +90,7 @@ func lockSocket(path string, usual bool) (*socketLock, error) {
 	l := &socketLock{file: file, socket: path}
 	text, err := io.ReadAll(io.LimitReader(file, 4<<10))
 	if err == nil {
+		l.length = len(text) - 1
 		_ = json.Unmarshal(text, &l.last) // an empty or damaged one names no predecessor
 		err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	}
@@ -109,24 +117,31 @@ func checkOwner(dir string) error {
 	return nil
 }
 
-// predecessor returns the writer that served the volume on this socket when its process ended, or "".
-func (l *socketLock) predecessor(volumeID string) string {
+// left returns what was last recorded about a volume on this socket.
+func (l *socketLock) left(volumeID string) gatewayRecord {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.last.VolumeID != volumeID {
-		return ""
+		return gatewayRecord{}
 	}
-	return l.last.WriterID
+	return l.last
 }
 
-// record stores who serves here.
-func (l *socketLock) record(r gatewayRecord) error {
-	b, err := json.Marshal(r)
+// record changes what is stored about the volume that is served here.
+func (l *socketLock) record(volumeID string, change func(*gatewayRecord)) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.last.VolumeID != volumeID {
+		l.last = gatewayRecord{VolumeID: volumeID}
+	}
+	l.last.PID = os.Getpid()
+	change(&l.last)
+	b, err := json.Marshal(l.last)
 	if err != nil {
 		return err
 	}
-	if err := l.file.Truncate(0); err != nil {
-		return fmt.Errorf("write %s: %w", l.file.Name(), err)
-	}
-	if _, err := l.file.WriteAt(append(b, '\n'), 0); err != nil {
+	l.length = max(l.length, len(b)) // one write covers the old text, so a process that is killed leaves either
+	if _, err := l.file.WriteAt(fmt.Appendf(nil, "%-*s\n", l.length, b), 0); err != nil {
 		return fmt.Errorf("write %s: %w", l.file.Name(), err)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"time"
@@ -184,7 +183,7 @@ func (m *volumeMove) here(ctx context.Context, id string) error {
 		return err
 	}
 	g := gateway{app: m.app, serveFlags: m.fl, log: log, brief: true, tending: "volume move"}
-	return g.with(ctx, id, func(net.Listener, *volumeMetrics) error {
+	return g.with(ctx, id, func() error {
 		stop := m.showWhile(func() string { return copyingText(m.name, g.progress().Bytes) })
 		defer stop()
 		var err error

@@ -77,7 +77,7 @@ func (r *volumeRecovery) searchReplicas(ctx context.Context, g *gateway) error {
 		return false
 	}}
 	c := timedOpen{g.reach.Control(g.api, "volume recover"), func() { time.AfterFunc(answerTime, func() { end(errNoAnswer) }) }}
-	req := replog.OpenRequest{Log: g.record.Log.Name, Volume: true, Clone: g.record.ClonedFrom != nil, TakeoverFrom: g.lock.predecessor(g.record.VolumeID)}
+	req := replog.OpenRequest{Log: g.record.Log.Name, Volume: true, Clone: g.record.ClonedFrom != nil, TakeoverFrom: g.lock.left(g.record.VolumeID).WriterID}
 	w, err := replog.Open(searching, c, req, g.reach.Options(o))
 	if err == nil {
 		err = errors.Join(errReplicaLeft, w.Close())

@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"sync/atomic"
@@ -27,7 +27,10 @@ func (g *gateway) openLog(ctx context.Context) error {
 		}
 	}
 	log := g.record.Log.Name
-	r := replog.OpenRequest{Log: log, Volume: true, Clone: g.record.ClonedFrom != nil, Takeover: g.takeover, TakeoverFrom: g.lock.predecessor(g.record.VolumeID)}
+	r := replog.OpenRequest{
+		Log: log, Volume: true, Clone: g.record.ClonedFrom != nil, Host: g.hostname, HostEntry: g.as.Entry, Writes: g.as.Writes,
+		Takeover: g.takeover, TakeoverFrom: cmp.Or(g.as.From, g.lock.left(g.record.VolumeID).WriterID),
+	}
 	o := replog.Options{ReplaceAfter: g.replaceAfter, Log: g.log}
 	if o.ReplaceAfter <= 0 {
 		o.ReplaceAfter = -1
@@ -38,7 +41,7 @@ func (g *gateway) openLog(ctx context.Context) error {
 		defer end(nil)
 		ctx, o.AcceptLoss = opening, g.recovery.acceptLoss(g, stop, end)
 	}
-	who := "volume serve"
+	who := control.GatewayName
 	switch {
 	case g.tending != "":
 		who, r.Recovering = g.tending, true // any gateway takes the log over
@@ -49,6 +52,9 @@ func (g *gateway) openLog(ctx context.Context) error {
 	stop()
 	if refused := (*refusedLoss)(nil); errors.As(context.Cause(ctx), &refused) {
 		return refused
+	}
+	if openapi.IsProblem(err, openapi.ProblemOtherHost) {
+		return err
 	}
 	if errors.Is(err, replog.ErrInUse) {
 		return g.inUse(ctx, err)
@@ -81,7 +87,7 @@ func (c recordedOpen) Open(ctx context.Context, r replog.OpenRequest) (replog.Gr
 	if err != nil {
 		return grant, err
 	}
-	if err := c.g.lock.record(gatewayRecord{VolumeID: c.g.record.VolumeID, WriterID: grant.Writer, PID: os.Getpid()}); err != nil {
+	if err := c.g.lock.record(c.g.record.VolumeID, func(r *gatewayRecord) { r.WriterID = grant.Writer }); err != nil {
 		return replog.Grant{}, errors.Join(err, c.Close(ctx, grant)) // else the next gateway would have to wait for the lease
 	}
 	return grant, nil
@@ -98,7 +104,8 @@ func (g *gateway) inUse(ctx context.Context, err error) error {
 	return withHint(err, "stop that gateway; if it has crashed, wait until its lease expires; if its host is gone, add --takeover")
 }
 
-func (g *gateway) openVolume(ctx context.Context, metrics *volumeMetrics) error {
+func (g *gateway) openVolume(ctx context.Context) error {
+	metrics := newVolumeMetrics(g.record.Name)
 	grant := g.writer.Grant()
 	id, ok := format.ParseID(g.record.VolumeID)
 	if !ok {
@@ -148,7 +155,7 @@ func (g *gateway) openVolume(ctx context.Context, metrics *volumeMetrics) error 
 	g.opened.Store(vol)
 	g.report = control.New(g.api, who, vol.Stats, g.log)
 	g.report.Copying(g.progress)
-	metrics.copying = g.progress
+	metrics.stats, metrics.copying, g.stats = vol.Stats, g.progress, metrics
 	g.snaps = control.NewSnapshots(g.api, who, vol, g.report.Now, g.log)
 	g.snaps.Moving(g.follow)
 	g.emptyFormer(ctx)

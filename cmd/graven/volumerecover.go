@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -56,7 +55,7 @@ log first. What only the old one had is lost, even if its replicas return.`,
 		}
 		r.person = question{in: a.in, out: a.err}
 		g := gateway{app: a, serveFlags: fl, log: log, brief: true, recovery: r}
-		return g.with(cmd.Context(), args[0], func(net.Listener, *volumeMetrics) error {
+		return g.with(cmd.Context(), args[0], func() error {
 			if err := g.close(context.WithoutCancel(cmd.Context())); err != nil {
 				return err
 			}

@@ -14,14 +14,18 @@ import (
 
 func newVolumeResize(a *app) *cobra.Command {
 	var shrink, yes bool
+	var vm guestFlags
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "resize NAME SIZE",
 		Short: "Give a volume's disk another size",
 		Long: `Make a volume's disk larger, while it is used, too. What is new reads as zeroes.
-Clients that connect from then on see the new size, and a running guest after
-its next start, because QEMU learns a disk's size only when it connects. Then
-enlarge the partition and the file system in the guest.
+Then enlarge the partition and the file system in the guest.
+
+Clients that connect from then on see the new size. To tell a running guest, run
+the command on its host, with --qmp or --domain; a guest that libvirt has
+started with Graven's hook is found without them. Its disk must have a
+reconnect-delay, because QEMU learns a size only when it connects.
 
 With --shrink, the disk can become smaller: what lies beyond the new end is
 lost, except in snapshots. Shrink the file system first, and stop the guest and
@@ -30,12 +34,15 @@ the volume's gateway.
 A volume that no gateway serves is opened for this, so its store must be
 reachable from this host.`,
 		Example: `  graven volume resize v1 20GiB
+  graven volume resize v1 20GiB --qmp /run/vm1.qmp
+  graven volume resize v1 20GiB --domain vm1
   graven volume resize v1 10GiB --shrink
   graven volume resize v1 10GiB --shrink --yes  # in a script`,
 		Args: exactly("NAME", "SIZE"),
 	}
 	cmd.Flags().BoolVar(&shrink, "shrink", false, "allow a smaller size")
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
+	vm.register(cmd.Flags())
 	fl.way.register(cmd.Flags(), verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
@@ -55,12 +62,8 @@ reachable from this host.`,
 				return err
 			}
 		}
-		if int64(to) == c.volume.SizeBytes {
-			note(a.err, "Volume %s has %s already. Nothing was changed.", c.volume.Name, humanSize(to))
-		} else if err := c.resize(ctx, to); err != nil {
+		if err := c.resizeFor(ctx, &vm, to); err != nil {
 			return err
-		} else if c.volume.State == openapi.VolumeServed {
-			note(a.err, "Clients that connect from now on see the new size. A running guest sees it after its next start: QEMU learns a size only when it connects.")
 		}
 		return a.showValue(map[string]any{"volume": c.volume.Name, "size_bytes": to}, func(t *table) {
 			t.row("volume", c.volume.Name)
@@ -111,9 +114,31 @@ func (c *snapshots) confirmShrink(ctx context.Context, to size) error {
 	return c.confirmTo(ctx, "shrink it", "changed", "volume's name", c.volume.Name)
 }
 
-func (c *snapshots) resize(ctx context.Context, to size) error {
+// resizeFor resizes the disk, and tells its guest if there is a way to that. The guest is told again if the disk has the size already.
+func (c *snapshots) resizeFor(ctx context.Context, vm *guestFlags, to size) error {
+	guest, err := vm.find(ctx, &c.volume)
+	switch {
+	case err != nil:
+		return err
+	case guest != nil:
+		defer guest.close()
+		if err := c.resize(ctx, to, true); err != nil {
+			return err
+		}
+		return guest.grow(ctx, to)
+	case int64(to) == c.volume.SizeBytes:
+		note(c.err, "Volume %s has %s already. Nothing was changed.", c.volume.Name, humanSize(to))
+		return nil
+	}
+	if err = c.resize(ctx, to, false); err == nil && c.volume.State == openapi.VolumeServed {
+		note(c.err, "Clients that connect from now on see the new size. To tell a running guest, repeat the command on its host with --qmp or --domain: QEMU learns a size only when it connects.")
+	}
+	return err
+}
+
+func (c *snapshots) resize(ctx context.Context, to size, reconnect bool) error {
 	if c.volume.State == openapi.VolumeServed {
-		_, err := checked(c.api.ResizeVolumeWithResponse(ctx, c.volume.VolumeID, openapi.ResizeVolumeRequest{SizeBytes: int64(to)}))
+		_, err := checked(c.api.ResizeVolumeWithResponse(ctx, c.volume.VolumeID, openapi.ResizeVolumeRequest{SizeBytes: int64(to), Reconnect: reconnect}))
 		if !openapi.IsProblem(err, openapi.ProblemNotServed) {
 			return c.explain(olderServer(err), "")
 		}

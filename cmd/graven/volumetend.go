@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -37,7 +36,7 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 	defer cancel(nil)
 	stalled := time.AfterFunc(tendStall, func() { cancel(errStalled) })
 	defer stalled.Stop()
-	return g.with(ctx, volumeID, func(net.Listener, *volumeMetrics) error {
+	return g.with(ctx, volumeID, func() error {
 		stopReports := runAside(ctx, g.report.Run)
 		isSettled := func() bool {
 			own := g.own()

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"net"
-
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -34,7 +32,7 @@ meanwhile.`,
 			return err
 		}
 		g := gateway{app: a, serveFlags: fl, log: log, upgrade: true, brief: true}
-		return g.with(cmd.Context(), args[0], func(net.Listener, *volumeMetrics) error {
+		return g.with(cmd.Context(), args[0], func() error {
 			if err := g.close(cmd.Context()); err != nil {
 				return err
 			}

@@ -41,7 +41,9 @@ func Table() []Package {
 		{Path: "agent", Imports: []string{
 			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "httplog", "volume/copies",
 		}, Tests: []string{"server", "store", "placement", "identity"}},
-		{Path: "volume/control", Imports: []string{"apiclient", "openapi", "volume", "volume/format", "volume/mirror"}},
+		{Path: "volume/control", Imports: []string{"apiclient", "hostlist", "openapi", "volume", "volume/format", "volume/mirror", "volume/serving"}},
+		{Path: "volume/serving", Imports: []string{"hostlist", "volume/nbd", "volume/relay"}},
+		{Path: "volume/relay", Imports: []string{"grant", "httplog"}},
 		{
 			Path: "volume/sim", Imports: []string{"volume", "volume/copies", "volume/copyset", "volume/format", "volume/mirror", "volume/move", "volume/objects", "pmemlog/format"}, Harness: true,
 		},
@@ -62,8 +64,9 @@ func Table() []Package {
 		},
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
 		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
-		{Path: "server", Imports: []string{"openapi", "store", "placement", "identity", "web", "textfile", "httplog"}, Tests: []string{"grant"}},
-		{Path: "store", Imports: []string{"placement", "planner", "grant", "identity"}},
+		{Path: "server", Imports: []string{"openapi", "store", "hostlist", "placement", "identity", "web", "textfile", "httplog"}, Tests: []string{"grant"}},
+		{Path: "store", Imports: []string{"hostlist", "placement", "planner", "grant", "identity"}},
+		{Path: "hostlist", Pure: true},
 		{Path: "planner", Imports: []string{"placement"}, Pure: true},
 		{Path: "placement", Pure: true},
 		{Path: "rdmaio/verbs", Imports: []string{"rdmaio", "rdmaio/tcp", "rdmaio/internal/verbs", "rdmaio/card", "pmemlog/format"}},

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -65,16 +66,18 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		host = "unknown"
 	}
 	key := uuid.NewString()
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "host_entry", "writes"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
 		LeaseTTLSeconds: openapi.LeaseTTL(c.ttl / time.Second),
 		MinEpoch:        int64(r.MinEpoch),
 		Takeover:        r.Takeover,
 		TakeoverFrom:    r.TakeoverFrom,
 		Volume:          r.Volume,
 		Clone:           r.Clone,
+		HostEntry:       r.HostEntry,
+		Writes:          r.Writes,
 		Recovering:      r.Recovering || r.Reading,
 		ClientKey:       c.key,
-		Writer:          openapi.WriterInfo{Host: host, PID: int32(os.Getpid()), Name: c.name},
+		Writer:          openapi.WriterInfo{Host: cmp.Or(r.Host, host), PID: int32(os.Getpid()), Name: c.name},
 	})
 	if err != nil {
 		return replog.Grant{}, err

@@ -9,11 +9,13 @@
 // [Snapshots] always has one request open, with which a server hands it the next task: snapshots, the disk's size, and what clones need. Servers of a release without snapshots refuse it;
 // then it asks again now and then.
 //
+// [Hosts] reads and changes the volume's list of hosts.
+//
 // # What it assumes
 //
-// The gateway has opened the volume's log, whose writer it names in each report.
+// Except for Hosts, the gateway has opened the volume's log, whose writer it names in each report.
 //
 // # Concurrency
 //
-// A [Reporter] is safe for concurrent use. A [Snapshots] belongs to one goroutine.
+// A [Reporter] and [Hosts] are safe for concurrent use. A [Snapshots] belongs to one goroutine.
 package control

@@ -49,6 +49,7 @@ type Snapshots struct {
 	disk   Disk
 	report func(context.Context) error
 	move   func(context.Context) error // nil without Moving
+	grown  func()                      // nil without Reconnecting
 	log    *slog.Logger
 
 	list   []volume.SnapshotInfo // as last sent
@@ -67,6 +68,9 @@ func NewSnapshots(api SnapshotAPI, g Gateway, disk Disk, report func(context.Con
 
 // Moving has move called when the volume's stores on record have changed, since it shall move to another one.
 func (s *Snapshots) Moving(move func(context.Context) error) { s.move = move }
+
+// Reconnecting has disconnect called after the disk has grown, if its clients are to learn of that.
+func (s *Snapshots) Reconnecting(disconnect func()) { s.grown = disconnect }
 
 // Run carries out tasks until ctx ends. Snapshots come and go by nothing else while a gateway serves the volume, so each new list is
 // reported at once.
@@ -175,8 +179,12 @@ func reported(all []volume.SnapshotInfo) *[]openapi.ReportedSnapshot {
 }
 
 // grow makes the disk larger. It never makes it smaller, because a guest may use it.
-func (s *Snapshots) grow(ctx context.Context, size uint64) error {
-	return s.disk.Grow(ctx, size)
+func (s *Snapshots) grow(ctx context.Context, t *openapi.SnapshotTask) error {
+	err := s.disk.Grow(ctx, uint64(t.SizeBytes))
+	if err == nil && t.Reconnect && s.grown != nil {
+		s.grown()
+	}
+	return err
 }
 
 // carryOut does what a client wants, and returns what became of it, or nil if it is to be done again. To do it again, after a result that was lost,
@@ -188,7 +196,7 @@ func (s *Snapshots) carryOut(ctx context.Context, t *openapi.SnapshotTask) *open
 	err := fmt.Errorf("this gateway does not know the task %q for snapshot %q: it is of an older release", t.Kind, t.SnapshotID)
 	switch {
 	case t.Kind == openapi.SnapshotTaskResize:
-		err = s.grow(ctx, uint64(t.SizeBytes))
+		err = s.grow(ctx, t)
 	case t.Kind == openapi.SnapshotTaskMove && s.move != nil:
 		err = s.move(ctx)
 	case !ok:

@@ -213,6 +213,13 @@ function diskCopy(c, served) {
   return el("li", {}, c.daemon_id, ...state, ...lacks, ...damaged);
 }
 
+// hosts says where a volume is, unless its gateway says the same.
+function hosts(v) {
+  const [first, second] = v.hosts ?? [];
+  if (second) return el("div", { class: "dim" }, `migrating from ${first.host} to ${second.host}`);
+  return first && first.host !== v.log.writer?.host ? el("div", { class: "dim" }, `on ${first.host}`) : "";
+}
+
 function volumeRow(v) {
   const r = v.report;
   const store = v.stores.map((s) => s.url).join(", moving to ");
@@ -223,7 +230,7 @@ function volumeRow(v) {
   return el("tr", { "data-volume": v.name },
     td({ class: "id" }, v.name),
     td({}, tag(v.state)),
-    td({}, ...writer(v.log.writer)),
+    td({}, ...writer(v.log.writer), hosts(v)),
     td({}, size(v.size_bytes), r ? el("div", { class: "dim" }, `${size(r.used_bytes)} used`) : "", copies(v), origin(v.cloned_from)),
     td({}, store, r ? el("div", { class: "dim" }, stored(r)) : "", diskCopies(v), ...notes),
     td({}, r ? size(r.unstored_bytes) : "", r?.unstored_since ? el("div", { class: "dim" }, "since ", ago(r.unstored_since)) : ""),

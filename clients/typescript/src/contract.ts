@@ -753,6 +753,95 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/volumes/{volume}/name": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Give a volume another name
+         * @description Its ID, snapshots and clones stay. No gateway may serve it meanwhile.
+         */
+        put: operations["renameVolume"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/hosts": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        /**
+         * Get a volume's list of hosts, or wait until it changes
+         * @description The answer is read from etcd, so it is never out of date. Each gateway always has one such request open.
+         */
+        get: operations["getVolumeHosts"];
+        put?: never;
+        /**
+         * Put a host into a volume's list
+         * @description Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+         *     guest's first write. If it has had no gateway for a minute, another one can join in its place.
+         */
+        post: operations["listHost"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/hosts/{entry_id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /** @description The ID of an entry in the volume's list of hosts. */
+                entry_id: components["schemas"]["UUID"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Say how the gateway of a listed host is reached
+         * @description While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
+         */
+        put: operations["announceGateway"];
+        post?: never;
+        /**
+         * Remove a host from a volume's list
+         * @description A request that arrives late removes nothing, because the host's next entry has another ID.
+         */
+        delete: operations["releaseHost"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/volumes/{volume}/snapshots": {
         parameters: {
             query?: never;
@@ -2436,8 +2525,92 @@ export interface components {
             clones?: components["schemas"]["Clone"][];
             /** @description Its copies on the cluster's own disks; absent if the volume's store is elsewhere. */
             copies?: components["schemas"]["VolumeCopy"][];
+            /** @description The host that has the volume, and during a live migration the one to which it moves. Absent if there is none. */
+            hosts?: components["schemas"]["VolumeHost"][];
             /** Format: date-time */
             created_at: string;
+        };
+        /**
+         * @description The name of a host, as its gateways and commands give it.
+         * @example h1
+         */
+        HostName: string;
+        /** @description A host's entry in a volume's list. */
+        VolumeHost: {
+            entry_id: components["schemas"]["UUID"];
+            host: components["schemas"]["HostName"];
+            /**
+             * @description A command has listed the host, and only a command or a live migration removes it. Else another host that has a client can replace
+             *     it while no gateway has the volume.
+             */
+            pinned: boolean;
+            /** @description Its last gateway has ended under clients, so it is not replaced before the next one has started. */
+            kept?: boolean;
+            /** Format: date-time */
+            since: string;
+            /**
+             * @description IP address and port at which its gateway serves reads to the other host of a live migration.
+             * @example 10.0.0.1:7100
+             */
+            address?: string;
+            /** @description The key by which the other gateway of a live migration recognizes this one. */
+            key?: components["schemas"]["ClientKey"];
+        };
+        /** @description All that the gateways of a volume obey. */
+        VolumeHosts: {
+            /** @description Differs if anything else does. */
+            version: string;
+            /**
+             * Format: int64
+             * @description The cluster generation. Each restore of etcd begins a new one, with empty lists.
+             */
+            generation: number;
+            hosts: components["schemas"]["VolumeHost"][];
+            /** @description The host whose gateway has opened the volume last. */
+            last_host?: components["schemas"]["HostName"];
+            /** @description The process that has the lease of the volume's log; absent if none has. */
+            writer?: components["schemas"]["Writer"];
+            size_bytes: components["schemas"]["VolumeSize"];
+        };
+        /**
+         * @description `join`: be the second host, to which the guest is about to migrate. `takeover`: be the only one. `enter`: be the only one, unless
+         *     another host uses the volume.
+         * @enum {string}
+         */
+        HostAction: "join" | "takeover" | "enter";
+        /**
+         * @example {
+         *       "action": "join",
+         *       "entry_id": "7b0c1d0e-52a4-4c1b-9d57-3f6f0c2a9e11",
+         *       "host": "h2",
+         *       "pin": true
+         *     }
+         */
+        ListHostRequest: {
+            action: components["schemas"]["HostAction"];
+            /** @description A new random ID for the entry. A request that is repeated with it changes nothing. */
+            entry_id: components["schemas"]["UUID"];
+            host: components["schemas"]["HostName"];
+            /** @description Set by commands and managers of virtual machines, which release the entry later. */
+            pin?: boolean;
+            /** @description With `enter`, says that a client waits on this host. Only then an entry that is not pinned is replaced. */
+            wanted?: boolean;
+            /** @description With `enter`, the entry of the gateway's predecessor on the same socket, whose host may have had another name. */
+            replaces?: components["schemas"]["UUID"];
+        };
+        AnnounceGatewayRequest: {
+            /**
+             * @description IP address and port at which its gateway serves reads to the other host of a live migration.
+             * @example 10.0.0.1:7100
+             */
+            address?: string;
+            /** @description The key by which the other gateway of a live migration recognizes this one. */
+            key?: components["schemas"]["ClientKey"];
+            /** @description The gateway ends under its clients, which wait for the next one on this host. */
+            ending?: boolean;
+        };
+        RenameVolumeRequest: {
+            name: components["schemas"]["ID"];
         };
         /**
          * @description `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
@@ -2657,6 +2830,11 @@ export interface components {
         };
         ResizeVolumeRequest: {
             size_bytes: components["schemas"]["VolumeSize"];
+            /**
+             * @description The gateway then ends its connections to the disk, except those of the kernel. QEMU with `reconnect-delay` connects again with its
+             *     next request, and learns the size.
+             */
+            reconnect?: boolean;
         };
         /**
          * @description Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
@@ -2748,6 +2926,8 @@ export interface components {
             name?: components["schemas"]["SnapshotName"];
             /** @description The new size of the disk; only for `resize`. */
             size_bytes?: components["schemas"]["VolumeSize"];
+            /** @description With `resize`, the gateway then ends its connections to the disk, except those of the kernel. */
+            reconnect?: boolean;
         };
         NextSnapshotTask: {
             /** @description Absent if no client wants anything. */
@@ -2786,6 +2966,13 @@ export interface components {
              *     of an older release would serve an empty disk.
              */
             clone?: boolean;
+            /**
+             * @description The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
+             *     only with `writes`. Without an entry, a gateway is refused if a command has put the volume on another host.
+             */
+            host_entry?: components["schemas"]["UUID"];
+            /** @description Set with `host_entry` when the guest waits with a write. The open then removes the host before this one from the list. */
+            writes?: boolean;
             /** @description Set by an agent that recovers the log without a client; a client's open takes precedence. */
             recovering?: boolean;
             /**
@@ -2963,6 +3150,9 @@ export interface components {
          *     | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
          *     | `volume-resized` | a volume's disk has another size; `detail` has both |
          *     | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
+         *     | `volume-renamed` | a volume has another name; `detail` has both |
+         *     | `volume-hosts-changed` | a host has got a volume that no other one had, has joined one for a live migration, or has left one |
+         *     | `volume-taken-over` | a host has taken a volume from another one |
          *     | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
          *     | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
          *     | `log-opened` | a writer opened a log, in the next epoch |
@@ -2982,7 +3172,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.
@@ -3154,7 +3344,7 @@ export interface components {
          */
         EventKind: "daemon" | "log" | "volume" | "operator" | "journal";
         /** @enum {string} */
-        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable";
+        ProblemType: "about:blank" | "urn:graven:problem:invalid-request" | "urn:graven:problem:ttl-too-short" | "urn:graven:problem:unauthenticated" | "urn:graven:problem:token-invalid" | "urn:graven:problem:token-expired" | "urn:graven:problem:forbidden" | "urn:graven:problem:foreign-daemon" | "urn:graven:problem:foreign-log" | "urn:graven:problem:forbidden-origin" | "urn:graven:problem:not-found" | "urn:graven:problem:lease-expired" | "urn:graven:problem:method-not-allowed" | "urn:graven:problem:address-in-use" | "urn:graven:problem:conflict" | "urn:graven:problem:daemon-in-use" | "urn:graven:problem:set-behind" | "urn:graven:problem:last-copies" | "urn:graven:problem:key-in-use" | "urn:graven:problem:log-in-use" | "urn:graven:problem:log-of-volume" | "urn:graven:problem:name-taken" | "urn:graven:problem:not-served" | "urn:graven:problem:other-host" | "urn:graven:problem:gateway-silent" | "urn:graven:problem:no-placement" | "urn:graven:problem:incarnation-ahead" | "urn:graven:problem:pool-cloned" | "urn:graven:problem:pool-mismatch" | "urn:graven:problem:pool-rolled-back" | "urn:graven:problem:pool-wiped" | "urn:graven:problem:replacement-abandoned" | "urn:graven:problem:replacement-in-progress" | "urn:graven:problem:stale-incarnation" | "urn:graven:problem:superseded" | "urn:graven:problem:daemon-gone" | "urn:graven:problem:events-gap" | "urn:graven:problem:precondition-failed" | "urn:graven:problem:too-large" | "urn:graven:problem:unsupported-media-type" | "urn:graven:problem:idempotency-mismatch" | "urn:graven:problem:rate-limited" | "urn:graven:problem:etcd-no-space" | "urn:graven:problem:unavailable";
         /**
          * @description An error (RFC 9457).
          * @example {
@@ -4055,8 +4245,8 @@ export interface operations {
             };
             404: components["responses"]["NotFound"];
             /**
-             * @description A writer has the log open, the log belongs to a volume, it was changed at the same time, or its replicas name a newer
-             *     replica set than etcd and some members of that set have not been found.
+             * @description A writer has the log open, the log belongs to a volume, that is on another host, the log was changed at the same time, or its
+             *     replicas name a newer replica set than etcd and some members of that set have not been found.
              */
             409: {
                 headers: {
@@ -5040,6 +5230,208 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /** @description No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    renameVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["RenameVolumeRequest"];
+            };
+        };
+        responses: {
+            /** @description The volume has the name. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description Another volume has the name, a gateway serves this one, or it is being deleted (conflict). */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    getVolumeHosts: {
+        parameters: {
+            query?: {
+                /** @description A `version` that the client has. The server waits for another one, for up to 20 seconds. */
+                known?: string;
+            };
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The hosts. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VolumeHosts"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    listHost: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ListHostRequest"];
+            };
+        };
+        responses: {
+            /** @description The host is listed. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VolumeHosts"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /**
+             * @description Another host uses the volume, there is no gateway to join (not-served), the volume is being deleted, or API servers of an older release
+             *     run (conflict).
+             */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    announceGateway: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /** @description The ID of an entry in the volume's list of hosts. */
+                entry_id: components["schemas"]["UUID"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["AnnounceGatewayRequest"];
+            };
+        };
+        responses: {
+            /** @description It is on record. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The entry is no longer listed (other-host). */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    releaseHost: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+                /** @description The ID of an entry in the volume's list of hosts. */
+                entry_id: components["schemas"]["UUID"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The entry is not listed. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The list has changed too often meanwhile; repeat the request. */
             409: {
                 headers: {
                     [name: string]: unknown;

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// hookState is a folder in which the hook for libvirt notes which domain uses a volume. It is empty after a restart of the host.
+type hookState string
+
+const (
+	hookFolder hookState = "/run/graven/libvirt"
+	// migrateTime is how long after libvirt has announced a migration the start of a domain is its target's.
+	migrateTime = 15 * time.Second
+)
+
+// volumeUse is the use of a volume by a domain.
+type volumeUse struct {
+	Domain string `json:"domain"`
+	Entry  string `json:"entry_id,omitempty"` // in the volume's list of hosts
+}
+
+// unitSocket returns where graven-volume@.service serves a volume.
+func unitSocket(volume string) string {
+	path, _ := socketOf("/run/graven-"+volume+"/"+volume+".sock", volume) // only a relative path can fail
+	return path
+}
+
+func (s hookState) file(volume, kind string) string { return filepath.Join(string(s), volume+"."+kind) }
+
+func (s hookState) write(volume, kind string, content []byte) error {
+	if err := os.MkdirAll(string(s), 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(s.file(volume, kind), content, 0o600)
+}
+
+// expect notes that a domain with this volume is about to migrate here.
+func (s hookState) expect(volume string) error { return s.write(volume, "incoming", nil) }
+
+// expected reports that once.
+func (s hookState) expected(volume string) bool {
+	info, err := os.Stat(s.file(volume, "incoming"))
+	return err == nil && os.Remove(s.file(volume, "incoming")) == nil && time.Since(info.ModTime()) < migrateTime
+}
+
+// begin notes a use, and has the volume's unit open its socket for the user that libvirt runs QEMU as.
+func (s hookState) begin(volume string, u volumeUse) error {
+	b, err := json.Marshal(u)
+	if err != nil {
+		return err
+	}
+	var env []byte
+	for _, name := range []string{"qemu", "libvirt-qemu"} { // of Red Hat and SUSE, and of Debian
+		if _, err := user.Lookup(name); err == nil {
+			env = []byte("GRAVEN_SOCKET_USER=" + name + "\n")
+		}
+	}
+	return errors.Join(s.write(volume, "json", b), s.write(volume, "env", env))
+}
+
+func (s hookState) end(volume string) error {
+	return errors.Join(os.RemoveAll(s.file(volume, "env")), os.RemoveAll(s.file(volume, "json")))
+}
+
+func (s hookState) use(volume string) (u volumeUse, err error) {
+	b, err := os.ReadFile(s.file(volume, "json"))
+	if err == nil {
+		err = json.Unmarshal(b, &u)
+	}
+	return u, err
+}
+
+// uses returns those of a domain, by volume.
+func (s hookState) uses(domain string) map[string]volumeUse {
+	all := map[string]volumeUse{}
+	files, _ := os.ReadDir(string(s)) // there is no folder before the first use
+	for _, f := range files {
+		if volume, ok := strings.CutSuffix(f.Name(), ".json"); ok {
+			if u, err := s.use(volume); err == nil && u.Domain == domain {
+				all[volume] = u
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os/exec"
+	"strings"
+	"time"
+)
+
+// monitorTime is how long a command of QEMU's monitor may take.
+const monitorTime = 30 * time.Second
+
+// monitor sends commands to QEMU, in its machine protocol (QMP).
+type monitor struct {
+	exchange func(ctx context.Context, request []byte) (*qmpReply, error)
+	close    func()
+}
+
+type qmpReply struct {
+	Return json.RawMessage `json:"return"`
+	Error  *struct {
+		Desc string `json:"desc"`
+	} `json:"error"`
+}
+
+// call decodes the command's result into result, unless that is nil.
+func (m *monitor) call(ctx context.Context, command string, arguments map[string]any, result any) error {
+	request, err := json.Marshal(struct {
+		Execute   string         `json:"execute"`
+		Arguments map[string]any `json:"arguments,omitempty"`
+	}{command, arguments})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, monitorTime, fmt.Errorf("no answer within %v", monitorTime))
+	defer cancel()
+	r, err := m.exchange(ctx, request)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("QEMU's %s: %w", command, context.Cause(ctx))
+	case err != nil:
+		return fmt.Errorf("QEMU's %s: %w", command, err)
+	case r.Error != nil:
+		return fmt.Errorf("QEMU refuses %s: %s", command, r.Error.Desc)
+	case result == nil:
+		return nil
+	}
+	return json.Unmarshal(r.Return, result)
+}
+
+// dialMonitor connects to a unix socket of QEMU's option -qmp.
+func dialMonitor(ctx context.Context, path string) (*monitor, error) {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", path)
+	if err != nil {
+		return nil, err
+	}
+	in := json.NewDecoder(conn)
+	m := &monitor{close: func() { _ = conn.Close() }}
+	m.exchange = func(ctx context.Context, request []byte) (*qmpReply, error) {
+		defer context.AfterFunc(ctx, m.close)()
+		_, err := conn.Write(append(request, '\n'))
+		for err == nil {
+			var r qmpReply
+			if err = in.Decode(&r); err == nil && (r.Return != nil || r.Error != nil) { // and not the greeting, or an event
+				return &r, nil
+			}
+		}
+		return nil, err
+	}
+	if err := m.call(ctx, "qmp_capabilities", nil, nil); err != nil {
+		m.close()
+		return nil, err
+	}
+	return m, nil
+}
+
+// domainMonitor is the monitor of a guest that libvirt runs.
+func domainMonitor(domain string) *monitor {
+	return &monitor{close: func() {}, exchange: func(ctx context.Context, request []byte) (*qmpReply, error) {
+		var said bytes.Buffer
+		virsh := exec.CommandContext(ctx, "virsh", "qemu-monitor-command", "--domain="+domain, "--cmd", string(request))
+		virsh.Stderr = &said
+		out, err := virsh.Output()
+		if _, failed := errors.AsType[*exec.ExitError](err); failed {
+			return nil, fmt.Errorf("virsh: %s", strings.Join(strings.Fields(said.String()), " "))
+		}
+		if err != nil {
+			return nil, err
+		}
+		var r qmpReply
+		return &r, json.Unmarshal(out, &r)
+	}}
+}

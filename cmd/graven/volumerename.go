@@ -1,0 +1,40 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+func newVolumeRename(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:   "rename NAME NEW-NAME",
+		Short: "Give a volume another name",
+		Long: `Give a volume another name. Its snapshots and clones stay. Stop its gateway
+first, whose socket and export have the name.`,
+		Example: `  graven volume rename v1 template`,
+		Args:    exactly("NAME", "NEW-NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			api, err := a.client()
+			if err != nil {
+				return err
+			}
+			v, err := findVolume(ctx, api, args[0])
+			if err != nil {
+				return err
+			}
+			_, err = checked(api.RenameVolumeWithResponse(ctx, v.VolumeID, openapi.RenameVolumeRequest{Name: args[1]}))
+			if openapi.IsProblem(err, openapi.ProblemNotFound) {
+				return olderServer(err)
+			}
+			if err != nil {
+				return volumeHint(err)
+			}
+			return a.showValue(map[string]any{"volume": args[1], "former_name": v.Name}, func(t *table) {
+				t.row("volume", args[1])
+				t.row("former name", v.Name)
+			})
+		},
+	}
+}

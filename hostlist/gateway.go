@@ -1,0 +1,71 @@
+package hostlist
+
+// Gateway is what a gateway knows of itself.
+type Gateway struct {
+	Host     string
+	Starting bool // it has not told its user yet that it is ready
+	Open     bool // it has the log, as far as it knows
+	Used     bool // a client that was served on its socket still runs
+	Asked    bool // a new client waits
+	Reads    bool // a read waits
+	Writes   bool // a write waits
+	Released bool // it was listed since the last restore of etcd
+	Joined   bool // it was the second host when etcd was restored
+}
+
+// Step is what a gateway has to do.
+type Step int
+
+// The steps.
+const (
+	Wait       Step = iota // keep requests waiting
+	Serve                  // do all requests
+	ServeReads             // do reads, each after the replicas have said that no other gateway has the log
+	Relay                  // pass reads on to the gateway that has the log; never writes, which could arrive late and undo newer ones
+	Refuse                 // answer FLUSH, and refuse the rest: its clients know a disk that has changed since
+	OpenLog                // open the log
+	MoveHere               // open the log for a write, also if it is open
+	CloseLog               // close the log
+	Enter                  // ask to be the only host
+	JoinAgain              // ask to be the second host
+)
+
+// Next returns what the gateway has to do. writer is the host of the gateway that has the log's lease, or "".
+func (g Gateway) Next(l List, writer string) Step {
+	switch i := l.Index(g.Host); {
+	case i < 0:
+		return g.unlisted(l)
+	case i == 0 && g.Open:
+		return Serve
+	case i == 0:
+		return OpenLog
+	case g.Writes:
+		return MoveHere
+	case g.Open:
+		return ServeReads
+	case writer != "" && writer != g.Host:
+		return Relay
+	case g.Reads: // it stays the second: the guest may still run on the first, whose gateway then takes the log back
+		return OpenLog
+	}
+	return Wait
+}
+
+func (g Gateway) unlisted(l List) Step {
+	free := len(l.Entries) == 0 && (l.Last == "" || l.Last == g.Host) // after a release, or a restore of etcd
+	switch {
+	case g.Open && free && !g.Joined && (g.Used || !g.Released):
+		return Enter
+	case g.Open:
+		return CloseLog
+	case g.Used && g.Joined && len(l.Entries) == 1:
+		return JoinAgain
+	case g.Used && g.Joined: // the guest may still run on the first host, which has to enter itself before
+		return Wait
+	case g.Used && !free:
+		return Refuse
+	case g.Used, g.Asked, g.Starting:
+		return Enter
+	}
+	return Wait
+}

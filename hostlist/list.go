@@ -1,0 +1,166 @@
+package hostlist
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Entry is a host's place in a list.
+type Entry struct {
+	// ID is new each time that a command lists the host, so that a late release does not remove the next entry.
+	ID     string    `json:"entry_id"`
+	Host   string    `json:"host"`
+	Pinned bool      `json:"pinned,omitempty"`
+	Kept   bool      `json:"kept,omitempty"` // its last gateway has ended under clients, which wait for the next one
+	Since  time.Time `json:"since"`
+}
+
+// List says where a volume is.
+type List struct {
+	Entries []Entry `json:"hosts,omitempty"`
+	// Last is the host whose gateway has opened the log last; "" if that is not known.
+	Last string `json:"last_host,omitempty"`
+}
+
+// Now is who uses a volume at present.
+type Now struct {
+	Writer  string // the host of the process that has the log's lease; "" if none has
+	Gateway bool   // that process is a gateway, and not a command
+	Second  bool   // the second host has joined, or its gateway was heard of, within the last minute
+}
+
+// Errors; test with errors.Is.
+var (
+	// ErrOtherHost: the list does not allow this host what it wants.
+	ErrOtherHost = errors.New("another host has the volume")
+	// ErrNoSource: there is no gateway that a host could join.
+	ErrNoSource = errors.New("there is no gateway to join")
+)
+
+// refusal is an error with a text of its own.
+type refusal struct {
+	kind error
+	text string
+}
+
+func (r *refusal) Error() string { return r.text }
+func (r *refusal) Unwrap() error { return r.kind }
+
+func refuse(kind error, format string, args ...any) error {
+	return &refusal{kind, fmt.Sprintf(format, args...)}
+}
+
+func elsewhere(host string) error { return refuse(ErrOtherHost, "it is on host %s", host) }
+
+// Index returns the place of a host, or -1.
+func (l List) Index(host string) int {
+	return slices.IndexFunc(l.Entries, func(e Entry) bool { return e.Host == host })
+}
+
+// IndexOfID returns the place of an entry, or -1.
+func (l List) IndexOfID(id string) int {
+	return slices.IndexFunc(l.Entries, func(e Entry) bool { return e.ID == id })
+}
+
+// Equal reports whether both lists say the same.
+func (l List) Equal(o List) bool { return l.Last == o.Last && slices.Equal(l.Entries, o.Entries) }
+
+func (l List) with(entries ...Entry) List { return List{entries, l.Last} }
+
+// Join puts a host at the end, to which the guest is about to migrate.
+func (l List) Join(e Entry, now Now) (List, error) {
+	i := l.Index(e.Host)
+	switch {
+	case l.IndexOfID(e.ID) >= 0: // the request was repeated
+		return l, nil
+	case !now.Gateway:
+		return l, refuse(ErrNoSource, "no gateway serves it")
+	case l.Index(now.Writer) < 0:
+		return l, refuse(ErrNoSource, "its gateway on host %s is of an older release, or has just lost the volume", now.Writer)
+	case i == 0 && len(l.Entries) == 1:
+		return l, refuse(ErrNoSource, "it is on host %s already", e.Host)
+	case i == 0: // the guest comes here, so it is on the other host, and has only read there
+		return l.with(l.Entries[1], e), nil
+	case i < 0 && len(l.Entries) > 1 && (now.Second || now.Writer == l.Entries[1].Host):
+		return l, refuse(ErrOtherHost, "it is being migrated from host %s to %s", l.Entries[0].Host, l.Entries[1].Host)
+	}
+	return l.with(l.Entries[0], e), nil
+}
+
+// TakeOver makes a host the only one.
+func (l List) TakeOver(e Entry) List {
+	if i := l.Index(e.Host); i >= 0 && l.Entries[i].Pinned {
+		if !e.Pinned || e.ID == l.Entries[i].ID {
+			e = l.Entries[i]
+		}
+	}
+	return l.with(e)
+}
+
+// Enter makes a host the only one, unless another one uses the volume. wanted says that a client waits there. replaces is the ID of the entry
+// of the gateway's predecessor on the same socket, whose host may have had another name, or "".
+func (l List) Enter(e Entry, now Now, wanted bool, replaces string) (List, error) {
+	i := l.Index(e.Host)
+	switch {
+	case i >= 0 && !e.Pinned, l.IndexOfID(e.ID) >= 0:
+		return l, nil
+	case len(l.Entries) == 1 && l.Entries[0].ID == replaces && !l.Entries[0].Pinned:
+		return l.with(e), nil
+	case now.Writer != "" && now.Writer != e.Host:
+		return l, elsewhere(now.Writer)
+	case i == 0 && len(l.Entries) > 1 && now.Second:
+		return l, elsewhere(l.Entries[1].Host)
+	case i == 0, len(l.Entries) == 0:
+		return l.with(e), nil
+	}
+	if first := l.Entries[0]; len(l.Entries) > 1 || first.Pinned || first.Kept || !wanted {
+		return l, elsewhere(first.Host)
+	}
+	return l.with(e), nil
+}
+
+// Release removes an entry, if it is still there.
+func (l List) Release(id string) List {
+	return l.with(slices.DeleteFunc(slices.Clone(l.Entries), func(e Entry) bool { return e.ID == id })...)
+}
+
+// Keep notes that the gateway of an entry ends under its clients.
+func (l List) Keep(id string) List {
+	l.Entries = slices.Clone(l.Entries)
+	if i := l.IndexOfID(id); i >= 0 && !l.Entries[i].Pinned {
+		l.Entries[i].Kept = true
+	}
+	return l
+}
+
+// Open returns the list after the gateway of an entry has opened the log, and whether it may fence the one that has the lease. writes says that
+// its guest waits with a write.
+func (l List) Open(id string, writes bool, now Now) (next List, fences bool, err error) {
+	i := l.IndexOfID(id)
+	switch {
+	case i < 0 && len(l.Entries) == 0:
+		return l, false, refuse(ErrOtherHost, "this host has released it")
+	case i < 0:
+		return l, false, elsewhere(l.Entries[0].Host)
+	}
+	next = List{slices.Clone(l.Entries), l.Entries[i].Host}
+	next.Entries[i].Kept = false
+	if writes {
+		next.Entries = next.Entries[i:]
+	}
+	return next, (i == 0 || writes) && now.Gateway && now.Writer != next.Last, nil
+}
+
+// OpenUnlisted is Open for a gateway of a release that knows no lists. It must respect what commands have said, and has no entry.
+func (l List) OpenUnlisted(host string, takeover bool) (List, error) {
+	i := l.Index(host)
+	switch {
+	case i == 0 && l.Entries[0].Pinned:
+		return List{l.Entries[:1], host}, nil
+	case i != 0 && len(l.Entries) > 0 && !takeover && (len(l.Entries) > 1 || l.Entries[0].Pinned || l.Entries[0].Kept):
+		return l, elsewhere(l.Entries[0].Host)
+	}
+	return List{Last: host}, nil
+}

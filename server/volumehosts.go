@@ -1,0 +1,72 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+const (
+	// hostsPath is the route on which gateways wait for changes of their volume's hosts.
+	hostsPath = "/v1/volumes/{volume}/hosts"
+	// hostsWait is for how long. Many proxies end a request that is not answered for 30 s.
+	hostsWait = 20 * time.Second
+)
+
+// GetVolumeHosts implements openapi.StrictServerInterface.
+func (s *Server) GetVolumeHosts(ctx context.Context, r openapi.GetVolumeHostsRequestObject) (openapi.GetVolumeHostsResponseObject, error) {
+	wait, cancel := s.held(ctx, hostsWait)
+	defer cancel()
+	h, err := s.store.VolumeHosts(ctx, r.Volume, r.Params.Known, wait.Done())
+	if err != nil {
+		return nil, err
+	}
+	return openapi.GetVolumeHosts200JSONResponse(volumeHosts(h)), nil
+}
+
+// ListHost implements openapi.StrictServerInterface.
+func (s *Server) ListHost(ctx context.Context, r openapi.ListHostRequestObject) (openapi.ListHostResponseObject, error) {
+	b := r.Body
+	h, err := s.store.ListHost(ctx, r.Volume, store.ListHostRequest{
+		Action: store.HostAction(b.Action), EntryID: b.EntryID, Host: b.Host, Pin: b.Pin, Wanted: b.Wanted, Replaces: b.Replaces,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return openapi.ListHost200JSONResponse(volumeHosts(h)), nil
+}
+
+// ReleaseHost implements openapi.StrictServerInterface.
+func (s *Server) ReleaseHost(ctx context.Context, r openapi.ReleaseHostRequestObject) (openapi.ReleaseHostResponseObject, error) {
+	if err := s.store.ReleaseHost(ctx, r.Volume, r.EntryID); err != nil {
+		return nil, err
+	}
+	return openapi.ReleaseHost204Response{}, nil
+}
+
+// AnnounceGateway implements openapi.StrictServerInterface.
+func (s *Server) AnnounceGateway(ctx context.Context, r openapi.AnnounceGatewayRequestObject) (openapi.AnnounceGatewayResponseObject, error) {
+	if err := s.store.AnnounceGateway(ctx, r.Volume, r.EntryID, store.HostGateway{Address: r.Body.Address, Key: r.Body.Key}, r.Body.Ending); err != nil {
+		return nil, err
+	}
+	return openapi.AnnounceGateway204Response{}, nil
+}
+
+func volumeHosts(h *store.VolumeHosts) openapi.VolumeHosts {
+	return openapi.VolumeHosts{
+		Version: h.Version, Generation: int64(h.Generation), Hosts: hostEntries(h.Entries, h.Gateways), LastHost: h.Last,
+		Writer: writer(h.Writer), SizeBytes: h.SizeBytes,
+	}
+}
+
+func hostEntries(all []hostlist.Entry, gateways map[string]store.HostGateway) []openapi.VolumeHost {
+	out := make([]openapi.VolumeHost, len(all))
+	for i, e := range all {
+		g := gateways[e.ID]
+		out[i] = openapi.VolumeHost{EntryID: e.ID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept, Since: e.Since.UTC(), Address: g.Address, Key: g.Key}
+	}
+	return out
+}

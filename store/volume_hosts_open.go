@@ -1,0 +1,58 @@
+package store
+
+import (
+	"context"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/hostlist"
+)
+
+// hostOpen is what the open of a volume's log by a gateway does to the volume's list of hosts.
+type hostOpen struct {
+	hosts        entry
+	before, next hostlist.List
+	fences       bool // the writer that has the lease is on another host, and has to give way
+}
+
+// openAsHost returns nil for an open that is not a gateway's.
+func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) (*hostOpen, error) {
+	r := &o.req
+	if v == nil || r.Recovering || r.HostEntry == "" && r.Name != gatewayName {
+		return nil, nil //nolint:nilnil // there is nothing to do
+	}
+	es, _, err := s.read(ctx, prefixHosts+v.id)
+	if err != nil {
+		return nil, err
+	}
+	rec, err := decodeIf[hostsRecord](es[0])
+	if err != nil {
+		return nil, err
+	}
+	h := &hostOpen{hosts: es[0], before: rec.in(o.ident.life)}
+	if r.HostEntry == "" {
+		h.next, err = h.before.OpenUnlisted(r.Host, r.Takeover)
+	} else {
+		h.next, h.fences, err = h.before.Open(r.HostEntry, r.Writes, l.user())
+	}
+	if err != nil {
+		return nil, hostsError(v.rec.Name, err)
+	}
+	return h, nil
+}
+
+// change returns the comparisons and writes for the open's transaction. l is the log after it.
+func (h *hostOpen) change(ctx context.Context, s *Store, v *volumeEntries, l *logEntries, life uint64) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
+	if h == nil {
+		return nil, nil, nil
+	}
+	if !h.next.Equal(h.before) {
+		ops, err = s.hostsOps(ctx, v, l, h.before, hostsRecord{current(), life, h.next})
+	}
+	return []clientv3.Cmp{h.hosts.unchanged()}, ops, err
+}
+
+// migrates reports whether the open is a step of a live migration, and so no takeover.
+func (h *hostOpen) migrates(from string) bool {
+	return h != nil && h.fences && h.before.Index(from) >= 0
+}

@@ -1,0 +1,120 @@
+package store
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net/netip"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/hostlist"
+)
+
+// HostGateway is how the other gateway of a live migration reaches and recognizes one.
+type HostGateway struct {
+	Address string `json:"address,omitempty"` // "" while it does not listen
+	Key     string `json:"key,omitempty"`     // the SHA-256 of its TLS key
+}
+
+type gatewayRecord struct {
+	version
+	HostGateway
+}
+
+func gatewayKey(volumeID, entryID string) string { return prefixGateways + volumeID + "/" + entryID }
+
+// VolumeHosts is all that a volume's gateways obey.
+type VolumeHosts struct {
+	// Version differs if anything else does.
+	Version    string
+	Generation uint64
+	hostlist.List
+	Gateways  map[string]HostGateway // by the ID of the entry
+	Writer    *Writer                // nil if no process has the log's lease
+	SizeBytes int64
+}
+
+func (h *hostEntries) public() *VolumeHosts {
+	out := &VolumeHosts{Generation: h.life, List: h.list, SizeBytes: h.rec.SizeBytes, Gateways: map[string]HostGateway{}}
+	for i, e := range h.gateways {
+		if rec, err := decodeIf[gatewayRecord](e); err == nil && rec.Key != "" { // its gateway writes a damaged one again
+			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway
+		}
+	}
+	if w := h.log.writerRec; w != nil {
+		out.Writer = &w.Writer
+	}
+	sum := sha256.Sum256([]byte(encode(out)))
+	out.Version = hex.EncodeToString(sum[:8])
+	return out
+}
+
+// VolumeHosts returns a volume's hosts as etcd has them now, never those of a view that lags. While they have the version known, it waits for
+// a change, until wait is closed.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
+func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-chan struct{}) (*VolumeHosts, error) {
+	var changed <-chan struct{}
+	for {
+		call, cancel := s.call(ctx)
+		h, err := s.readHosts(call, idOrName)
+		cancel()
+		if err != nil {
+			return nil, err
+		}
+		now := h.public()
+		if idOrName = h.id; now.Version != known {
+			return now, nil
+		}
+		if changed != nil { // else it was asked for too late, and a change may have been missed
+			select {
+			case <-changed:
+			case <-wait:
+				return now, nil
+			}
+		}
+		changed = s.view.lookAtSnapshots(h.id, func(*tables, *volumeRow) bool { return false })
+	}
+}
+
+// AnnounceGateway records for a minute that the gateway of an entry runs, and how it is reached. With ending, it records instead that the
+// gateway ends under its clients.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost if the entry is no longer listed; ErrConflict; ErrUnavailable.
+func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g HostGateway, ending bool) error {
+	if _, err := netip.ParseAddrPort(g.Address); g.Address != "" && err != nil {
+		return invalid("address", "must be an IP address and a port, not %q", clip(g.Address))
+	}
+	if err := checkClientKey(g.Key); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	var volumeID string
+	_, err := s.changeHosts(ctx, idOrName, func(h *hostEntries) (hostlist.List, error) {
+		volumeID = h.id
+		switch {
+		case h.list.IndexOfID(entryID) < 0:
+			return h.list, fmt.Errorf("its list of hosts has no entry %s: %w", clip(entryID), ErrOtherHost)
+		case ending:
+			return h.list.Keep(entryID), nil
+		}
+		return h.list, nil
+	})
+	if err != nil || ending {
+		return err
+	}
+	heard, err := s.heard(ctx, volumeID, entryID, g)
+	if err == nil {
+		_, _, err = s.commit(ctx, nil, []clientv3.Op{heard}) // of an entry that is gone, it means nothing and expires
+	}
+	return err
+}
+
+// heard returns the write that shows an entry's gateway for joinedTTL.
+func (s *Store) heard(ctx context.Context, volumeID, entryID string, g HostGateway) (clientv3.Op, error) {
+	lease, _, err := s.grantLease(ctx, joinedTTL)
+	return put(gatewayKey(volumeID, entryID), gatewayRecord{current(), g}, clientv3.WithLease(lease)), err
+}

@@ -1,0 +1,70 @@
+package store
+
+import (
+	"context"
+	"fmt"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// RenameVolume gives a volume another name. Its snapshots and clones stay.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrNameTaken; ErrLogInUse, as an InUseError, because a gateway's socket and export have the name;
+// ErrConflict; ErrUnavailable.
+func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
+	if err := checkLogName(name); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return retry(ctx, fmt.Errorf("rename volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		idOrName = v.id // once: another volume may have the name by the second attempt
+		l, err := s.readLog(ctx, v.rec.LogID, prefixVolumeNames+name)
+		if err != nil {
+			return false, err
+		}
+		if err := l.mayOwn(ctx); err != nil {
+			return false, err
+		}
+		switch {
+		case v.rec.Name == name:
+			return true, nil
+		case l.extra[0].exists():
+			return false, fmt.Errorf("volume %s: %w", name, ErrNameTaken)
+		case !v.rec.DeletingSince.IsZero():
+			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case l.writerRec != nil && !l.writerRec.Recovering:
+			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		}
+		return s.tryRename(ctx, v, l, name)
+	})
+}
+
+// tryRename has the entry of the new name in l.
+func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, name string) (bool, error) {
+	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.rec.Name, name)})
+	if err != nil {
+		return false, err
+	}
+	next, free := v.rec, l.extra[0]
+	next.Name = name
+	_, ok, err := s.commit(ctx,
+		[]clientv3.Cmp{v.volume.unchanged(), free.unchanged(), l.writer.unchanged()},
+		[]clientv3.Op{
+			put(v.volume.key, next), put(free.key, volumeNameRecord{version: current(), VolumeID: v.id}),
+			clientv3.OpDelete(prefixVolumeNames + v.rec.Name), told,
+		})
+	return ok, err
+}
+
+// volumeName returns the present name of a volume, or the former one if it was deleted.
+func (t *tables) volumeName(id, former string) string {
+	if v := t.volumes[id]; v != nil && v.rec != nil {
+		return v.rec.Name
+	}
+	return former
+}

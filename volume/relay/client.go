@@ -1,0 +1,68 @@
+package relay
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+)
+
+const maxIdle = 64 // connections that wait for the next read
+
+// Client reads from a server. Make it with NewClient.
+type Client struct {
+	url       string
+	transport *http.Transport
+}
+
+// NewClient returns a client of the server that has a key, at HOST:PORT.
+func NewClient(address, key string, own tls.Certificate) *Client {
+	config := &tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own},
+		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection compares the key
+		VerifyConnection: func(c tls.ConnectionState) error {
+			if !hasKey(&c, key) {
+				return errors.New("another program than the volume's gateway listens there")
+			}
+			return nil
+		},
+	}
+	return &Client{url: "https://" + address + path, transport: &http.Transport{
+		DialContext: (&net.Dialer{Timeout: dialTime}).DialContext, TLSClientConfig: config, TLSHandshakeTimeout: dialTime,
+		DisableCompression: true, MaxIdleConnsPerHost: maxIdle, MaxConnsPerHost: maxIdle, IdleConnTimeout: idleTime,
+	}}
+}
+
+// Read fills p with up to 32 MiB of the disk. It waits as long as the server does.
+func (c *Client) Read(ctx context.Context, p []byte, off uint64) error {
+	if len(p) == 0 {
+		return nil
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url, nil)
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", off, off+uint64(len(p))-1))
+	rsp, err := c.transport.RoundTrip(r)
+	if err != nil {
+		return err
+	}
+	defer rsp.Body.Close()
+	if rsp.StatusCode == http.StatusPartialContent && rsp.ContentLength == int64(len(p)) {
+		_, err = io.ReadFull(rsp.Body, p)
+		return err
+	}
+	b, _ := io.ReadAll(io.LimitReader(rsp.Body, maxText)) // the status says enough
+	text := strings.TrimSpace(string(b))
+	if rsp.StatusCode == http.StatusUnprocessableEntity {
+		return fmt.Errorf("%w: the other gateway says %q", ErrUnreadable, text)
+	}
+	return fmt.Errorf("status %d: %q", rsp.StatusCode, text)
+}
+
+// Close closes the connections, once their reads have ended.
+func (c *Client) Close() { c.transport.CloseIdleConnections() }

@@ -1,0 +1,110 @@
+package relay
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/httplog"
+)
+
+const (
+	path     = "/v1/disk"
+	maxRead  = 32 << 20
+	maxText  = 512 // bytes of an error
+	dialTime = 5 * time.Second
+	sendTime = 30 * time.Second // for an answer, once it is read
+	idleTime = 30 * time.Second
+)
+
+// ErrUnreadable means that no repetition of a read will help.
+var ErrUnreadable = errors.New("the blocks can't be read")
+
+// Server serves reads. Make it with Serve.
+type Server struct {
+	http   *http.Server
+	read   func(ctx context.Context, p []byte, off uint64) error
+	peer   func() string
+	memory *semaphore.Weighted
+	done   chan struct{}
+}
+
+// Serve serves reads on a listener until Close. peer returns the key of the client that may read at present, or "". An error of read must be
+// ErrUnreadable if it is final.
+func Serve(ln net.Listener, own tls.Certificate, peer func() string, read func(ctx context.Context, p []byte, off uint64) error, log *slog.Logger) *Server {
+	s := &Server{read: read, peer: peer, memory: semaphore.NewWeighted(2 * maxRead), done: make(chan struct{})}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET "+path, s.get)
+	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: dialTime, IdleTimeout: 2 * idleTime, MaxHeaderBytes: 4 << 10, ErrorLog: httplog.New(log)}
+	config := &tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, ClientAuth: tls.RequireAnyClientCert,
+		SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true,
+	}
+	go func() {
+		defer close(s.done)
+		_ = s.http.Serve(tls.NewListener(ln, config)) // it ends with Close
+	}()
+	return s
+}
+
+// Close closes the listener and the connections.
+func (s *Server) Close() {
+	_ = s.http.Close()
+	<-s.done
+}
+
+func (s *Server) get(w http.ResponseWriter, r *http.Request) {
+	if !hasKey(r.TLS, s.peer()) {
+		http.Error(w, "the control plane has not named this key for the volume's other host", http.StatusForbidden)
+		return
+	}
+	off, n, ok := parseRange(r.Header.Get("Range"))
+	if !ok {
+		http.Error(w, "the header Range must name one range of up to 32 MiB, as bytes=FIRST-LAST", http.StatusBadRequest)
+		return
+	}
+	if s.memory.Acquire(r.Context(), n) != nil {
+		return // the client has gone
+	}
+	defer s.memory.Release(n)
+	p := make([]byte, n)
+	err := s.read(r.Context(), p, off)
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(sendTime))
+	switch {
+	case errors.Is(err, ErrUnreadable):
+		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	default:
+		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Content-Length", strconv.Itoa(len(p)))
+		w.Header().Set("Content-Range", fmt.Sprintf("bytes %d-%d/*", off, off+uint64(n)-1))
+		w.WriteHeader(http.StatusPartialContent)
+		_, _ = w.Write(p) // an error means that the client has gone
+	}
+}
+
+func parseRange(header string) (off uint64, n int64, ok bool) {
+	text, ok := strings.CutPrefix(header, "bytes=")
+	from, to, _ := strings.Cut(text, "-")
+	first, err1 := strconv.ParseUint(from, 10, 63)
+	last, err2 := strconv.ParseUint(to, 10, 63)
+	if !ok || err1 != nil || err2 != nil || last < first || last-first >= maxRead {
+		return 0, 0, false
+	}
+	return first, int64(last-first) + 1, true
+}
+
+func hasKey(c *tls.ConnectionState, key string) bool {
+	return c != nil && len(c.PeerCertificates) > 0 && grant.ClientKey(c.PeerCertificates[0]) == key
+}

@@ -1,0 +1,200 @@
+package serving
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/gravenio/graven/volume/nbd"
+)
+
+// Pauses after errors of the control plane.
+const (
+	firstPause   = 20 * time.Millisecond
+	longestPause = time.Second
+	noListsPause = 30 * time.Second // its servers may be upgraded
+	keepTime     = 2 * time.Second  // for the last request
+)
+
+// Gateway is a disk for nbd.Serve. Make it with New.
+type Gateway struct {
+	o         Options
+	route     atomic.Pointer[route]
+	size      atomic.Uint64 // while the volume is not open
+	wake      chan struct{} // capacity 1
+	clients   clients
+	askers    askers
+	warnings  rate.Sometimes
+	probeTime time.Duration
+
+	reads, writes atomic.Int32 // that wait for another route
+
+	// Only Begin, Run and Close use the rest.
+	starting bool
+	own      Volume // nil unless the log is open
+	fenced   error  // why the last volume has ended, until the control plane has said what that means
+	state    *State // the newest; nil if there are no lists
+	listedIn uint64 // 1 more than the cluster generation in which the host was listed last
+	said     string // what was logged last about where the volume is
+	pair     pair
+}
+
+// New returns a gateway that does nothing yet.
+func New(o Options) *Gateway {
+	if o.Logger == nil {
+		o.Logger = slog.Default()
+	}
+	g := &Gateway{o: o, wake: make(chan struct{}, 1), starting: true, probeTime: probeTime}
+	g.clients = clients{remember: o.Remember, memory: o.Memory, connected: map[*nbd.Visitor]bool{}}
+	g.askers.waiting = map[chan error]bool{}
+	g.warnings.Interval = 10 * time.Second
+	g.direct(way{})
+	return g
+}
+
+// Place is where the volume is.
+type Place struct {
+	Open   bool   // this gateway has the log
+	Joined bool   // this is the second host of a live migration
+	Host   string // the other host that has the volume, or ""
+}
+
+// Begin returns when the gateway has opened the volume, or knows that it has to wait. After an error, call Close.
+func (g *Gateway) Begin(ctx context.Context) (Place, error) {
+	if g.o.Takeover {
+		if err := g.o.Control.TakeOver(ctx); err != nil && !errors.Is(err, ErrNoLists) {
+			return Place{}, err
+		}
+	}
+	for again := true; again; {
+		var err error
+		if again, err = g.turn(ctx); err != nil {
+			return Place{}, err
+		}
+	}
+	g.starting, g.o.Takeover = false, false
+	p := Place{Open: g.own != nil}
+	if s := g.state; s != nil {
+		p.Joined, p.Host = s.Index(g.o.Host) > 0, g.otherHost(s)
+	}
+	return p, nil
+}
+
+// Run follows the volume until ctx ends. It returns an error if the volume was deleted, or has ended for another reason than that another host has it.
+func (g *Gateway) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() { g.watch(ctx) })
+	var due <-chan time.Time
+	for pause := firstPause; ; {
+		if !g.rest(ctx, due) {
+			return nil
+		}
+		again, err := g.turn(ctx)
+		switch _, final := errors.AsType[ended](err); {
+		case ctx.Err() != nil:
+			return nil
+		case final, errors.Is(err, ErrGone):
+			return err
+		case err != nil:
+			g.warn(err)
+			due, pause = time.After(pause), min(2*pause, longestPause)
+			continue
+		case again:
+			g.wakeUp()
+		}
+		due, pause = nil, firstPause
+		if g.state != nil && len(g.state.Entries) > 1 {
+			due = time.After(announceEvery)
+		}
+	}
+}
+
+// warn logs an error that keeps clients waiting.
+func (g *Gateway) warn(err error) {
+	if g.own != nil && g.writes.Load() == 0 && (g.state == nil || len(g.state.Entries) < 2) {
+		g.o.Logger.Debug("the volume's hosts are not known; retrying", "err", err)
+		return
+	}
+	g.warnings.Do(func() { g.o.Logger.Warn("the gateway can't follow the volume yet; retrying", "err", err) })
+}
+
+// rest waits until there may be something to do. It returns false if ctx has ended.
+func (g *Gateway) rest(ctx context.Context, due <-chan time.Time) bool {
+	var done <-chan struct{}
+	if g.own != nil {
+		done = g.own.Done()
+	}
+	select {
+	case <-g.wake:
+	case <-done:
+	case <-due:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+func (g *Gateway) wakeUp() {
+	select {
+	case g.wake <- struct{}{}:
+	default:
+	}
+}
+
+// watch wakes the gateway when the state changes. It does not pass the state on, which may be older by then than what the gateway has done.
+func (g *Gateway) watch(ctx context.Context) {
+	known := ""
+	for ctx.Err() == nil {
+		begun, pause := time.Now(), time.Duration(0)
+		switch s, err := g.o.Control.Hosts(ctx, known); {
+		case errors.Is(err, ErrNoLists):
+			pause = noListsPause
+		case errors.Is(err, ErrGone):
+			g.wakeUp()
+			pause = longestPause
+		case err != nil, s.Version == known: // a server that stops answers at once
+			pause = longestPause/4 - time.Since(begun)
+		default:
+			known = s.Version
+			g.wakeUp()
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Close closes the volume if it is open. With store, it first stores what only the log has. Clients that still run keep the volume on this host.
+func (g *Gateway) Close(ctx context.Context, store bool) error {
+	if s := g.state; s != nil && g.clients.any() {
+		if i := s.Index(g.o.Host); i >= 0 && !s.Entries[i].Pinned {
+			ctx, cancel := context.WithTimeout(ctx, keepTime)
+			defer cancel()
+			if err := g.o.Control.Keep(ctx, s.Entries[i].ID); err != nil {
+				g.o.Logger.Info("the control plane does not know that clients wait on this host", "err", err)
+			}
+		}
+	}
+	return g.closeLog(store)
+}
+
+func (g *Gateway) closeLog(store bool) error {
+	own := g.own
+	if own != nil {
+		g.size.Store(own.Size())
+	}
+	g.direct(way{})
+	g.pair.end()
+	if g.own = nil; own == nil {
+		return nil
+	}
+	return own.Close(store)
+}
