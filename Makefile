@@ -119,7 +119,7 @@ test: ## what CI runs before a merge, with seconds per stage
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
-	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 tools/stages $(CHECKS) unit-full packages-test hosts-test fuzz sim vmtest guesttest soak
+	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 tools/stages $(CHECKS) unit-full packages-test hosts-test fuzz sim vmtest guesttest soak
 
 .PHONY: prereqs
 prereqs: ## find (as root: install) what the full tests need
@@ -205,17 +205,18 @@ vmtest: prereqs build $(LINUX) $(GOTESTSUM) ## tests in a virtual machine with a
 	tools/vm/table tools/vm/programs $(TEST_RESULTS)/vmtest.json; exit $$status
 
 POWERCUTS ?= 2
+MIGRATIONS ?= 12
 
 .PHONY: guesttest
-guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, and POWERCUTS power cuts under SQLite
-	GRAVEN_REQUIRE=all go test ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates(UnderFaults)?|GrowsUnderGuest)$$' -count=1 -timeout 0 -v \
-		-guestkernel $(LINUX) -powercuts $(POWERCUTS) $(GUESTFLAGS)
+guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, POWERCUTS power cuts under SQLite, and MIGRATIONS live migrations
+	GRAVEN_REQUIRE=all go test ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates)$$' -count=1 -timeout 0 -v \
+		-guestkernel $(LINUX) -powercuts $(POWERCUTS) -migrations $(MIGRATIONS) $(GUESTFLAGS)
 
 .PHONY: guesttest-if-changed
 guesttest-if-changed: ## the shortest of guesttest, unless nothing that it tests has changed since yesterday
 	@if tools/unchanged | grep -x guesttest >/dev/null; then \
 		echo "left out: nothing that it tests has changed in the last day's commits; make guesttest runs it"; \
-	else $(MAKE) --no-print-directory guesttest POWERCUTS=1 GUESTFLAGS='-skip S3'; fi
+	else $(MAKE) --no-print-directory guesttest POWERCUTS=1 MIGRATIONS=6 GUESTFLAGS='-skip S3'; fi
 
 ##### Tools
 

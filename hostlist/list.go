@@ -4,17 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 )
 
 // Entry is a host's place in a list.
 type Entry struct {
 	// ID is new each time that a command lists the host, so that a late release does not remove the next entry.
-	ID     string    `json:"entry_id"`
-	Host   string    `json:"host"`
-	Pinned bool      `json:"pinned,omitempty"`
-	Kept   bool      `json:"kept,omitempty"` // its last gateway has ended under clients, which wait for the next one
-	Since  time.Time `json:"since"`
+	ID     string `json:"entry_id"`
+	Host   string `json:"host"`
+	Pinned bool   `json:"pinned,omitempty"`
+	Kept   bool   `json:"kept,omitempty"` // its last gateway has ended under clients, which wait for the next one
 }
 
 // List says where a volume is.

@@ -2273,8 +2273,8 @@ components:
         version: 3fa94c1be07d2a55
         generation: 0
         hosts:
-          - {entry_id: 2c9e6a52-0d0b-4f0e-8a43-5b1f7c3d8e01, host: h1, pinned: true, since: '2026-05-04T08:30:00Z'}
-          - {entry_id: 7b0c1d0e-52a4-4c1b-9d57-3f6f0c2a9e11, host: h2, pinned: true, since: '2026-05-04T09:30:00Z'}
+          - {entry_id: 2c9e6a52-0d0b-4f0e-8a43-5b1f7c3d8e01, host: h1, pinned: true}
+          - {entry_id: 7b0c1d0e-52a4-4c1b-9d57-3f6f0c2a9e11, host: h2, pinned: true}
         last_host: h1
         writer: *writer
         size_bytes: 10737418240
@@ -3786,7 +3786,7 @@ components:
     VolumeHost:
       type: object
       description: A host's entry in a volume's list.
-      required: [entry_id, host, pinned, since]
+      required: [entry_id, host, pinned]
       properties:
         entry_id: {$ref: '#/components/schemas/UUID'}
         host: {$ref: '#/components/schemas/HostName'}
@@ -3798,7 +3798,6 @@ components:
         kept:
           type: boolean
           description: Its last gateway has ended under clients, so it is not replaced before the next one has started.
-        since: {type: string, format: date-time}
         address: &gatewayAddress
           type: string
           description: IP address and port at which its gateway serves reads to the other host of a live migration.

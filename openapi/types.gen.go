@@ -3213,8 +3213,7 @@ type VolumeHost struct {
 
 	// Pinned A command has listed the host, and only a command or a live migration removes it. Else another host that has a client can replace
 	// it while no gateway has the volume.
-	Pinned bool      `json:"pinned"`
-	Since  time.Time `json:"since"`
+	Pinned bool `json:"pinned"`
 }
 
 // VolumeHosts All that the gateways of a volume obey.

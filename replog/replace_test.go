@@ -440,6 +440,34 @@ func TestAwaitQuorumUnheard(t *testing.T) {
 	}
 }
 
+// Confirm takes no answer from before the call, however recent.
+func TestConfirm(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, setup{proxied: true})
+	w := c.open(OpenRequest{})
+	settle(t, w)
+	for range 3 {
+		if err := w.Confirm(testContext(t)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, p := range c.proxies {
+		p.Hold(true)
+	}
+	ctx, cancel := context.WithTimeout(testContext(t), guardedFor)
+	defer cancel()
+	if err := w.Confirm(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("while no replica is heard: %v", err)
+	}
+	for _, p := range c.proxies {
+		p.Hold(false)
+	}
+	appendRecords(t, c.open(OpenRequest{Takeover: true}), 0, 1)
+	if err := w.Confirm(testContext(t)); !errors.Is(err, ErrFenced) {
+		t.Errorf("after a takeover: %v", err)
+	}
+}
+
 // Two of three replicas are lost for good. The log opens when the loss is accepted. The loss is
 // recorded, and the lost replicas are replaced.
 func TestAcceptLoss(t *testing.T) {

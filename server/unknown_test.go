@@ -31,6 +31,9 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"reportVolume":     strings.TrimSuffix(writerRef(w), "}") + `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0}`,
 		"changeCopies":     `{}`,
 		"reportStore":      storeReport("00000000-0000-4000-8000-000000000002", ""),
+		"renameVolume":     `{"name":"v2"}`,
+		"listHost":         `{"action":"takeover","entry_id":"00000000-0000-4000-8000-000000000001","host":"h1"}`,
+		"announceGateway":  `{}`,
 		"resizeVolume":     `{"size_bytes":8192}`,
 		"replaceVolumeLog": `{"log_id":"00000000-0000-4000-8000-000000000001"}`,
 		"createSnapshot":   `{"name":"monday"}`,
@@ -67,7 +70,7 @@ func TestNoOperationIsForUnknownCallers(t *testing.T) {
 	if len(operators.Items) == 0 {
 		t.Fatalf("no operator is under way: %d %s", a.status, a.body)
 	}
-	fill := strings.NewReplacer("{daemon_id}", "d2", "{log}", "l1", "{volume}", "v1", "{snapshot}", "monday",
+	fill := strings.NewReplacer("{daemon_id}", "d2", "{log}", "l1", "{volume}", "v1", "{snapshot}", "monday", "{entry_id}", storeID,
 		"{operator_id}", operators.Items[0].OperatorID, "{key_id}", keys.Items[0].KeyID)
 	before := c.contents()
 	for n, caller := range p.unknown() {

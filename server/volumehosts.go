@@ -66,7 +66,7 @@ func hostEntries(all []hostlist.Entry, gateways map[string]store.HostGateway) []
 	out := make([]openapi.VolumeHost, len(all))
 	for i, e := range all {
 		g := gateways[e.ID]
-		out[i] = openapi.VolumeHost{EntryID: e.ID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept, Since: e.Since.UTC(), Address: g.Address, Key: g.Key}
+		out[i] = openapi.VolumeHost{EntryID: e.ID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept, Address: g.Address, Key: g.Key}
 	}
 	return out
 }

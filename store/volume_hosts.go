@@ -116,7 +116,7 @@ func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	e := hostlist.Entry{ID: r.EntryID, Host: r.Host, Pinned: r.Pin, Since: time.Now().UTC()}
+	e := hostlist.Entry{ID: r.EntryID, Host: r.Host, Pinned: r.Pin}
 	return s.changeHosts(ctx, idOrName, func(h *hostEntries) (hostlist.List, error) {
 		switch {
 		case !h.rec.DeletingSince.IsZero():

@@ -56,19 +56,25 @@ func packGuest(t *testing.T) string {
 // boot starts a guest with the options for QEMU that `graven volume serve` prints.
 func (h *volumeHost) boot(initramfs string) *guest {
 	h.t.Helper()
+	g := launch(h.t, initramfs, h.qemu)
+	g.answer()
+	return g
+}
+
+// launch starts QEMU with more options, as a shell reads them.
+func launch(t *testing.T, initramfs, options string) *guest {
+	t.Helper()
 	r, in, err := os.Pipe()
 	if err != nil {
-		h.t.Fatal(err)
+		t.Fatal(err)
 	}
 	defer r.Close()
-	h.t.Cleanup(func() { _ = in.Close() })
-	g := &guest{t: h.t, in: in, qemu: startProgram(h.t, r, "sh", "-c", fmt.Sprintf(`exec qemu-system-x86_64 \
+	t.Cleanup(func() { _ = in.Close() })
+	return &guest{t: t, in: in, qemu: startProgram(t, r, "sh", "-c", fmt.Sprintf(`exec qemu-system-x86_64 \
 		-accel tcg,thread=multi -cpu max -m 256M -nodefaults -display none -no-reboot \
 		-kernel %s/vmlinuz -initrd %s -append "panic=-1 mitigations=off tsc=unstable" \
 		-device virtio-serial-pci -chardev stdio,id=commands,signal=off -device virtserialport,chardev=commands \
-		%s`, shellWord(*guestKernel), shellWord(initramfs), h.qemu))}
-	g.answer()
-	return g
+		%s`, shellWord(*guestKernel), shellWord(initramfs), options))}
 }
 
 func (g *guest) send(command string) {

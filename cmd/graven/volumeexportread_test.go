@@ -28,7 +28,7 @@ func TestExportFindsItsGateway(t *testing.T) {
 		if crashed {
 			err = ln.Close()
 		}
-		if err := errors.Join(err, l.record(gatewayRecord{VolumeID: volume}), l.release()); err != nil {
+		if err := errors.Join(err, l.record(volume, func(*gatewayRecord) {}), l.release()); err != nil {
 			t.Fatal(err)
 		}
 		return l.socket

@@ -42,8 +42,8 @@ func Table() []Package {
 			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "httplog", "volume/copies",
 		}, Tests: []string{"server", "store", "placement", "identity"}},
 		{Path: "volume/control", Imports: []string{"apiclient", "hostlist", "openapi", "volume", "volume/format", "volume/mirror", "volume/serving"}},
-		{Path: "volume/serving", Imports: []string{"hostlist", "volume/nbd", "volume/relay"}},
-		{Path: "volume/relay", Imports: []string{"grant", "httplog"}},
+		{Path: "volume/serving", Imports: []string{"hostlist", "volume/nbd", "volume/relay"}, Tests: []string{"rdmaio/tcp"}},
+		{Path: "volume/relay", Imports: []string{"grant", "httplog"}, Tests: []string{"rdmaio/tcp"}},
 		{
 			Path: "volume/sim", Imports: []string{"volume", "volume/copies", "volume/copyset", "volume/format", "volume/mirror", "volume/move", "volume/objects", "pmemlog/format"}, Harness: true,
 		},

@@ -2546,8 +2546,6 @@ export interface components {
             pinned: boolean;
             /** @description Its last gateway has ended under clients, so it is not replaced before the next one has started. */
             kept?: boolean;
-            /** Format: date-time */
-            since: string;
             /**
              * @description IP address and port at which its gateway serves reads to the other host of a live migration.
              * @example 10.0.0.1:7100

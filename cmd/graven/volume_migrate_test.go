@@ -1,0 +1,281 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+var migrations = flag.Int("migrations", 12, "how often TestVolumeMigrates moves its guest")
+
+// vmHost is a host on which the guest can run.
+type vmHost struct {
+	name    string
+	dir     string
+	gateway *process // nil while it should not run
+	disk    string   // QEMU's options
+	guest   *guest
+	monitor *monitor
+}
+
+// migrating is a cluster with a guest on one of two hosts.
+type migrating struct {
+	*torture
+	initramfs      string
+	source, target *vmHost
+}
+
+// checker writes files in turn, and compares each with its checksum before it writes it again. It only reads while /tmp/read exists.
+const checker = `while [ ! -e /tmp/stop ]; do
+  i=$((i + 1)); n=$((i % 12));
+  if [ -e /tmp/sum$n ]; then echo 1 >/proc/sys/vm/drop_caches; sha1sum -c -s /tmp/sum$n || { echo file $n differs; exit; }; fi;
+  if [ -e /tmp/read ]; then sync; touch /tmp/reads; else
+    dd if=/dev/urandom bs=64k count=$((1 + i % 7)) 2>/dev/null >/tmp/new && cp /tmp/new /disk/$n && sync /disk/$n &&
+    sha1sum </tmp/new | sed "s|-|/disk/$n|" >/tmp/sum$n || exit; fi;
+  echo $i >/tmp/count.new; mv /tmp/count.new /tmp/count;
+done; echo stopped >/tmp/stop`
+
+// A guest migrates back and forth while it uses its file system. In each migration, a gateway, an agent or the control plane is killed at one
+// step. Some migrations are given up, and in some the guest only reads. At last its disk grows, and its host is taken for lost.
+func TestVolumeMigrates(t *testing.T) {
+	skipShort(t)
+	initramfs := packGuest(t)
+	seed := *guestSeed
+	if seed == 0 {
+		seed = uint64(time.Now().UnixNano())
+	}
+	t.Logf("seed %d", seed)
+	m := newMigrating(t, initramfs, rand.New(rand.NewPCG(seed, 0)))
+	m.source.guest.must("mkfs.ext4 -q /dev/vda && mount -o noatime /dev/vda /disk")
+	m.source.guest.must("(" + strings.ReplaceAll(checker, "\n", " ") + ") >/tmp/checker 2>&1 &")
+	m.goesOn(12)
+	faults := []struct {
+		name string
+		do   func()
+	}{
+		{"the source's gateway is killed", func() { m.restart(m.source, syscall.SIGKILL) }},
+		{"the target's gateway is killed", func() { m.restart(m.target, syscall.SIGKILL) }},
+		{"both gateways are stopped", func() { m.restart(m.source, syscall.SIGTERM); m.restart(m.target, syscall.SIGTERM) }},
+		{"an agent is killed", m.restartAgent},
+		{"the control plane is killed", m.restartControl},
+	}
+	const steps = 6
+	var order []int
+	for n := range *migrations {
+		if len(order) == 0 {
+			order = m.random.Perm(len(faults) * steps)
+		}
+		fault, at := faults[order[0]/steps], order[0]%steps
+		order = order[1:]
+		givenUp, reads := n%6 == 4, n%3 == 2
+		t.Logf("migration %d (given up: %v, the guest only reads: %v): after step %d, %s", n+1, givenUp, reads, at, fault.name)
+		step := 0
+		m.migrate(givenUp, reads, func() {
+			if step++; step == at+1 {
+				fault.do()
+			}
+		})
+	}
+	g := m.source.guest
+	g.must("touch /tmp/stop; while [ ! -s /tmp/stop ]; do sleep 0.1; done; sync")
+	m.source.monitor.close()
+	m.graven("volume", "resize", "v1", "512MiB", "--qmp", filepath.Join(m.source.dir, "qmp"))
+	g.must("until [ $(cat /sys/block/vda/size) = 1048576 ]; do sleep 0.1; done; dd if=/dev/zero of=/dev/vda bs=4k seek=100000 count=1 conv=fsync")
+	g.must("echo 3 >/proc/sys/vm/drop_caches; cat /tmp/sum* >/disk/sums && sha1sum -c -s /disk/sums && umount /disk && e2fsck -fn /dev/vda")
+	m.loseHost()
+}
+
+func newMigrating(t *testing.T, initramfs string, random *rand.Rand) *migrating {
+	t.Helper()
+	c := &copiesLoad{torture: &torture{site: newSite(t, 0), random: random}}
+	for range 3 {
+		c.addAgent(true)
+	}
+	c.up()
+	c.until("the disks are known", func() bool { return len(c.disks()) == 3 })
+	m := &migrating{c.torture, initramfs, &vmHost{name: "h1", dir: t.TempDir()}, &vmHost{name: "h2", dir: t.TempDir()}}
+	m.graven("volume", "create", "v1", "--size", "256MiB", "--capacity", "64MiB", "--store", "cluster://")
+	m.graven("volume", "takeover", "v1", "--if-free", "--hostname", "h1")
+	m.serveOn(m.source)
+	m.launch(m.source, "")
+	m.source.guest.answer()
+	return m
+}
+
+// serveOn starts gateways until one is ready, as a service manager does.
+func (m *migrating) serveOn(h *vmHost) {
+	m.t.Helper()
+	eventually(m.t, func() string { return h.gateway.stderr() }, func() bool {
+		h.gateway = start(m.t, nil, "volume", "serve", "v1", "--api", m.api, "--hostname", h.name, "--socket", filepath.Join(h.dir, "v1"), "--migration-listen", ":0")
+		h.disk = h.gateway.await(m.t, `(?s)QEMU +(-blockdev .*?-device \S+)\n|`+leased)[1]
+		return h.disk != ""
+	})
+}
+
+func (m *migrating) stopOn(h *vmHost, s syscall.Signal) {
+	m.t.Helper()
+	h.gateway.signal(m.t, s)
+	if status := h.gateway.exit(m.t); status > 0 {
+		m.t.Fatalf("the gateway on %s has ended with %d: %s", h.name, status, h.gateway.stderr())
+	}
+	h.gateway = nil
+}
+
+func (m *migrating) restart(h *vmHost, s syscall.Signal) {
+	m.t.Helper()
+	if h.gateway != nil {
+		m.stopOn(h, s)
+		m.serveOn(h)
+	}
+}
+
+func (m *migrating) restartAgent() {
+	a := m.Agents()[m.random.IntN(3)]
+	m.ok(a.Kill())
+	m.ok(a.Start())
+}
+
+func (m *migrating) restartControl() {
+	for _, p := range m.control() {
+		m.ok(p.Kill())
+	}
+	m.startControl()
+}
+
+func (m *migrating) launch(h *vmHost, options string) {
+	m.t.Helper()
+	qmp := filepath.Join(h.dir, "qmp")
+	h.guest = launch(m.t, m.initramfs, fmt.Sprintf("%s -qmp unix:%s,server=on,wait=off %s", h.disk, shellWord(qmp), options))
+	eventually(m.t, func() string { return "QEMU does not start: " + h.guest.qemu.stderr() + m.logs() }, func() bool {
+		var err error
+		h.monitor, err = dialMonitor(m.t.Context(), qmp)
+		return err == nil
+	})
+	m.t.Cleanup(h.monitor.close)
+}
+
+func (m *migrating) logs() (text string) {
+	for _, h := range []*vmHost{m.source, m.target} {
+		if h.gateway != nil {
+			text += "\n" + h.name + ":\n" + h.gateway.stderr()
+		}
+	}
+	return text
+}
+
+func (m *migrating) call(h *vmHost, command string, arguments map[string]any) {
+	m.t.Helper()
+	if err := h.monitor.call(m.t.Context(), command, arguments, nil); err != nil {
+		m.t.Fatalf("%s: %v\n%s%s", h.name, err, h.guest.qemu.stderr(), m.logs())
+	}
+}
+
+// awaitStatus waits until a query of QEMU has a status.
+func (m *migrating) awaitStatus(h *vmHost, query, want string) {
+	m.t.Helper()
+	var got struct{ Status string }
+	eventuallyWithin(m.t, guestPatience, func() string { return fmt.Sprintf("%s on %s: %s%s", query, h.name, got.Status, m.logs()) }, func() bool {
+		if err := h.monitor.call(m.t.Context(), query, nil, &got); err != nil || got.Status == "failed" || got.Status == "io-error" {
+			m.t.Fatalf("%s on %s: %v, %s\n%s%s", query, h.name, err, got.Status, h.guest.qemu.stderr(), m.logs())
+		}
+		return got.Status == want
+	})
+}
+
+// goesOn returns when the guest has checked more files.
+func (m *migrating) goesOn(files int) {
+	m.t.Helper()
+	g, want := m.source.guest, 0
+	eventuallyWithin(m.t, guestPatience, func() string { return "the guest does not go on: " + m.logs() }, func() bool {
+		m.awaitStatus(m.source, "query-status", "running")
+		out := g.must("cat /tmp/checker; cat /tmp/count 2>/dev/null || echo 0")
+		n, err := strconv.Atoi(strings.TrimSpace(out))
+		if err != nil {
+			m.t.Fatalf("the guest says %s%s%s", out, g.must("dmesg | tail"), m.logs())
+		}
+		if want == 0 {
+			want = n + files
+		}
+		return n >= want
+	})
+}
+
+// migrate does what a manager of virtual machines does, and calls after for each of six steps.
+func (m *migrating) migrate(givenUp, reads bool, after func()) {
+	m.t.Helper()
+	from, to, way := m.source, m.target, "unix:"+filepath.Join(m.target.dir, "in")
+	if reads {
+		from.guest.must("touch /tmp/read; until [ -e /tmp/reads ]; do sleep 0.1; done; sync")
+	}
+	m.until("the target joins", func() bool { // the source's lease may have ended with the control plane
+		_, _, status := graven(m.t, nil, "volume", "join", "v1", "--hostname", to.name, "--api", m.api)
+		return status == exitOK
+	})
+	after()
+	m.serveOn(to)
+	after()
+	m.launch(to, "-incoming "+shellWord(way))
+	after()
+	speed := 1 << 40
+	if givenUp {
+		speed = 1 << 20
+	}
+	m.call(from, "migrate-set-parameters", map[string]any{"max-bandwidth": speed, "downtime-limit": 2000})
+	m.call(from, "migrate", map[string]any{"uri": way})
+	after()
+	if givenUp {
+		m.call(from, "migrate_cancel", nil)
+		m.awaitStatus(from, "query-migrate", "cancelled")
+		to.guest.kill()
+		after()
+	} else {
+		m.awaitStatus(from, "query-migrate", "completed")
+		after()
+		m.source, m.target = to, from
+	}
+	m.goesOn(2)
+	after()
+	if !givenUp {
+		from.guest.qemu.signal(m.t, syscall.SIGTERM) // it flushes its disk
+		from.guest.qemu.exit(m.t)
+	}
+	m.target.monitor.close()
+	m.stopOn(m.target, syscall.SIGTERM)
+	m.graven("volume", "release", "v1", "--hostname", m.target.name)
+	m.source.guest.must("rm -f /tmp/read; sleep 0.1; rm -f /tmp/reads")
+	m.goesOn(2)
+	if v := shown[openapi.Volume](m.site, "volume", "show", "v1"); len(v.Hosts) != 1 || v.Hosts[0].Host != m.source.name {
+		m.t.Fatalf("the guest is on %s, and its volume on %+v", m.source.name, v.Hosts)
+	}
+}
+
+// loseHost freezes the guest's gateway, starts the guest on the other host, and lets the first one come back.
+func (m *migrating) loseHost() {
+	m.t.Helper()
+	old := m.source
+	old.gateway.signal(m.t, syscall.SIGSTOP)
+	old.guest.send("dd if=/dev/zero of=/dev/vda bs=64k count=1 conv=fsync") // over the superblock
+	m.graven("volume", "takeover", "v1", "--hostname", m.target.name)
+	m.serveOn(m.target)
+	old.gateway.signal(m.t, syscall.SIGCONT)
+	var err error
+	old.monitor, err = dialMonitor(m.t.Context(), filepath.Join(old.dir, "qmp"))
+	m.ok(err)
+	defer old.monitor.close()
+	m.until("the old guest is paused by an error", func() bool {
+		var got struct{ Status string }
+		m.ok(old.monitor.call(m.t.Context(), "query-status", nil, &got))
+		return got.Status == "io-error"
+	})
+	g := launch(m.t, m.initramfs, m.target.disk)
+	g.answer()
+	g.must("e2fsck -fn /dev/vda && mount /dev/vda /disk && sha1sum -c -s /disk/sums")
+}

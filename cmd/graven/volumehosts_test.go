@@ -1,0 +1,189 @@
+package main
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// The commands for a volume's hosts and their refusals, and a migration between hosts that have certificates of their own.
+func TestVolumeHosts(t *testing.T) {
+	skipShort(t)
+	c := startDev(t, t.TempDir(), "--tls", "--pool-size", "256M", "--ttl", "2s")
+	tls, other := filepath.Join(c.data, "tls"), t.TempDir()
+	for _, host := range []string{"h1", "h2", "h3"} {
+		must(t, "ca", "issue", "client", host, "--dir", tls, "--out", tls, "--group", "gateways")
+	}
+	must(t, "ca", "init", "--dir", other)
+	must(t, "ca", "issue", "client", "h4", "--dir", other, "--out", tls, "--group", "gateways")
+	on := func(host, command string, want int, text string) string {
+		t.Helper()
+		out, errs, status := graven(t, nil, slices.Concat([]string{"volume"}, strings.Fields(command), []string{"--hostname", host}, c.as(host))...)
+		if status != want || !strings.Contains(out+errs, text) {
+			t.Fatalf("%s on %s: %d\n%s%s\nwant %d with %q", command, host, status, out, errs, want, text)
+		}
+		return out
+	}
+	serve := func(host, state string) *served {
+		t.Helper()
+		s := c.serveVolume(t, "v1", append(c.as(host), "--hostname", host, "--migration-listen", ":0")...)
+		if !strings.Contains(s.gateway.stdout(), `"state": "`+state+`"`) {
+			t.Fatalf("the gateway on %s is not %s: %s", host, state, s.gateway.stdout())
+		}
+		return s
+	}
+	refused := func(s *served, want string) {
+		t.Helper()
+		if out, err := s.io("read 0 4k"); err == nil || !strings.Contains(out, want) {
+			t.Fatalf("%v: %s\nwant %q", err, out, want)
+		}
+	}
+	must(t, append([]string{"volume", "create", "v1", "--size", "64M", "--capacity", "64M"}, c.as("h1")...)...)
+	on("h2", "join v1", exitFailed, "no gateway serves it")
+	on("h2", "join v2", exitFailed, "`graven volume ls` lists the volumes")
+	on("h2", "release v1", exitOK, "Nothing was changed")
+	on("h2", "release v1 --entry 7", exitUsage, "must be the ID that")
+	on("h2", "serve v1 --migration-listen 0.0.0.0:7100", exitUsage, "that the other hosts can connect to")
+	h1 := serve("h1", "serving")
+	h1.must("write -P 1 0 40M")
+	h2 := serve("h2", "waiting")
+	refused(h2, "it is on host h1; if it no longer runs there, `graven volume takeover v1`")
+	on("h2", "takeover v1 --if-free", exitFailed, "it is on host h1")
+	on("h1", "join v1", exitFailed, "on host h1 already")
+	on("h4", "join v1", exitFailed, "certificate")
+
+	first, err := decoded[hostsResult]([]byte(on("h2", "join v1 -o json", exitOK, "")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	on("h2", "join v1", exitOK, "h1, migrating to h2")
+	on("h2", "release v1 --entry "+first.EntryID, exitOK, "Nothing was changed")
+	on("h3", "join v1", exitFailed, "being migrated from host h1 to h2")
+	h2.must("read -P 1 0 32M", "read -P 0 40M 512")
+	h1.must("write -P 2 1M 4k")
+	h2.must("read -P 2 1M 4k", "write -P 3 2M 4k", "read -P 2 1M 4k", "read -P 3 2M 4k")
+	refused(h1, "it is on host h2")
+
+	h2.stop()
+	refused(h1, "it is on host h2") // it is pinned there
+	on("h1", "takeover v1", exitOK, "h1, pinned")
+	h1.must("read -P 3 2M 4k")
+	if _, errs, status := graven(t, nil, append([]string{"volume", "rename", "v1", "v2"}, c.as("h1")...)...); status != exitFailed || !strings.Contains(errs, "stop its gateway") {
+		t.Errorf("rename a served volume: %d, %s", status, errs)
+	}
+	h1.stop()
+	on("h1", "release v1", exitOK, "none")
+	must(t, append([]string{"volume", "rename", "v1", "v2"}, c.as("h1")...)...)
+	c.serveVolume(t, "v2", c.as("h3")...).must("read -P 3 2M 4k")
+}
+
+// Two hosts run a gateway of the volume, and are restarted one after the other under its clients. It stays where those are.
+func TestVolumeStaysWithItsHost(t *testing.T) {
+	skipShort(t)
+	h := newTorture(t, rand.New(rand.NewPCG(1, 0)))
+	socket := filepath.Join(t.TempDir(), "v1")
+	standby := func() *process {
+		p := start(t, nil, "volume", "serve", "v1", "--api", h.api, "--socket", socket, "--hostname", "other")
+		p.await(t, "so this gateway waits")
+		return p
+	}
+	other := standby()
+	for i, a := range h.Agents() {
+		h.ok(a.Kill())
+		switch i {
+		case 0:
+			h.killGateway()
+			h.until("its lease ends", func() bool { return shown[openapi.Volume](h.site, "volume", "show", "v1").Log.Writer == nil })
+			fallthrough
+		case 1:
+			other.signal(t, syscall.SIGKILL)
+			other.exit(t)
+			other = standby()
+		}
+		h.ok(a.Start())
+		if i == 0 {
+			h.serve()
+		}
+		h.more()
+		h.up()
+	}
+	h.stopGateway()
+	h.more()
+	h.compareDisk(h.areas...)
+	if journal := h.graven("events", "ls"); strings.Contains(journal, "other") {
+		t.Errorf("the other host has had the volume:\n%s", journal)
+	}
+}
+
+// A gateway of the last release can't take part in a migration, and respects a pin.
+func TestHostsBesideReleased(t *testing.T) {
+	skipShort(t)
+	old := releasedProgram(t, lastRelease)
+	c := volumeCluster(t)
+	must(t, "volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB", "--store", t.TempDir(), "--api", c.api)
+	serveOld := func(flags ...string) *served {
+		socket := filepath.Join(t.TempDir(), "v1")
+		p := startProgram(t, nil, old, append([]string{"volume", "serve", "v1", "--socket", socket, "--api", c.api}, flags...)...)
+		p.await(t, "(?m)^error: .*\n|is ready")
+		return &served{t, p, export{"v1", socket}.uri()}
+	}
+	machine, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := serveOld()
+	source.must("write -P 1 0 1M")
+	if _, errs, status := graven(t, nil, "volume", "join", "v1", "--hostname", "h2", "--api", c.api); status != exitFailed || !strings.Contains(errs, "older release") {
+		t.Errorf("join it: %d, %s", status, errs)
+	}
+	h2 := c.serveVolume(t, "v1", "--hostname", "h2", "--migration-listen", ":0")
+	if out, err := h2.io("read 0 4k"); err == nil || !strings.Contains(out, "it is on host "+machine) {
+		t.Errorf("a client beside it: %v, %s", err, out)
+	}
+	must(t, "volume", "takeover", "v1", "--hostname", "h2", "--api", c.api)
+	h2.must("read -P 1 0 1M", "write -P 2 0 1M")
+	source.gateway.exit(t)
+
+	must(t, "volume", "join", "v1", "--api", c.api)
+	if target := serveOld(); target.gateway.exit(t) == exitOK || !strings.Contains(target.gateway.stderr(), "it is on host h2") {
+		t.Errorf("as the target: %s", target.gateway.stderr())
+	}
+	must(t, "volume", "release", "v1", "--api", c.api)
+	h2.must("write -P 3 0 1M")
+	h2.stop()
+	if s := serveOld(); s.gateway.exit(t) == exitOK {
+		t.Error("it has opened a volume that is pinned to another host")
+	}
+	serveOld("--takeover").must("read -P 3 0 1M")
+}
+
+func TestPorts(t *testing.T) {
+	t.Parallel()
+	var p ports
+	for text, want := range map[string]string{
+		":7100-7199": ":7100-7199", " 127.0.0.1:7100 ": "127.0.0.1:7100", "[::1]:0": "[::1]:0",
+		"7100": "", ":7199-7100": "", ":65536": "", ":a": "", "h1:7100": "", "[::]:7100": "", ":": "",
+	} {
+		if err := p.Set(text); (err == nil) != (want != "") || err == nil && p.String() != want {
+			t.Errorf("%q: %v, %s", text, err, &p)
+		}
+	}
+	p = ports{}
+	ln, err := p.listen([]string{"", "127.0.0.1:7071"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	if err := p.Set(ln.Addr().String()); err != nil || !p.address.IsLoopback() {
+		t.Fatalf("it listens at %s: %v", ln.Addr(), err)
+	}
+	if _, err := p.listen(nil); err == nil || !strings.Contains(err.Error(), "are in use") {
+		t.Errorf("a port that is in use: %v", err)
+	}
+}

@@ -1,0 +1,43 @@
+package nbd
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"testing"
+)
+
+func TestAdmit(t *testing.T) {
+	t.Parallel()
+	answers, visitors, left := make(chan error, 1), make(chan Visitor, 1), make(chan bool, 1)
+	path := servedBy(t, &memory{b: make([]byte, 1<<20)}, func(ln net.Listener, o *Options) net.Listener {
+		o.Admit = func(_ context.Context, v Visitor) (func(bool), error) {
+			visitors <- v
+			return func(byClient bool) { left <- byClient }, <-answers
+		}
+		return ln
+	})
+	c := dial(t, path)
+	answers <- errors.New("it is on host h1")
+	c.option(optGo, infoRequest(""))
+	if kind, text := c.answer(optGo); kind != repErrPolicy || string(text) != "it is on host h1" {
+		t.Errorf("a client that is refused gets %#x, %q", kind, text)
+	}
+	if v := <-visitors; v.PID != os.Getpid() || v.Reconnects || v.Snapshot {
+		t.Errorf("the client is %+v", v)
+	}
+	answers <- nil
+	c.choose()
+	(<-visitors).Disconnect()
+	if c.wantEnd(); <-left {
+		t.Error("the server has ended the connection, and says that the client has")
+	}
+
+	c = dial(t, path)
+	answers <- nil
+	c.choose()
+	if c.request(0, cmdDisconnect, 1, 0, 0, nil); !<-left {
+		t.Error("the client has ended the connection, and the server does not say so")
+	}
+}

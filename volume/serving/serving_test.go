@@ -1,0 +1,320 @@
+package serving
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/nbd"
+)
+
+// migration returns a world whose guest has written 1 on a, and has a second process on b.
+func migration(t *testing.T) (w *world, a, b *host) {
+	t.Helper()
+	w = newWorld(t)
+	a = w.start("a")
+	a.connect(os.Getpid())
+	a.writes(1)
+	w.join("b")
+	b = w.start("b")
+	b.connect(os.Getpid())
+	b.reads(1)
+	w.has("ab", 1)
+	return w, a, b
+}
+
+func (h *host) refusesNew(want string) {
+	h.w.t.Helper()
+	if _, err := h.Admit(h.ctx(), nbd.Visitor{}); err == nil || !strings.Contains(err.Error(), want) {
+		h.w.t.Fatalf("a new client on %s: %v, want %q", h.o.Host, err, want)
+	}
+}
+
+func (h *host) refusesOld() {
+	h.w.t.Helper()
+	werr := h.tryWrite(99)
+	if _, rerr := h.tryRead(h.ctx()); !errors.Is(werr, ErrElsewhere) || !errors.Is(rerr, ErrElsewhere) {
+		h.w.t.Fatalf("on %s, a write: %v; a read: %v", h.o.Host, werr, rerr)
+	}
+}
+
+// neverReads fails if a read is answered before the gateway's volume has learned that it was fenced.
+func (h *host) neverReads(fenced *fakeVolume) {
+	h.w.t.Helper()
+	ctx, cancel := context.WithCancel(h.ctx())
+	defer cancel()
+	go func() {
+		select {
+		case <-fenced.done:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	if got, err := h.tryRead(ctx); err == nil {
+		h.w.t.Fatalf("%s reads %d from a gateway that was fenced", h.o.Host, got)
+	}
+}
+
+// fence has another gateway write 7, while no gateway can learn of it from the control plane. It returns the volume that had the log.
+func (w *world) fence() (old *fakeVolume) {
+	w.do(func() { old, w.away, w.epoch, w.disk = w.writer, true, w.epoch+1, 7 })
+	return old
+}
+
+func TestMigration(t *testing.T) {
+	t.Parallel()
+	w, a, b := migration(t)
+	if !a.place.Open || !b.place.Joined || b.place.Host != "a" || b.Size() != 4096 {
+		t.Errorf("a is %+v, b %+v with %d bytes", a.place, b.place, b.Size())
+	}
+	var source *fakeVolume
+	w.until("the source keeps the next open short", func() bool { source = w.writer; return source.light })
+	a.writes(2)
+	b.reads(2)
+	w.has("ab", 1)
+	b.writes(3)
+	w.has("b", 2)
+	a.refusesOld()
+	b.reads(3)
+	w.until("the source has closed its volume", func() bool { return !source.light && hasEnded(source) })
+	if a.stop(); source.stored {
+		t.Error("the source has tried to store what the target has")
+	}
+}
+
+func TestMigrationFails(t *testing.T) {
+	t.Parallel()
+	w, a, b := migration(t)
+	w.release("b")
+	b.refusesOld()
+	w.until("the source is as before", func() bool { return !w.writer.light })
+	a.writes(2)
+	w.has("a", 1)
+}
+
+// The guest has only read on the target when the source leaves.
+func TestSourceLeaves(t *testing.T) {
+	t.Parallel()
+	w, a, b := migration(t)
+	a.stop()
+	w.release("a")
+	w.until("the target opens the log", func() bool { return w.epoch == 2 })
+	b.reads(1)
+	b.writes(2)
+	w.has("b", 2)
+}
+
+// The target can't know whether the guest still runs on a source that has no gateway.
+func TestSourceComesBack(t *testing.T) {
+	t.Parallel()
+	w, a, b := migration(t)
+	a.stop()
+	b.reads(1)
+	w.has("ab", 2)
+	a = a.restart()
+	a.writes(2)
+	b.reads(2)
+	w.has("ab", 3)
+	a.stop()
+	b.reads(2)
+	b.writes(3) // it has the log, and opens it again to remove the source
+	w.has("b", 5)
+	a.restart().refusesOld()
+}
+
+func TestFencedGatewaysAnswerNothing(t *testing.T) {
+	t.Parallel()
+	t.Run("for the other host", func(t *testing.T) {
+		t.Parallel()
+		w, _, b := migration(t)
+		b.neverReads(w.fence())
+	})
+	t.Run("on the second host", func(t *testing.T) {
+		t.Parallel()
+		w, a, b := migration(t)
+		a.stop()
+		b.reads(1)
+		b.neverReads(w.fence())
+	})
+	t.Run("to a new client", func(t *testing.T) {
+		t.Parallel()
+		w := newWorld(t)
+		a := w.start("a")
+		old := w.fence()
+		ctx, cancel := context.WithCancel(a.ctx())
+		go func() { <-old.done; cancel() }()
+		if _, err := a.Admit(ctx, nbd.Visitor{}); err == nil {
+			t.Error("it was admitted")
+		}
+	})
+}
+
+// The first write waits for the control plane, and reads go on meanwhile.
+func TestFirstWriteWaits(t *testing.T) {
+	t.Parallel()
+	w, _, b := migration(t)
+	w.do(func() { w.away = true })
+	written := make(chan error)
+	go func() { written <- b.tryWrite(2) }()
+	b.reads(1)
+	w.do(func() { w.away = false })
+	if err := <-written; err != nil {
+		t.Fatal(err)
+	}
+	w.has("b", 2)
+}
+
+// QEMU on the target does not start, so the guest stays where it is. One that runs there already may bring the volume with a write.
+func TestBlockedWay(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.blocked = true
+	a := w.start("a")
+	w.join("b")
+	w.until("the source names its address", func() bool { return w.peers[w.list.Entries[0].ID].Address != "" })
+	self, _ := findProcess(os.Getpid())
+	b := w.start("b", func(o *Options) { o.Memory.Clients = []Process{self} })
+	b.probeTime = 200 * time.Millisecond
+	b.refusesNew("on host a does not answer at 127.0.0.1:")
+	a.writes(1)
+	w.has("ab", 1)
+	b.connect(os.Getpid())
+	b.writes(2)
+	w.has("b", 2)
+}
+
+// Two hosts run a gateway, and no command has said where the volume is.
+func TestVolumeStays(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.start("a"), w.start("b")
+	if b.place != (Place{Host: "a"}) {
+		t.Errorf("b is %+v", b.place)
+	}
+	b.refusesNew("it is on host a")
+	a.stop()
+	b = b.restart() // it has no client
+	a = a.restart()
+	w.has("a", 2)
+
+	a.connect(os.Getpid())(false)
+	a.stop()
+	b.refusesNew("it is on host a") // a's client waits for the next gateway
+	a = a.restart()
+	a.writes(1)
+	a.connect(os.Getpid())(true)
+	a.stop()
+	b.connect(0)
+	b.reads(1)
+	w.has("b", 4)
+}
+
+// A guest that was left behind can't write, whoever has the volume later.
+func TestLostHostComesBack(t *testing.T) {
+	t.Parallel()
+	guest := exec.CommandContext(t.Context(), "cat")
+	in, err := guest.StdinPipe()
+	if err := errors.Join(err, guest.Start()); err != nil {
+		t.Fatal(err)
+	}
+	w := newWorld(t)
+	a, b := w.start("a"), w.start("b")
+	leave := a.connect(guest.Process.Pid)
+	w.takeOver("b")
+	b.connect(0)(true)
+	b.writes(1)
+	a.refusesOld()
+	b.stop()
+	w.release("b")
+	leave(false)
+	a = a.restart()
+	a.connect(guest.Process.Pid)(false)
+	a.refusesOld()
+	a.refusesNew("a client that has used it here before still runs")
+	w.has("", 2)
+	if err := errors.Join(in.Close(), guest.Wait()); err != nil {
+		t.Fatal(err)
+	}
+	a.connect(0)
+	a.reads(1)
+}
+
+func TestRelease(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	leave := a.connect(0)
+	w.release("a")
+	w.until("it keeps the volume for its client", func() bool { return w.hosts() == "a" })
+	a.writes(1)
+	leave(true)
+	var open *fakeVolume
+	w.do(func() { open = w.writer })
+	w.release("a")
+	w.until("it lets go", func() bool { return open.stored })
+	w.has("", 1)
+}
+
+// etcd is restored during a migration.
+func TestRestore(t *testing.T) {
+	t.Parallel()
+	w, a, b := migration(t)
+	a.stop()
+	w.do(func() { w.generation, w.list = 1, hostlist.List{} })
+	b = b.restart()
+	w.has("", 1) // the guest may still run on a
+	a = a.restart()
+	w.until("b joins again", func() bool { return w.hosts() == "ab" })
+	a.writes(2)
+	b.reads(2)
+	b.writes(3)
+	w.has("b", 3)
+}
+
+// A gateway ends if one on its own host takes its place, and if the servers know no hosts.
+func TestTakeover(t *testing.T) {
+	t.Parallel()
+	for _, noLists := range []bool{false, true} {
+		w := newWorld(t)
+		w.noLists = noLists
+		first := w.start("a")
+		first.writes(1)
+		old := w.writer
+		w.start("a", func(o *Options) { o.Takeover = true }).reads(1)
+		_ = old.Confirm(t.Context()) // it learns of it
+		if err := <-first.ended; !errors.Is(err, ErrFenced) {
+			t.Errorf("without lists %v: %v", noLists, err)
+		}
+	}
+}
+
+// A container has another host name at each start.
+func TestOtherNameOnTheSameSocket(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	a.connect(0)
+	a.stop()
+	if b := w.start("b", func(o *Options) { o.Memory = a.clients.recall() }); !b.place.Open {
+		t.Errorf("it is %+v", b.place)
+	}
+}
+
+func TestReconnectSparesTheKernel(t *testing.T) {
+	t.Parallel()
+	a, ended := newWorld(t).start("a"), ""
+	for name, v := range map[string]nbd.Visitor{"kernel": {}, "qemu": {Reconnects: true}, "backup": {Reconnects: true, Snapshot: true}} {
+		v.Disconnect = func() { ended += name }
+		if _, err := a.Admit(a.ctx(), v); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if a.Reconnect(); ended != "qemu" {
+		t.Errorf("disconnected: %q", ended)
+	}
+}
