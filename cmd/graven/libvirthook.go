@@ -34,7 +34,7 @@ const (
 type libvirtHook struct {
 	*app
 	domain string
-	etc    string // the folder with the gateways' settings
+	root   string // the folder with etc and run
 	state  hookState
 }
 
@@ -50,50 +50,77 @@ func newLibvirtHook(a *app) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := context.WithTimeout(cmd.Context(), hookTime)
 		defer cancel()
-		h := libvirtHook{a, args[0], filepath.Join(root, "etc/graven"), hookState(filepath.Join(root, string(hookFolder)))}
+		h := libvirtHook{a, args[0], root, hookState(filepath.Join(root, string(hookFolder)))}
 		if args[1] == "release" {
 			return h.release(ctx)
 		}
-		volumes, err := domainVolumes(a.in)
+		disks, err := readDisks(a.in)
 		switch {
-		case err != nil || len(volumes) == 0:
+		case err != nil || len(disks.volumes) == 0:
 			return err
 		case args[1] == "migrate": // libvirt may still give up without a release, so the join waits for the next step
-			return h.state.expect(volumes[0])
+			return h.state.expect(disks.volumes[0])
 		case args[1] == "prepare":
-			return h.prepare(ctx, volumes)
+			return h.prepare(ctx, disks.volumes)
 		}
 		return nil
 	}
 	return cmd
 }
 
-// domainVolumes returns the volumes that a domain uses at the sockets of their units.
-func domainVolumes(in io.Reader) (volumes []string, err error) {
-	var domain struct {
-		Sources []struct {
-			Protocol string `xml:"protocol,attr"`
-			Name     string `xml:"name,attr"`
-			Host     struct {
-				Socket string `xml:"socket,attr"`
-			} `xml:"host"`
-		} `xml:"devices>disk>source"`
-	}
-	if err := xml.NewDecoder(io.LimitReader(in, maxDomain)).Decode(&domain); err != nil {
-		return nil, fmt.Errorf("read the domain's XML: %w", err)
-	}
-	for _, s := range domain.Sources {
-		name, ok := strings.CutPrefix(filepath.Dir(s.Host.Socket), "/run/graven-")
-		if ok && s.Protocol == "nbd" && (s.Name == name || s.Name == "") && s.Host.Socket == unitSocket(name) && !slices.Contains(volumes, name) {
-			volumes = append(volumes, name)
+// domainDisks are the volumes that a domain uses at the sockets of their units.
+type domainDisks struct {
+	volumes   []string
+	impatient map[string]bool // by volume: QEMU fails requests while it is not connected
+}
+
+// readDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an overlay.
+func readDisks(in io.Reader) (domainDisks, error) {
+	d := domainDisks{impatient: map[string]bool{}}
+	for text := xml.NewDecoder(io.LimitReader(in, maxDomain)); ; {
+		token, err := text.Token()
+		if errors.Is(err, io.EOF) {
+			return d, nil
+		}
+		switch e, _ := token.(xml.StartElement); e.Name {
+		case xml.Name{Local: "metadata"}: // of other programs
+			err = text.Skip()
+		case xml.Name{Local: "source"}:
+			var s diskSource
+			err = text.DecodeElement(&s, &e)
+			if name := s.volume(); name != "" && !slices.Contains(d.volumes, name) {
+				d.volumes, d.impatient[name] = append(d.volumes, name), s.Reconnect.Delay == "" || s.Reconnect.Delay == "0"
+			}
+		}
+		if err != nil {
+			return d, fmt.Errorf("read the domain's XML: %w", err)
 		}
 	}
-	return volumes, nil
+}
+
+type diskSource struct {
+	Protocol string `xml:"protocol,attr"`
+	Name     string `xml:"name,attr"`
+	Host     struct {
+		Socket string `xml:"socket,attr"`
+	} `xml:"host"`
+	Reconnect struct {
+		Delay string `xml:"delay,attr"`
+	} `xml:"reconnect"`
+}
+
+// volume returns "" for anything else, a snapshot included.
+func (s diskSource) volume() string {
+	name, ok := strings.CutPrefix(filepath.Dir(s.Host.Socket), "/run/graven-")
+	if !ok || s.Protocol != "nbd" || s.Name != name && s.Name != "" || s.Host.Socket != unitSocket(name) {
+		return ""
+	}
+	return name
 }
 
 // prepare brings the volumes to this host. After an error, libvirt has those released that are here by then.
 func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
-	migrates := h.state.expected(volumes[0])
+	migrates := h.state.expected(volumes[0], filepath.Join(h.root, "etc/libvirt/qemu", h.domain+".xml"))
 	for _, name := range volumes {
 		if used, err := h.state.use(name); err == nil && used.Domain != h.domain {
 			return withHint(fmt.Errorf("volume %s is used by domain %s on this host", name, used.Domain), "stop that domain, or give this one a clone")
@@ -107,6 +134,11 @@ func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 		}
 		if err := systemctl(ctx, "start", name); err != nil {
 			return withHint(fmt.Errorf("start the gateway of volume %s: %w", name, err), "`journalctl -u graven-volume@%s` says why", name)
+		}
+		if socket := filepath.Join(h.root, unitSocket(name)); isPrivate(socket) { // its gateway was started by hand
+			if err := shareSocket(socket, qemuUser()); err != nil {
+				note(h.err, "warning: %v", err)
+			}
 		}
 	}
 	return nil
@@ -140,7 +172,8 @@ func (h *libvirtHook) release(ctx context.Context) (failed error) {
 	for name, used := range h.state.uses(h.domain) {
 		if used.Entry != "" {
 			if systemctl(ctx, "is-enabled", name) != nil { // else the operator wants it to run
-				failed = errors.Join(failed, systemctl(ctx, "stop", name))
+				// While the host shuts down, the unit's stop waits for libvirt-guests, which waits for this hook.
+				failed = errors.Join(failed, systemctl(ctx, "stop", name, "--job-mode=ignore-dependencies"))
 			}
 			_, err := h.graven(ctx, name, "release", "--entry", used.Entry)
 			failed = errors.Join(failed, err)
@@ -150,8 +183,8 @@ func (h *libvirtHook) release(ctx context.Context) (failed error) {
 	return failed
 }
 
-func systemctl(ctx context.Context, verb, volume string) error {
-	out, err := exec.CommandContext(ctx, "systemctl", verb, "graven-volume@"+volume+".service").CombinedOutput()
+func systemctl(ctx context.Context, verb, volume string, flags ...string) error {
+	out, err := exec.CommandContext(ctx, "systemctl", append([]string{verb, "graven-volume@" + volume + ".service"}, flags...)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("systemctl %s: %w: %s", verb, err, strings.Join(strings.Fields(string(out)), " "))
 	}
@@ -177,7 +210,7 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 	cmd := exec.CommandContext(ctx, self, slices.Concat([]string{"volume"}, args, []string{"-o", "json", "--", volume})...)
 	cmd.Args[0], cmd.Env = "graven", os.Environ()
 	for _, file := range []string{"volume.env", "volume-" + volume + ".env"} {
-		b, err := os.ReadFile(filepath.Join(h.etc, file))
+		b, err := os.ReadFile(filepath.Join(h.root, "etc/graven", file))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}

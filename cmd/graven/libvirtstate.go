@@ -43,10 +43,25 @@ func (s hookState) write(volume, kind string, content []byte) error {
 // expect notes that a domain with this volume is about to migrate here.
 func (s hookState) expect(volume string) error { return s.write(volume, "incoming", nil) }
 
-// expected reports that once.
-func (s hookState) expected(volume string) bool {
-	info, err := os.Stat(s.file(volume, "incoming"))
-	return err == nil && os.Remove(s.file(volume, "incoming")) == nil && time.Since(info.ModTime()) < migrateTime
+// expected reports that once. An offline migration is announced like a live one, but starts nothing: it only writes the file with the domain's
+// definition, which a live one does after the start.
+func (s hookState) expected(volume, definition string) bool {
+	announced, err := os.Stat(s.file(volume, "incoming"))
+	if err != nil || os.Remove(s.file(volume, "incoming")) != nil || time.Since(announced.ModTime()) > migrateTime {
+		return false
+	}
+	defined, err := os.Stat(definition)
+	return err != nil || defined.ModTime().Before(announced.ModTime()) || defined.ModTime().After(time.Now()) // the clock was set back
+}
+
+// qemuUser returns the user that libvirt runs QEMU as by default, or "".
+func qemuUser() string {
+	for _, name := range []string{"libvirt-qemu", "qemu"} { // of Debian, and of Red Hat and SUSE
+		if _, err := user.Lookup(name); err == nil {
+			return name
+		}
+	}
+	return ""
 }
 
 // begin notes a use, and has the volume's unit open its socket for the user that libvirt runs QEMU as.
@@ -56,10 +71,8 @@ func (s hookState) begin(volume string, u volumeUse) error {
 		return err
 	}
 	var env []byte
-	for _, name := range []string{"qemu", "libvirt-qemu"} { // of Red Hat and SUSE, and of Debian
-		if _, err := user.Lookup(name); err == nil {
-			env = []byte("GRAVEN_SOCKET_USER=" + name + "\n")
-		}
+	if name := qemuUser(); name != "" {
+		env = []byte("GRAVEN_SOCKET_USER=" + name + "\n")
 	}
 	return errors.Join(s.write(volume, "json", b), s.write(volume, "env", env))
 }

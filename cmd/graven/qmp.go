@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -82,17 +82,22 @@ func dialMonitor(ctx context.Context, path string) (*monitor, error) {
 // domainMonitor is the monitor of a guest that libvirt runs.
 func domainMonitor(domain string) *monitor {
 	return &monitor{close: func() {}, exchange: func(ctx context.Context, request []byte) (*qmpReply, error) {
-		var said bytes.Buffer
-		virsh := exec.CommandContext(ctx, "virsh", "qemu-monitor-command", "--domain="+domain, "--cmd", string(request))
-		virsh.Stderr = &said
-		out, err := virsh.Output()
-		if _, failed := errors.AsType[*exec.ExitError](err); failed {
-			return nil, fmt.Errorf("virsh: %s", strings.Join(strings.Fields(said.String()), " "))
-		}
+		out, err := virsh(ctx, "qemu-monitor-command", domain, "--cmd", string(request))
 		if err != nil {
 			return nil, err
 		}
 		var r qmpReply
 		return &r, json.Unmarshal(out, &r)
 	}}
+}
+
+// virsh runs a command for a domain, and returns what it prints.
+func virsh(ctx context.Context, command, domain string, args ...string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, monitorTime)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, "virsh", append([]string{command, "--domain=" + domain}, args...)...).Output()
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		return nil, fmt.Errorf("virsh %s: %s", command, cmp.Or(strings.Join(strings.Fields(string(failed.Stderr)), " "), err.Error()))
+	}
+	return out, err
 }

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,12 +28,18 @@ type guestDisk struct {
 	*monitor
 	volume string
 	nodes  []string // by which its devices use it
+	paused string   // the domain that has to be resumed, or ""
 }
+
+var (
+	errNoDisk   = errors.New("that guest has no raw disk on volume")
+	errMigrates = errors.New("the volume's guest migrates, or is paused after a migration or a restore")
+)
 
 // find returns nil if no guest is known.
 func (fl *guestFlags) find(ctx context.Context, v *openapi.Volume) (*guestDisk, error) {
 	d := &guestDisk{volume: v.Name}
-	served := v.State == openapi.VolumeServed
+	served, domain := v.State == openapi.VolumeServed, fl.domain
 	switch {
 	case fl.qmp != "" && fl.domain != "":
 		return nil, usagef("--qmp can't be combined with --domain: name the guest once")
@@ -43,19 +51,86 @@ func (fl *guestFlags) find(ctx context.Context, v *openapi.Volume) (*guestDisk, 
 			return nil, withHint(fmt.Errorf("--qmp: %w", err), "name a socket of QEMU's option -qmp that no other program is connected to; nothing was changed")
 		}
 	case fl.domain != "":
-		d.monitor = domainMonitor(fl.domain)
+		d.monitor = domainMonitor(domain)
 	default:
 		used, err := hookFolder.use(v.Name)
 		if err != nil || !served {
 			return nil, nil //nolint:nilerr,nilnil // libvirt has started no guest with it, as far as this user can see
 		}
-		d.monitor = domainMonitor(used.Domain)
+		d.monitor, domain = domainMonitor(used.Domain), used.Domain
+	}
+	err := d.prepare(ctx, domain)
+	if err == nil {
+		return d, nil
+	}
+	d.close()
+	switch {
+	case errors.Is(err, errNoDisk) && fl.qmp+fl.domain == "":
+		return nil, nil //nolint:nilnil // the disk was detached since, or has a format
+	case errors.Is(err, errMigrates):
+		return nil, withHint(err, "repeat the command when the guest runs and does not migrate; nothing was changed")
+	}
+	return nil, withHint(err, "run the command on the guest's host, as a user who may control the guest; nothing was changed")
+}
+
+// prepare makes sure that the guest can be told. domain is "" without libvirt.
+func (d *guestDisk) prepare(ctx context.Context, domain string) error {
+	var guest, migration struct {
+		Status string `json:"status"`
 	}
 	if err := d.findNodes(ctx); err != nil {
-		d.close()
-		return nil, withHint(err, "run the command on the guest's host, as a user who may control the guest; nothing was changed")
+		return err
 	}
-	return d, nil
+	if err := errors.Join(d.call(ctx, "query-status", nil, &guest), d.call(ctx, "query-migrate", nil, &migration)); err != nil {
+		return err
+	}
+	switch {
+	case mayBeInactive(guest.Status, migration.Status):
+		return errMigrates
+	case domain != "" && guest.Status == "running":
+		return d.pauseIfImpatient(ctx, domain)
+	}
+	return nil
+}
+
+// mayBeInactive reports whether QEMU may have given up its disks for a migration, or not have taken them yet. Then block_resize crashes QEMU 7.2.
+// A target takes them when the guest first runs, and does not say whether it has.
+func mayBeInactive(guest, migration string) bool {
+	switch migration {
+	case "", "none", "failed", "cancelled":
+		return strings.HasSuffix(guest, "migrate")
+	case "completed":
+		return guest != "running" && guest != "io-error"
+	}
+	return true
+}
+
+// pauseIfImpatient pauses a guest that would get I/O errors while QEMU connects again. libvirt before 9.2 drops <reconnect> from the XML.
+func (d *guestDisk) pauseIfImpatient(ctx context.Context, domain string) error {
+	text, err := virsh(ctx, "dumpxml", domain)
+	if err != nil {
+		return err
+	}
+	disks, err := readDisks(bytes.NewReader(text))
+	if impatient, known := disks.impatient[d.volume]; err != nil || known && !impatient {
+		return err
+	}
+	lasting := context.WithoutCancel(ctx)                        // Ctrl-C must not leave it paused
+	d.paused, d.close = domain, func() { _ = d.resume(lasting) } // after another error, which is reported
+	_, err = virsh(lasting, "suspend", domain)
+	return err
+}
+
+func (d *guestDisk) resume(ctx context.Context) error {
+	domain := d.paused
+	if domain == "" {
+		return nil
+	}
+	d.paused = ""
+	if _, err := virsh(context.WithoutCancel(ctx), "resume", domain); err != nil {
+		return withHint(fmt.Errorf("domain %s is still paused: %w", domain, err), "run `virsh resume %s`", domain)
+	}
+	return nil
 }
 
 // exportPattern matches the ways in which QEMU names the export of an NBD disk.
@@ -64,11 +139,23 @@ func exportPattern(volume string) *regexp.Regexp {
 	return regexp.MustCompile(`nbd\+unix:///` + name + `\?|nbd\+unix://\?socket=\S*/` + name + `\.sock\b|"export": ?"` + name + `"|:exportname=` + name + `("|$)`)
 }
 
+// isRaw reports whether a node shows the whole volume as it is. In a format, the disk has a size of its own, to which the volume's could be a shrink.
+func isRaw(driver, file string) bool {
+	drivers := []string{driver}
+	for _, m := range regexp.MustCompile(`"driver": ?"([^"]*)"`).FindAllStringSubmatch(file, -1) {
+		drivers = append(drivers, m[1])
+	}
+	return !strings.Contains(file, `"offset":`) && !slices.ContainsFunc(drivers, func(name string) bool {
+		return !slices.Contains([]string{"nbd", "raw", "throttle", "copy-on-read"}, name)
+	})
+}
+
 func (d *guestDisk) findNodes(ctx context.Context) error {
 	var devices []struct {
 		Inserted struct {
-			File string `json:"file"`
-			Node string `json:"node-name"`
+			File   string `json:"file"`
+			Node   string `json:"node-name"`
+			Driver string `json:"drv"`
 		} `json:"inserted"`
 	}
 	if err := d.call(ctx, "query-block", nil, &devices); err != nil {
@@ -76,20 +163,20 @@ func (d *guestDisk) findNodes(ctx context.Context) error {
 	}
 	export := exportPattern(d.volume)
 	for _, device := range devices {
-		if export.MatchString(device.Inserted.File) {
-			d.nodes = append(d.nodes, device.Inserted.Node)
+		if top := device.Inserted; export.MatchString(top.File) && isRaw(top.Driver, top.File) {
+			d.nodes = append(d.nodes, top.Node)
 		}
 	}
 	if len(d.nodes) == 0 {
-		return fmt.Errorf("that guest has no disk on volume %s", d.volume)
+		return fmt.Errorf("%w %s", errNoDisk, d.volume)
 	}
 	return nil
 }
 
 // grow tells the guest its disk's size, after the gateway has ended QEMU's connection. QEMU notices that only with a request, so this causes one.
-func (d *guestDisk) grow(ctx context.Context, to size) error {
+func (d *guestDisk) grow(ctx context.Context, to size) (err error) {
+	defer func() { err = errors.Join(err, d.resume(ctx)) }()
 	for _, node := range d.nodes {
-		var err error
 		for begun := time.Now(); ; {
 			var said string
 			err = d.call(ctx, "human-monitor-command", map[string]any{"command-line": fmt.Sprintf(`qemu-io %s "read -q 0 512"`, node)}, &said)

@@ -4,14 +4,23 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"os"
 	"os/user"
 	"strconv"
 
 	"golang.org/x/sys/unix"
 )
 
-// share lets one more user open the socket, by an access control list: only root could give it away. "" stands for nobody else.
-func (l *socketLock) share(name string) error {
+func (l *socketLock) share(name string) error { return shareSocket(l.socket, name) }
+
+// isPrivate reports whether there is a socket at the path, and it was not shared.
+func isPrivate(socket string) bool {
+	info, err := os.Lstat(socket)
+	return err == nil && info.Mode() == os.ModeSocket|0o600 // an access control list shows in the bits of the group
+}
+
+// shareSocket lets one more user open a socket, by an access control list: only root could give it away. "" stands for nobody else.
+func shareSocket(socket, name string) error {
 	if name == "" {
 		return nil
 	}
@@ -29,8 +38,8 @@ func (l *socketLock) share(name string) error {
 	for _, e := range [][3]uint32{{owner, readWrite, nobody}, {namedUser, readWrite, uint32(uid)}, {group, 0, nobody}, {mask, readWrite, nobody}, {others, 0, nobody}} {
 		list = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(list, e[0]|e[1]<<16), e[2])
 	}
-	if err := unix.Setxattr(l.socket, "system.posix_acl_access", list, 0); err != nil {
-		return withHint(fmt.Errorf("let user %s open %s: %w", name, l.socket, err), "put the socket on a file system with access control lists, such as /run")
+	if err := unix.Lsetxattr(socket, "system.posix_acl_access", list, 0); err != nil {
+		return withHint(fmt.Errorf("let user %s open %s: %w", name, socket, err), "put the socket on a file system with access control lists, such as /run")
 	}
 	return nil
 }
