@@ -3,14 +3,16 @@ package hostlist
 // Gateway is what a gateway knows of itself.
 type Gateway struct {
 	Host     string
-	Starting bool // it has not told its user yet that it is ready
-	Open     bool // it has the log, as far as it knows
-	Used     bool // a client that was served on its socket still runs
-	Asked    bool // a new client waits
-	Reads    bool // a read waits
-	Writes   bool // a write waits
-	Released bool // it was listed since the last restore of etcd
-	Joined   bool // it was the second host when etcd was restored
+	Entry    string // the ID of the host's entry, as last seen on this socket; "" if its last open was without one
+	Alone    bool   // that was the only entry
+	Starting bool   // it has not told its user yet that it is ready
+	Open     bool   // it has the log, as far as it knows
+	Used     bool   // a client that was served on its socket still runs, and was not left behind
+	Asked    bool   // a new client waits
+	Reads    bool   // a read waits
+	Writes   bool   // a write waits
+	Released bool   // it was listed since the last restore of etcd
+	Joined   bool   // it was the second host when etcd was restored
 }
 
 // Step is what a gateway has to do.
@@ -22,7 +24,6 @@ const (
 	Serve                  // do all requests
 	ServeReads             // do reads, each after the replicas have said that no other gateway has the log
 	Relay                  // pass reads on to the gateway that has the log; never writes, which could arrive late and undo newer ones
-	Refuse                 // answer FLUSH, and refuse the rest: its clients know a disk that has changed since
 	OpenLog                // open the log
 	MoveHere               // open the log for a write, also if it is open
 	CloseLog               // close the log
@@ -34,7 +35,7 @@ const (
 func (g Gateway) Next(l List, writer string) Step {
 	switch i := l.Index(g.Host); {
 	case i < 0:
-		return g.unlisted(l)
+		return g.unlisted(l, writer)
 	case i == 0 && g.Open:
 		return Serve
 	case i == 0:
@@ -51,10 +52,10 @@ func (g Gateway) Next(l List, writer string) Step {
 	return Wait
 }
 
-func (g Gateway) unlisted(l List) Step {
+func (g Gateway) unlisted(l List, writer string) Step {
 	free := len(l.Entries) == 0 && (l.Last == "" || l.Last == g.Host) // after a release, or a restore of etcd
 	switch {
-	case g.Open && free && !g.Joined && (g.Used || !g.Released):
+	case g.Open && !g.Joined && (free && (g.Used || !g.Released) || g.isNewer(writer)):
 		return Enter
 	case g.Open:
 		return CloseLog
@@ -62,10 +63,25 @@ func (g Gateway) unlisted(l List) Step {
 		return JoinAgain
 	case g.Used && g.Joined: // the guest may still run on the first host, which has to enter itself before
 		return Wait
-	case g.Used && !free:
-		return Refuse
 	case g.Used, g.Asked, g.Starting:
 		return Enter
 	}
 	return Wait
+}
+
+// isNewer reports whether the gateway has opened the log after all that the list knows: by an API server of a release without lists.
+func (g Gateway) isNewer(writer string) bool {
+	return g.Entry == "" && (writer == "" || writer == g.Host)
+}
+
+// LeftBehind reports whether another host has had the volume since the gateway's clients were served. They know an older disk then, and must never
+// use it again, also if it comes back.
+func (g Gateway) LeftBehind(l List, writer string) bool {
+	switch {
+	case l.Last == "", l.Last == g.Host, l.IndexOfID(g.Entry) >= 0, g.Joined, g.isNewer(writer):
+		return false
+	case l.Index(g.Host) >= 0: // a command has listed the host again; in a migration, its guest may have connected before
+		return g.Alone
+	}
+	return true
 }

@@ -26,6 +26,7 @@ type List struct {
 type Now struct {
 	Writer  string // the host of the process that has the log's lease; "" if none has
 	Gateway bool   // that process is a gateway, and not a command
+	Former  List   // what etcd had before it was restored, while the list is empty since
 	Second  bool   // the second host has joined, or its gateway was heard of, within the last minute
 }
 
@@ -98,16 +99,22 @@ func (l List) TakeOver(e Entry) List {
 }
 
 // Enter makes a host the only one, unless another one uses the volume. wanted says that a client waits there. replaces is the ID of the entry
-// of the gateway's predecessor on the same socket, whose host may have had another name, or "".
+// of the gateway's predecessor on the same socket, or "": if that is listed, the host has another name now, and keeps its place.
 func (l List) Enter(e Entry, now Now, wanted bool, replaces string) (List, error) {
 	i := l.Index(e.Host)
 	switch {
 	case i >= 0 && !e.Pinned, l.IndexOfID(e.ID) >= 0:
 		return l, nil
-	case len(l.Entries) == 1 && l.Entries[0].ID == replaces && !l.Entries[0].Pinned:
+	case i < 0 && l.IndexOfID(replaces) >= 0:
+		return l.rename(l.IndexOfID(replaces), e.Host), nil
+	case i == 0 && len(l.Entries) == 1 && l.Entries[0].Pinned: // the host from which it was taken over may still have the lease
 		return l.with(e), nil
+	case now.Writer != "" && now.Writer != e.Host && !now.Gateway:
+		return l, refuse(ErrOtherHost, "a command on host %s has it open, until that ends", now.Writer)
 	case now.Writer != "" && now.Writer != e.Host:
 		return l, elsewhere(now.Writer)
+	case !wanted && len(now.Former.Entries) > 0 && now.Former.Index(e.Host) != 0: // the gateway there may have yet to start
+		return l, elsewhere(now.Former.Entries[0].Host)
 	case i == 0 && len(l.Entries) > 1 && now.Second:
 		return l, elsewhere(l.Entries[1].Host)
 	case i == 0, len(l.Entries) == 0:
@@ -117,6 +124,16 @@ func (l List) Enter(e Entry, now Now, wanted bool, replaces string) (List, error
 		return l, elsewhere(first.Host)
 	}
 	return l.with(e), nil
+}
+
+// rename gives the host of an entry another name.
+func (l List) rename(i int, host string) List {
+	l.Entries = slices.Clone(l.Entries)
+	if l.Last == l.Entries[i].Host {
+		l.Last = host
+	}
+	l.Entries[i].Host = host
+	return l
 }
 
 // Release removes an entry, if it is still there.

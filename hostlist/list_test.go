@@ -61,7 +61,8 @@ func TestChanges(t *testing.T) {
 		{"a gateway's leaves a pin alone", "a! b!", takeOver("b'"), "b!", nil},
 
 		{"a gateway enters an empty list", "last=b", enter("a", Now{}, false, ""), "a last=b", nil},
-		{"not while another host has the log", "", enter("a", Now{Writer: "b"}, true, ""), "on host b", ErrOtherHost},
+		{"not while another host has the log", "", enter("a", on("b"), true, ""), "it is on host b", ErrOtherHost},
+		{"or a command", "", enter("a", Now{Writer: "b"}, true, ""), "a command on host b", ErrOtherHost},
 		{"a join that it has not seen stays", "a b!", enter("b'", second(on("a")), true, ""), "a b!", nil},
 		{"a client brings a volume that nobody uses", "a", enter("b", Now{}, true, ""), "b", nil},
 		{"a gateway without one does not", "a", enter("b", Now{}, false, ""), "on host a", ErrOtherHost},
@@ -69,9 +70,11 @@ func TestChanges(t *testing.T) {
 		{"nor while clients wait for one", "a*", enter("b", Now{}, true, ""), "on host a", ErrOtherHost},
 		{"nor if it is pinned", "a!", enter("b!", Now{}, true, ""), "on host a", ErrOtherHost},
 		{"nor during a migration", "a c!", enter("b!", Now{}, true, ""), "on host a", ErrOtherHost},
-		{"a gateway follows its predecessor under another name", "a*", enter("b", on("a"), false, "a"), "b", nil},
-		{"unless that is pinned", "a!", enter("b", Now{}, false, "a"), "on host a", ErrOtherHost},
+		{"after a restore, a gateway without a client waits", "", enter("a", Now{Former: list("b a")}, false, ""), "on host b", ErrOtherHost},
+		{"unless its host was the first", "", enter("a", Now{Former: list("a")}, false, ""), "a", nil},
+		{"a client does not", "", enter("a", Now{Former: list("b")}, true, ""), "a", nil},
 		{"a command pins its own host", "a", enter("a'!", on("a"), true, ""), "a'!", nil},
+		{"after a takeover, the old lease does not count", "a!", enter("a'!", on("b"), true, ""), "a'!", nil},
 		{"not if the guest may be on the second", "a! b!", enter("a'!", second(Now{}), true, ""), "on host b", ErrOtherHost},
 		{"a second without a gateway does not count", "a! b!", enter("a'!", Now{}, true, ""), "a'!", nil},
 		{"the second does not start a guest", "a! b!", enter("b'!", Now{}, true, ""), "on host a", ErrOtherHost},
@@ -96,6 +99,41 @@ func TestChanges(t *testing.T) {
 			t.Errorf("%s: %+v, want %s", c.rule, got, c.after)
 		case !before.Equal(list(c.before)):
 			t.Errorf("%s: the old list has become %+v", c.rule, before)
+		}
+	}
+}
+
+func TestRenamedHostKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+	want := list("a! b last=c")
+	want.Entries[0].Host = "c"
+	if got, err := list("a! b last=a").Enter(entry("c"), on("a"), false, "a"); err != nil || !got.Equal(want) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+func TestLeftBehind(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		rule, list, writer string
+		g                  Gateway // on host a
+		want               bool
+	}{
+		{"another host has the volume", "b last=b", "b", Gateway{Entry: "a"}, true},
+		{"or has had it", "last=b", "", Gateway{Entry: "a"}, true},
+		{"also if it is back", "a'! last=b", "", Gateway{Entry: "a", Alone: true}, true},
+		{"or about to migrate back", "b a'! last=b", "b", Gateway{Entry: "a", Alone: true}, true},
+		{"the other has not opened it yet", "b last=a", "", Gateway{Entry: "a", Alone: true}, false},
+		{"the second has opened it for reads", "a b last=b", "b", Gateway{Entry: "a", Alone: true}, false},
+		{"this is the target", "b a'! last=b", "b", Gateway{Entry: "a"}, false},
+		{"it was the target before a restore", "b last=b", "b", Gateway{Entry: "a", Joined: true}, false},
+		{"nothing is known after a restore", "", "", Gateway{Entry: "a", Alone: true}, false},
+		{"the host had another name", "b last=b", "b", Gateway{Entry: "b", Alone: true}, false},
+		{"it has opened the log by an older server", "b last=b", "a", Gateway{}, false},
+		{"and another host after that", "b last=b", "b", Gateway{}, true},
+	} {
+		if c.g.Host = "a"; c.g.LeftBehind(list(c.list), c.writer) != c.want {
+			t.Errorf("%s: want %v", c.rule, c.want)
 		}
 	}
 }
@@ -144,8 +182,7 @@ func TestNext(t *testing.T) {
 		{"or its predecessor", "b a", "a", Gateway{Reads: true}, OpenLog},
 		{"but only for a read", "b a", "", Gateway{Used: true}, Wait},
 		{"a host that was removed stops", "b last=a", "a", Gateway{Open: true, Used: true}, CloseLog},
-		{"and refuses its clients", "b last=b", "b", Gateway{Used: true, Asked: true}, Refuse},
-		{"also when the other has left", "last=b", "", Gateway{Used: true, Starting: true}, Refuse},
+		{"one that an older server has let open it enters", "b last=b", "a", Gateway{Open: true, Entry: "none"}, Enter},
 		{"a fenced one does not enter", "last=b", "", Gateway{Open: true, Used: true}, CloseLog},
 		{"after a restore, it enters again", "", "", Gateway{Open: true}, Enter},
 		{"also after a restart", "", "", Gateway{Used: true}, Enter},
@@ -158,7 +195,7 @@ func TestNext(t *testing.T) {
 		{"a waiting one only for a client", "", "", Gateway{}, Wait},
 		{"then it does", "b", "", Gateway{Asked: true}, Enter},
 	} {
-		c.g.Host = "a"
+		c.g.Host, c.g.Entry = "a", map[string]string{"": "a"}[c.g.Entry]
 		if got := c.g.Next(list(c.list), c.writer); got != c.want {
 			t.Errorf("%s: step %d, want %d", c.rule, got, c.want)
 		}

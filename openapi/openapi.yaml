@@ -3858,7 +3858,7 @@ components:
           type: boolean
           description: With `enter`, says that a client waits on this host. Only then an entry that is not pinned is replaced.
         replaces:
-          description: With `enter`, the entry of the gateway's predecessor on the same socket, whose host may have had another name.
+          description: With `enter`, the entry of the gateway's predecessor on the same socket. If that is listed, it gets the new name of its host.
           allOf:
             - $ref: '#/components/schemas/UUID'
       example: {action: join, entry_id: 7b0c1d0e-52a4-4c1b-9d57-3f6f0c2a9e11, host: h2, pin: true}

@@ -1735,7 +1735,7 @@ type ListHostRequest struct {
 	// Pin Set by commands and managers of virtual machines, which release the entry later.
 	Pin bool `json:"pin,omitempty,omitzero"`
 
-	// Replaces With `enter`, the entry of the gateway's predecessor on the same socket, whose host may have had another name.
+	// Replaces With `enter`, the entry of the gateway's predecessor on the same socket. If that is listed, it gets the new name of its host.
 	Replaces UUID `json:"replaces,omitempty,omitzero"`
 
 	// Wanted With `enter`, says that a client waits on this host. Only then an entry that is not pinned is replaced.

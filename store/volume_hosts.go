@@ -63,7 +63,8 @@ type hostEntries struct {
 	hosts    entry
 	life     uint64
 	list     hostlist.List
-	gateways []entry // of the listed hosts, while there are two
+	former   hostlist.List // of an earlier generation, if there is none of this one
+	gateways []entry       // of the listed hosts, while there are two
 }
 
 func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, error) {
@@ -81,6 +82,9 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	}
 	rec, err := decodeIf[hostsRecord](l.extra[0])
 	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], life: ident.life, list: rec.in(ident.life)}
+	if rec.Life < ident.life {
+		h.former = rec.List
+	}
 	if err == nil && len(h.list.Entries) > 1 {
 		h.gateways, _, err = s.read(ctx, gatewayKey(v.id, h.list.Entries[0].ID), gatewayKey(v.id, h.list.Entries[1].ID))
 	}
@@ -89,7 +93,7 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 
 func (h *hostEntries) now() hostlist.Now {
 	now := h.log.user()
-	now.Second = len(h.gateways) > 1 && h.gateways[1].exists()
+	now.Former, now.Second = h.former, len(h.gateways) > 1 && h.gateways[1].exists()
 	return now
 }
 

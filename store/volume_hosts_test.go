@@ -170,6 +170,11 @@ func TestHostsAfterARestore(t *testing.T) {
 	if err := errors.Join(hasHosts(t, s, v, ""), answered(openOn(t.Context(), s, v, onHost("h1", h1, false)), ErrOtherHost)); err != nil {
 		t.Error(err)
 	}
+	idle := hostReq(HostEnter, "h2")
+	idle.Wanted = false
+	if _, err := s.ListHost(t.Context(), v.Name, idle); !errors.Is(err, ErrOtherHost) {
+		t.Errorf("a gateway without a client: %v", err)
+	}
 	listHost(t, s, v, HostEnter, "h2")
 	if err := hasHosts(t, s, v, "h2"); err != nil {
 		t.Error(err)
@@ -272,11 +277,11 @@ func lostOfHosts() []lostAnswer {
 		{action: "RenameVolume", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			v := makeVolume(t, s)
 			return func(ctx context.Context, s *Store) (any, error) {
-				return nil, s.RenameVolume(ctx, v.VolumeID, v.Name+"-new")
-			}, func() error {
-				rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
-				return equal("the name", rec.Name, v.Name+"-new")
-			}
+					return nil, s.RenameVolume(ctx, v.VolumeID, v.Name+"-new")
+				}, func() error {
+					rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+					return equal("the name", rec.Name, v.Name+"-new")
+				}
 		}},
 	}
 }

@@ -309,14 +309,14 @@ func TestLibvirtHookAfterLostHost(t *testing.T) {
 	vm := domainXML(t, "v1")
 	h1.start("vm1", vm)
 	h1.units["v1"].must("write -P 1 0 4k")
+	h1.units["v1"].gateway.signal(t, syscall.SIGSTOP)
 	lose := func(h *hookHost) {
 		h.units["v1"].gateway.signal(t, syscall.SIGKILL)
 		eventually(t, func() string { return "the lease does not end" }, func() bool { return c.volume("v1").State != openapi.VolumeServed })
 	}
-	lose(h1)
 	h2.refuses("vm1", vm, "it is on host h1")
 	must(t, "volume", "takeover", "v1", "--hostname", "h2", "--api", c.api)
-	h2.start("vm1", vm)
+	h2.start("vm1", vm) // it does not wait for a lease
 	h2.units["v1"].must("read -P 1 0 4k", "write -P 2 0 4k")
 
 	newHookHost(t, "h1", c.api).refuses("vm1", vm, "it is on host h2") // its autostart

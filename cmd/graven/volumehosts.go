@@ -131,7 +131,7 @@ func (a *app) listHost(ctx context.Context, name, host string, action openapi.Ho
 	rsp, err := checked(api.ListHostWithResponse(apiclient.Repeatable(ctx), v.VolumeID, r))
 	switch {
 	case action == openapi.HostJoin && openapi.IsProblem(err, openapi.ProblemOtherHost):
-		return withHint(err, "wait until that has ended; if it has failed, run `graven volume release %s` on its target, or wait until that has had no gateway for a minute", v.Name)
+		return withHint(err, "wait until that has ended; if it has, stop the gateway on the host that the guest is not on, and run `graven volume release %s` there", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemOtherHost):
 		return withHint(err, "if its guest no longer runs there, `graven volume takeover %s` brings it to this host", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemNotServed):

@@ -83,6 +83,35 @@ func TestVolumeHosts(t *testing.T) {
 	c.serveVolume(t, "v2", c.as("h3")...).must("read -P 3 2M 4k")
 }
 
+// QEMU does not start on a target where its first write would wait for ever.
+func TestTargetLacksSomething(t *testing.T) {
+	skipShort(t)
+	c, store := volumeCluster(t), t.TempDir()
+	must(t, "volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB", "--store", store, "--api", c.api)
+	c.serveVolume(t, "v1", "--hostname", "h1", "--migration-listen", ":0")
+	must(t, "volume", "join", "v1", "--hostname", "h2", "--api", c.api)
+	h2 := c.serveVolume(t, "v1", "--hostname", "h2")
+	refused := func(want string) {
+		t.Helper()
+		if out, err := h2.io("length"); err == nil || !strings.Contains(out, "can't be migrated to host h2") || !strings.Contains(out, want) {
+			t.Errorf("%v: %s\nwant %q", err, out, want)
+		}
+	}
+	away := filepath.Join(t.TempDir(), "away")
+	if err := os.Rename(store, away); err != nil {
+		t.Fatal(err)
+	}
+	refused("no such file or directory")
+	if err := os.Rename(away, store); err != nil {
+		t.Fatal(err)
+	}
+	c.kill("d1")
+	h2.must("read 0 4k")
+	c.kill("d2")
+	c.awaitState("d2", openapi.DaemonDown)
+	refused("it reaches 1 of the log's replicas, and needs 2")
+}
+
 // Two hosts run a gateway of the volume, and are restarted one after the other under its clients. It stays where those are.
 func TestVolumeStaysWithItsHost(t *testing.T) {
 	skipShort(t)

@@ -15,6 +15,8 @@ type Visitor struct {
 	// Reconnects says that it may connect again, and repeat its requests, when Disconnect is called. Linux does not.
 	Reconnects bool
 	Disconnect func()
+	// Refuse ends the contexts of its requests, and has them and all later ones answered with ErrPermission, except FLUSH.
+	Refuse func()
 }
 
 // notAdmitted is an error of [Options].Admit.
@@ -29,7 +31,7 @@ func (c *conn) admit(snapshot bool) error {
 	if c.opts.Admit == nil || c.admitted[snapshot] != nil {
 		return nil
 	}
-	v := Visitor{PID: c.peer(), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }}
+	v := Visitor{PID: c.peer(), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }, Refuse: c.refuseAll}
 	var leave func(bool)
 	var err error
 	c.whileConnected(func() { leave, err = c.opts.Admit(c.ctx, v) })

@@ -11,7 +11,7 @@ import (
 func TestAdmit(t *testing.T) {
 	t.Parallel()
 	answers, visitors, left := make(chan error, 1), make(chan Visitor, 1), make(chan bool, 1)
-	path := servedBy(t, &memory{b: make([]byte, 1<<20)}, func(ln net.Listener, o *Options) net.Listener {
+	path := servedBy(t, quick{memory: &memory{b: make([]byte, 1<<20)}}, func(ln net.Listener, o *Options) net.Listener {
 		o.Admit = func(_ context.Context, v Visitor) (func(bool), error) {
 			visitors <- v
 			return func(byClient bool) { left <- byClient }, <-answers
@@ -37,6 +37,15 @@ func TestAdmit(t *testing.T) {
 	c = dial(t, path)
 	answers <- nil
 	c.choose()
+	(<-visitors).Refuse()
+	for _, command := range []uint16{cmdRead, cmdTrim, cmdWriteZeroes} {
+		c.request(0, command, 1, 0, 512, nil)
+		c.wantReply(1, ErrPermission)
+	}
+	c.request(0, cmdWrite, 2, 0, 512, make([]byte, 512))
+	c.wantReply(2, ErrPermission)
+	c.request(0, cmdFlush, 3, 0, 0, nil)
+	c.wantReply(3, OK)
 	if c.request(0, cmdDisconnect, 1, 0, 0, nil); !<-left {
 		t.Error("the client has ended the connection, and the server does not say so")
 	}

@@ -21,9 +21,11 @@ type conn struct {
 	*export            // what the client has chosen; the disk until then
 	opened     *export // the snapshot that is open, or nil
 	net        net.Conn
-	in         *bufio.Reader                // used by the worker whose turn it is
-	ctx        context.Context              //nolint:containedctx // the connection's
-	cancel     context.CancelFunc           // closes the socket
+	in         *bufio.Reader      // used by the worker whose turn it is
+	ctx        context.Context    //nolint:containedctx // the connection's
+	cancel     context.CancelFunc // closes the socket
+	allowed    context.Context    //nolint:containedctx // of requests: it ends with ctx, or by refuseAll
+	refuseAll  context.CancelFunc
 	running    sync.WaitGroup               // workers
 	number     uint64                       // in the order in which connections were accepted
 	structured bool                         // replies to READ are; Linux does not ask for it
@@ -183,11 +185,11 @@ func (w *worker) take() (*request, Code, error) {
 			c.unread, c.refused = r, code
 			continue
 		}
-		if code != OK || c.quick == nil || c.ctx.Err() != nil {
+		if code != OK || c.quick == nil || c.allowed.Err() != nil {
 			return w.leave(r, code)
 		}
 		switch {
-		case r.command == cmdRead && r.length <= maxCopied && c.quick.ReadNow(c.ctx, r.data, r.off):
+		case r.command == cmdRead && r.length <= maxCopied && c.quick.ReadNow(c.allowed, r.data, r.off):
 			if err := c.answer(r, OK, c.more()); err != nil {
 				return nil, OK, err
 			}
@@ -196,7 +198,7 @@ func (w *worker) take() (*request, Code, error) {
 				continue
 			}
 		case r.command == cmdWrite:
-			t := c.quick.Start(c.ctx, r.data, r.off)
+			t := c.quick.Start(c.allowed, r.data, r.off)
 			if t == nil {
 				return w.leave(r, code)
 			}
@@ -265,6 +267,9 @@ func (c *conn) codeOf(err error) (Code, error) {
 		return OK, nil
 	}
 	code, hangUp := c.opts.Code(err)
+	if c.allowed.Err() != nil {
+		code, hangUp = ErrPermission, false
+	}
 	if hangUp || c.ctx.Err() != nil {
 		return OK, err
 	}
@@ -358,15 +363,18 @@ func (c *conn) check(r *request) Code {
 }
 
 func (c *conn) do(r *request) error {
+	if err := c.allowed.Err(); err != nil && r.command != cmdFlush {
+		return err
+	}
 	switch r.command {
 	case cmdRead:
-		return c.disk.Read(c.ctx, r.data, r.off)
+		return c.disk.Read(c.allowed, r.data, r.off)
 	case cmdWrite:
-		return c.disk.Write(c.ctx, r.data, r.off)
+		return c.disk.Write(c.allowed, r.data, r.off)
 	case cmdTrim:
-		return c.disk.Discard(c.ctx, r.off, uint64(r.length))
+		return c.disk.Discard(c.allowed, r.off, uint64(r.length))
 	case cmdWriteZeroes:
-		return c.disk.Zero(c.ctx, r.off, uint64(r.length))
+		return c.disk.Zero(c.allowed, r.off, uint64(r.length))
 	case cmdBlockStatus:
 		var err error
 		r.data, err = c.blockStatus(r)

@@ -139,6 +139,7 @@ func newServer(disk Disk, o Options) *server {
 func (s *server) add(ctx context.Context, accepted net.Conn) *conn {
 	c := newConn(s, accepted)
 	c.ctx, c.cancel = context.WithCancel(ctx)
+	c.allowed, c.refuseAll = context.WithCancel(c.ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.accepted++

@@ -48,7 +48,7 @@ func (c *conn) appendParts(b []byte, name string, r *request, most int) ([]byte,
 		p.marked = stateDirty
 		err = c.snapshot.Changes(c.ctx, older, r.off, uint64(r.length), p.visit)
 	} else {
-		err = c.mapper.Allocation(c.ctx, r.off, uint64(r.length), p.visit)
+		err = c.mapper.Allocation(c.allowed, r.off, uint64(r.length), p.visit)
 	}
 	p.add()
 	return p.b, err

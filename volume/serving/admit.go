@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
@@ -97,10 +98,13 @@ func (g *Gateway) admit(ctx context.Context) error {
 	}
 }
 
-// probe reads from the other gateway.
+// probe checks that a guest could run here, and reads from the other gateway.
 func (g *Gateway) probe(ctx context.Context, r *route) error {
 	limited, cancel := context.WithTimeout(ctx, g.probeTime)
 	defer cancel()
+	if err := g.o.Check(limited); err != nil {
+		return fmt.Errorf("volume %s can't be migrated to host %s: %s", g.o.Name, g.o.Host, err.Error()) // not as a cause, for which the client would try again
+	}
 	if r.other == nil {
 		select {
 		case <-r.ended.Done():
@@ -115,5 +119,9 @@ func (g *Gateway) probe(ctx context.Context, r *route) error {
 	if why := r.silent.Load(); why != nil {
 		err = *why
 	}
-	return fmt.Errorf("the gateway of volume %s on host %s does not answer at %s: open that port for this host: %s", g.o.Name, r.host, r.peer.Address, err.Error())
+	remedy := "see its log"
+	if _, ok := errors.AsType[*net.OpError](err); ok {
+		remedy = "open that port for this host"
+	}
+	return fmt.Errorf("the gateway of volume %s on host %s does not answer at %s: %s: %s", g.o.Name, r.host, r.peer.Address, remedy, err.Error())
 }

@@ -20,6 +20,8 @@ const maxRemembered = 32
 type Memory struct {
 	// Entry is the ID of the host's last entry in the list.
 	Entry string `json:"entry_id,omitempty"`
+	// Alone says that this was the only entry.
+	Alone bool `json:"alone,omitempty"`
 	// Joined is 1 more than the cluster generation in which the host is the second, and 0 if it is not.
 	Joined uint64 `json:"joined,omitempty"`
 	// Clients are connected, or were until a gateway ended their connection.
@@ -28,27 +30,34 @@ type Memory struct {
 
 // Process is a client's process.
 type Process struct {
-	PID   int    `json:"pid"`
+	PID   int    `json:"pid"`             // 0 for all that can't be seen from here, as from a container
 	Start string `json:"start,omitempty"` // tells it from a later one with the same ID; "" if it is hidden from this user
+	Left  bool   `json:"left,omitempty"`  // it was left behind
 }
 
 // findProcess returns false if no process has the ID.
 func findProcess(pid int) (Process, bool) {
-	if pid <= 0 || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
+	if pid <= 0 {
+		return Process{}, true
+	}
+	if errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
 		return Process{}, false
 	}
 	const state, start = 0, 19 // of the fields after the program's name
 	stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) > start {
-		return Process{pid, string(fields[start])}, string(fields[state]) != "Z"
+		return Process{PID: pid, Start: string(fields[start])}, string(fields[state]) != "Z"
 	}
 	return Process{PID: pid}, true
 }
 
 func (p Process) hasEnded() bool {
 	now, ok := findProcess(p.PID)
-	return !ok || now != p
+	return !ok || now.Start != p.Start
 }
+
+// isUnknownLeft reports whether any client that can't be seen may be one that was left behind.
+func isUnknownLeft(p Process) bool { return p.PID == 0 && p.Left }
 
 // clients knows who uses the disk.
 type clients struct {
@@ -56,7 +65,7 @@ type clients struct {
 
 	mu        sync.Mutex
 	memory    Memory
-	connected map[*nbd.Visitor]bool
+	connected map[*nbd.Visitor]bool // without those that were left behind
 }
 
 // change changes the memory, and stores it if it differs then.
@@ -78,23 +87,43 @@ func (c *clients) change(f func(m *Memory)) Memory {
 
 func (c *clients) recall() Memory { return c.change(func(*Memory) {}) }
 
-// any reports whether a client that was served here still runs.
+// any reports whether a client that was served here still runs, and was not left behind.
 func (c *clients) any() (found bool) {
-	c.change(func(m *Memory) { found = len(m.Clients)+len(c.connected) > 0 })
+	c.change(func(m *Memory) {
+		found = len(c.connected) > 0 || slices.ContainsFunc(m.Clients, func(p Process) bool { return !p.Left })
+	})
 	return found
 }
 
-// knows reports whether a process is such a client.
+// knows reports whether a process has been served here.
 func (c *clients) knows(pid int) bool {
-	return slices.ContainsFunc(c.recall().Clients, func(p Process) bool { return p.PID == pid })
+	return pid > 0 && slices.ContainsFunc(c.recall().Clients, func(p Process) bool { return p.PID == pid })
+}
+
+// leaveBehind refuses all requests of the present clients, for as long as they run.
+func (c *clients) leaveBehind() {
+	c.change(func(m *Memory) {
+		for i := range m.Clients {
+			m.Clients[i].Left = true
+		}
+		for v := range c.connected {
+			v.Refuse()
+		}
+		clear(c.connected)
+	})
 }
 
 // add returns what to call when the client's connection has ended.
 func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
-	p, found := findProcess(v.PID)
+	same := func(p Process) bool { return p.PID == v.PID }
 	c.change(func(m *Memory) {
+		i := slices.IndexFunc(m.Clients, same)
+		if i >= 0 && m.Clients[i].Left {
+			v.Refuse()
+			return
+		}
 		c.connected[v] = true
-		if found && !slices.Contains(m.Clients, p) {
+		if p, found := findProcess(v.PID); found && i < 0 {
 			m.Clients = append(m.Clients[max(0, len(m.Clients)+1-maxRemembered):], p)
 		}
 	})
@@ -104,7 +133,9 @@ func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 			for other := range c.connected {
 				byClient = byClient && other.PID != v.PID
 			}
-			m.Clients = slices.DeleteFunc(m.Clients, func(other Process) bool { return byClient && other == p })
+			if byClient {
+				m.Clients = slices.DeleteFunc(m.Clients, same)
+			}
 		})
 	}
 }

@@ -7,13 +7,14 @@
 //   - is done by the volume, while this gateway has the log;
 //   - or, if it is a read on the second host of a live migration, is done by the gateway on the first;
 //   - or waits, until the gateway has opened the log for it;
-//   - or is refused with [ErrElsewhere], once another host has the volume. The NBD server still answers FLUSH, so that QEMU can quit.
+//   - or is refused, if the client was left behind. The NBD server still answers FLUSH, so that QEMU can quit.
 //
 // A read on the second host, and a new client, wait until the log's replicas have said that no other gateway has opened it. A new client on
 // a host that can't have the volume is refused, and told where that is.
 //
-// A client that was served here knows the disk as it was then. While its process runs, the gateway does not enter its host again after another one
-// has had the volume. [Memory] lets the next gateway on the socket keep that rule.
+// A client is left behind when another host has opened the volume, and this one has lost its entry. The client knows an older disk, so it is refused
+// for as long as its process runs, also if the volume comes back. [Memory] lets the next gateway on the socket keep that rule. Clients whose
+// process can't be seen can't be told apart: after one of them was left behind, only a command brings the volume back.
 //
 // While the control plane is away, requests go where they went before.
 //

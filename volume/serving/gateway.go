@@ -92,6 +92,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	defer watching.Wait()
 	defer cancel()
 	watching.Go(func() { g.watch(ctx) })
+	watching.Go(func() { g.keepAnnouncing(ctx) })
 	var due <-chan time.Time
 	for pause := firstPause; ; {
 		if !g.rest(ctx, due) {
@@ -101,7 +102,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		switch _, final := errors.AsType[ended](err); {
 		case ctx.Err() != nil:
 			return nil
-		case final, errors.Is(err, ErrGone):
+		case final, errors.Is(err, ErrGone) && g.own == nil: // else etcd may have been restored to before the volume's creation
 			return err
 		case err != nil:
 			g.warn(err)
@@ -111,9 +112,6 @@ func (g *Gateway) Run(ctx context.Context) error {
 			g.wakeUp()
 		}
 		due, pause = nil, firstPause
-		if g.state != nil && len(g.state.Entries) > 1 {
-			due = time.After(announceEvery)
-		}
 	}
 }
 
@@ -151,18 +149,18 @@ func (g *Gateway) wakeUp() {
 // watch wakes the gateway when the state changes. It does not pass the state on, which may be older by then than what the gateway has done.
 func (g *Gateway) watch(ctx context.Context) {
 	known := ""
-	for ctx.Err() == nil {
+	for backoff := firstPause; ctx.Err() == nil; {
 		begun, pause := time.Now(), time.Duration(0)
 		switch s, err := g.o.Control.Hosts(ctx, known); {
 		case errors.Is(err, ErrNoLists):
 			pause = noListsPause
-		case errors.Is(err, ErrGone):
-			g.wakeUp()
-			pause = longestPause
 		case err != nil, s.Version == known: // a server that stops answers at once
-			pause = longestPause/4 - time.Since(begun)
+			if errors.Is(err, ErrGone) {
+				g.wakeUp()
+			}
+			pause, backoff = backoff-time.Since(begun), min(2*backoff, 2*longestPause)
 		default:
-			known = s.Version
+			known, backoff = s.Version, firstPause
 			g.wakeUp()
 		}
 		select {
@@ -183,7 +181,7 @@ func (g *Gateway) Close(ctx context.Context, store bool) error {
 			}
 		}
 	}
-	return g.closeLog(store)
+	return g.closeLog(store && (g.state == nil || len(g.state.Entries) < 2)) // the other host's reads wait for the lease
 }
 
 func (g *Gateway) closeLog(store bool) error {

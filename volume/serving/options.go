@@ -30,6 +30,8 @@ type Options struct {
 	Control Control
 	// Open opens the log and the volume. Its error is ErrElsewhere if the list of hosts does not allow that.
 	Open func(ctx context.Context, o Opening) (Volume, error)
+	// Check returns an error if Open is sure to fail on this host, without fencing anybody.
+	Check func(ctx context.Context) error
 	// Takeover takes the volume from whoever has it, once.
 	Takeover bool
 	// Key is what the other gateway of a live migration recognizes this one by, and Digest its name.

@@ -16,36 +16,56 @@ const announceEvery = 20 * time.Second
 
 // pair is what a gateway does for the other one while two hosts are listed.
 type pair struct {
-	key       atomic.Pointer[string] // the other's
-	announced time.Time
-	address   string
-	stop      func() // ends the work for an open volume; nil without any
+	key     atomic.Pointer[string]       // the other's
+	own     atomic.Pointer[announcement] // nil unless two hosts are listed
+	address string
+	stop    func() // ends the work for an open volume; nil without any
 }
 
-// tendPair serves reads to the other host and keeps the next open short, if this gateway has the log. In any case it says that it runs.
+type announcement struct {
+	entry string
+	Peer
+}
+
+// tendPair serves reads to the other host and keeps the next open short, if this gateway has the log and the other one runs. In any case it says that it runs.
 func (g *Gateway) tendPair(ctx context.Context, s *State) error {
 	p, i := &g.pair, s.Index(g.o.Host)
 	if i < 0 || len(s.Entries) < 2 {
+		p.own.Store(nil)
 		p.end()
 		return nil
 	}
 	other := s.Peers[s.Entries[1-i].Host].Key
 	p.key.Store(&other)
 	var failed error
-	if g.own != nil && p.stop == nil {
+	if other == "" {
+		p.end()
+	} else if g.own != nil && p.stop == nil {
 		failed = g.beginPair(ctx, g.own)
 	}
-	own := Peer{p.address, g.o.Digest}
-	if s.Peers[g.o.Host] == own && time.Since(p.announced) < announceEvery {
+	own := &announcement{s.Entries[i].ID, Peer{p.address, g.o.Digest}}
+	if p.own.Store(own); s.Peers[g.o.Host] == own.Peer {
 		return failed
 	}
-	err := g.o.Control.Announce(ctx, s.Entries[i].ID, own)
-	if err == nil {
-		p.announced = time.Now()
-	} else if errors.Is(err, ErrElsewhere) { // the list has changed, and the next turn is due
+	err := g.o.Control.Announce(ctx, own.entry, own.Peer)
+	if errors.Is(err, ErrElsewhere) { // the list has changed, and the next turn is due
 		err = nil
 	}
 	return errors.Join(failed, err)
+}
+
+// keepAnnouncing repeats the announcement, also while an open waits.
+func (g *Gateway) keepAnnouncing(ctx context.Context) {
+	for {
+		select {
+		case <-time.After(announceEvery):
+		case <-ctx.Done():
+			return
+		}
+		if own := g.pair.own.Load(); own != nil {
+			_ = g.o.Control.Announce(ctx, own.entry, own.Peer) // a turn follows if the control plane has another one, or none
+		}
+	}
 }
 
 func (g *Gateway) beginPair(ctx context.Context, v Volume) error {

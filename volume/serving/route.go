@@ -14,11 +14,10 @@ const relayPause = 50 * time.Millisecond
 
 // way says where requests go. With the zero value, they wait.
 type way struct {
-	own     Volume // while this gateway has the log
-	first   bool   // and may write
-	host    string // of the gateway that has it otherwise
-	peer    Peer   // how that is reached
-	refusal string // why requests are refused
+	own   Volume // while this gateway has the log
+	first bool   // and may write
+	host  string // of the gateway that has it otherwise
+	peer  Peer   // how that is reached
 }
 
 // route is a way while it holds.
@@ -29,12 +28,6 @@ type route struct {
 	other  *relay.Client         // nil unless reads are passed on
 	silent atomic.Pointer[error] // why the other gateway did not answer the last read
 }
-
-// elsewhere is ErrElsewhere with a text for the user.
-type elsewhere string
-
-func (e elsewhere) Error() string      { return string(e) }
-func (elsewhere) Is(target error) bool { return target == ErrElsewhere }
 
 // direct has requests go a way.
 func (g *Gateway) direct(w way) {
@@ -82,9 +75,6 @@ func (g *Gateway) await(ctx context.Context, r *route, waiting *atomic.Int32) er
 func (g *Gateway) write(ctx context.Context, do func(Volume) error) error {
 	for {
 		r := g.route.Load()
-		if r.refusal != "" {
-			return elsewhere(r.refusal)
-		}
 		if r.first {
 			if err := do(r.own); err == nil || !g.isOver(r) {
 				return err
@@ -104,8 +94,6 @@ func (g *Gateway) read(ctx context.Context, here func(Volume) error, there func(
 	for {
 		r := g.route.Load()
 		switch {
-		case r.refusal != "":
-			return elsewhere(r.refusal)
 		case r.own != nil:
 			if err := r.readOwn(ctx, !r.first, here); err == nil || !g.isOver(r) {
 				return err

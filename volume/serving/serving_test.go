@@ -30,7 +30,7 @@ func migration(t *testing.T) (w *world, a, b *host) {
 
 func (h *host) refusesNew(want string) {
 	h.w.t.Helper()
-	if _, err := h.Admit(h.ctx(), nbd.Visitor{}); err == nil || !strings.Contains(err.Error(), want) {
+	if _, err := h.Admit(h.w.t.Context(), nbd.Visitor{}); err == nil || !strings.Contains(err.Error(), want) {
 		h.w.t.Fatalf("a new client on %s: %v, want %q", h.o.Host, err, want)
 	}
 }
@@ -38,7 +38,7 @@ func (h *host) refusesNew(want string) {
 func (h *host) refusesOld() {
 	h.w.t.Helper()
 	werr := h.tryWrite(99)
-	if _, rerr := h.tryRead(h.ctx()); !errors.Is(werr, ErrElsewhere) || !errors.Is(rerr, ErrElsewhere) {
+	if _, rerr := h.tryRead(h.ctx()); !errors.Is(werr, context.Canceled) || !errors.Is(rerr, context.Canceled) {
 		h.w.t.Fatalf("on %s, a write: %v; a read: %v", h.o.Host, werr, rerr)
 	}
 }
@@ -92,6 +92,7 @@ func TestMigrationFails(t *testing.T) {
 	w, a, b := migration(t)
 	w.release("b")
 	b.refusesOld()
+	b.refusesNew("it is on host a")
 	w.until("the source is as before", func() bool { return !w.writer.light })
 	a.writes(2)
 	w.has("a", 1)
@@ -124,7 +125,9 @@ func TestSourceComesBack(t *testing.T) {
 	b.reads(2)
 	b.writes(3) // it has the log, and opens it again to remove the source
 	w.has("b", 5)
-	a.restart().refusesOld()
+	a = a.restart()
+	a.connect(os.Getpid())
+	a.refusesOld()
 }
 
 func TestFencedGatewaysAnswerNothing(t *testing.T) {
@@ -176,10 +179,13 @@ func TestBlockedWay(t *testing.T) {
 	w.blocked = true
 	a := w.start("a")
 	w.join("b")
-	w.until("the source names its address", func() bool { return w.peers[w.list.Entries[0].ID].Address != "" })
 	self, _ := findProcess(os.Getpid())
 	b := w.start("b", func(o *Options) { o.Memory.Clients = []Process{self} })
+	w.until("the source names its address", func() bool { return w.peers[w.list.Entries[0].ID].Address != "" })
 	b.probeTime = 200 * time.Millisecond
+	for r := b.route.Load(); r.other == nil; r = b.route.Load() {
+		<-r.ended.Done()
+	}
 	b.refusesNew("on host a does not answer at 127.0.0.1:")
 	a.writes(1)
 	w.has("ab", 1)
@@ -235,13 +241,87 @@ func TestLostHostComesBack(t *testing.T) {
 	a = a.restart()
 	a.connect(guest.Process.Pid)(false)
 	a.refusesOld()
-	a.refusesNew("a client that has used it here before still runs")
-	w.has("", 2)
+	a.connect(os.Getpid()) // a new guest, beside the old one
+	a.reads(1)
+	w.has("a", 3)
+	w.do(func() { w.generation, w.list = 1, hostlist.List{} })
+	a.connect(guest.Process.Pid)
+	a.refusesOld()
 	if err := errors.Join(in.Close(), guest.Wait()); err != nil {
 		t.Fatal(err)
 	}
+	if a.clients.knows(guest.Process.Pid) {
+		t.Error("a process that has ended is remembered")
+	}
+}
+
+// The host is cut off while the volume leaves and comes back.
+func TestLeftBehindUnseen(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	a.connect(os.Getpid())(false)
+	a.stop()
+	w.takeOver("b")
+	w.start("b").stop()
+	w.takeOver("a")
+	a = a.restart()
+	a.connect(os.Getpid())
+	a.refusesOld()
+}
+
+// From a container, no client's process is seen.
+func TestUnknownClientIsLeftBehind(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	a.connect(0)(false)
+	w.takeOver("b")
+	w.start("b").stop()
+	w.release("b")
+	a = a.restart()
+	a.refusesNew("under a client here, which may still run")
+	w.takeOver("a")
 	a.connect(0)
-	a.reads(1)
+	a.writes(1)
+}
+
+func TestTargetThatCannotOpen(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.start("a")
+	w.join("b")
+	b := w.start("b", func(o *Options) { o.Check = func(context.Context) error { return errors.New("no store") } })
+	b.refusesNew("can't be migrated to host b: no store")
+}
+
+// The source does nothing for a target that has no gateway.
+func TestTargetIsGone(t *testing.T) {
+	t.Parallel()
+	w, _, b := migration(t)
+	b.stop()
+	w.do(func() { delete(w.peers, w.list.Entries[1].ID) })
+	w.until("the source is as before", func() bool { return !w.writer.light })
+}
+
+// API servers of two releases answer.
+func TestOlderServer(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.start("b").stop()
+	w.do(func() { w.noLists = true })
+	a := w.start("a")
+	a.connect(os.Getpid())
+	w.do(func() { w.noLists = false })
+	a.wakeUp() // else it asks again after half a minute
+	w.until("it enters its host", func() bool { return w.hosts() == "a" })
+	a.writes(1)
+	var old *fakeVolume
+	w.do(func() { old, w.noLists, w.epoch = w.writer, true, w.epoch+1 })
+	_ = old.Confirm(t.Context()) // it learns of it
+	if err := <-a.ended; !errors.Is(err, ErrFenced) {
+		t.Errorf("when it is fenced: %v", err)
+	}
 }
 
 func TestRelease(t *testing.T) {
@@ -298,11 +378,11 @@ func TestOtherNameOnTheSameSocket(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	a := w.start("a")
-	a.connect(0)
-	a.stop()
-	if b := w.start("b", func(o *Options) { o.Memory = a.clients.recall() }); !b.place.Open {
-		t.Errorf("it is %+v", b.place)
-	}
+	a.connect(os.Getpid())(false)
+	b := a.restartAs("b")
+	b.connect(os.Getpid())
+	b.writes(1)
+	w.has("b", 2)
 }
 
 func TestReconnectSparesTheKernel(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/gravenio/graven/hostlist"
 )
@@ -21,10 +22,12 @@ func (g *Gateway) turn(ctx context.Context) (again bool, err error) {
 	}
 	askers := g.askers.take() // before the state is read: a client may have come with a newer one
 	s, err := g.o.Control.Hosts(ctx, "")
-	if errors.Is(err, ErrNoLists) && g.state == nil {
+	switch {
+	case errors.Is(err, ErrNoLists) && g.state == nil:
 		return false, g.turnWithoutList(ctx)
-	}
-	if err != nil {
+	case errors.Is(err, ErrNoLists) && g.own == nil: // the next gateway does without
+		return false, ended{errors.Join(g.fenced, err)}
+	case err != nil:
 		return false, err
 	}
 	if g.fenced != nil && g.otherHost(s) == "" { // a process on this host has taken this one's place
@@ -32,10 +35,10 @@ func (g *Gateway) turn(ctx context.Context) (again bool, err error) {
 	}
 	g.state, g.fenced = s, nil
 	g.size.Store(s.Size)
-	if again, err = g.take(ctx, g.facts(s, len(askers) > 0).Next(s.List, s.Writer), s, askers); again || err != nil {
-		return again, err
+	if again, err = g.take(ctx, g.facts(s, len(askers) > 0).Next(s.List, s.Writer), s, askers); again {
+		return true, err
 	}
-	return false, g.unlessStarting(g.tendPair(ctx, s))
+	return false, errors.Join(err, g.unlessStarting(g.tendPair(ctx, s)))
 }
 
 // noticeEnd closes a volume that has ended.
@@ -71,29 +74,38 @@ func (g *Gateway) turnWithoutList(ctx context.Context) (err error) {
 		if g.own, err = g.o.Open(ctx, Opening{Takeover: g.o.Takeover}); err != nil {
 			return err
 		}
+		g.clients.change(func(m *Memory) { m.Entry = "" })
 	}
 	g.direct(way{own: g.own, first: true})
 	return nil
 }
 
-// facts notes the host's place, and returns what the gateway knows of itself.
+// facts notes the host's place and its clients that were left behind, and returns what the gateway knows of itself.
 func (g *Gateway) facts(s *State, asked bool) hostlist.Gateway {
-	i, generation, used := s.Index(g.o.Host), s.Generation+1, g.clients.any()
-	m := g.clients.change(func(m *Memory) {
+	i, generation, m := s.Index(g.o.Host), s.Generation+1, g.clients.recall()
+	f := hostlist.Gateway{
+		Host: g.o.Host, Entry: m.Entry, Alone: m.Alone, Starting: g.starting, Open: g.own != nil, Used: g.clients.any(), Asked: asked,
+		Released: g.listedIn == generation, Joined: m.Joined != 0 && m.Joined != generation,
+	}
+	if f.Used && f.LeftBehind(s.List, s.Writer) {
+		g.o.Logger.Info("the volume has left this host: its clients here get errors from now on", "other_host", s.Last)
+		g.clients.leaveBehind()
+		f.Used = false
+	}
+	f.Reads, f.Writes = asked || f.Used && g.reads.Load() > 0, f.Used && g.writes.Load() > 0
+	g.clients.change(func(m *Memory) {
 		if i >= 0 {
-			m.Entry, g.listedIn = s.Entries[i].ID, generation
+			m.Entry, m.Alone, g.listedIn = s.Entries[i].ID, len(s.Entries) == 1, generation
+			m.Clients = slices.DeleteFunc(m.Clients, isUnknownLeft)
 		}
 		switch {
 		case i > 0:
 			m.Joined = generation
-		case i == 0, m.Joined == generation, !used:
+		case i == 0, !f.Joined, !f.Used:
 			m.Joined = 0
 		}
 	})
-	return hostlist.Gateway{
-		Host: g.o.Host, Starting: g.starting, Open: g.own != nil, Used: used, Asked: asked,
-		Reads: asked || g.reads.Load() > 0, Writes: g.writes.Load() > 0, Released: g.listedIn == generation, Joined: m.Joined != 0,
-	}
+	return f
 }
 
 func (g *Gateway) take(ctx context.Context, step hostlist.Step, s *State, askers []chan error) (again bool, err error) {
@@ -106,11 +118,6 @@ func (g *Gateway) take(ctx context.Context, step hostlist.Step, s *State, askers
 	case hostlist.Relay:
 		g.say("this gateway reads through the other host until the guest writes here", s)
 		g.direct(way{host: s.Writer, peer: s.Peers[s.Writer]})
-	case hostlist.Refuse:
-		why := fmt.Sprintf("volume %s has moved to host %s, and a client that has used it here before still runs: stop that client", g.o.Name, g.otherHost(s))
-		g.say("the volume has left this host: its clients here get errors", s)
-		g.direct(way{refusal: why})
-		refuse(askers, elsewhere(why))
 	case hostlist.OpenLog, hostlist.MoveHere:
 		return g.open(ctx, s, step == hostlist.MoveHere)
 	case hostlist.CloseLog:
@@ -170,7 +177,7 @@ func (g *Gateway) open(ctx context.Context, s *State, writes bool) (again bool, 
 		g.warnOf(g.closeLog(false))
 	}
 	i := s.Index(g.o.Host)
-	if r := g.route.Load(); r.refusal != "" || i == 0 {
+	if i == 0 {
 		g.direct(way{})
 	}
 	o := Opening{Entry: s.Entries[i].ID, Writes: writes, Takeover: g.o.Takeover}
@@ -199,15 +206,16 @@ func (g *Gateway) enter(ctx context.Context, s *State, askers []chan error) (aga
 	} else if err := g.own.Confirm(ctx); err != nil {
 		return false, err
 	}
-	used := g.clients.any()
-	err = g.o.Control.Enter(ctx, used || len(askers) > 0, g.clients.recall().Entry)
+	used, m := g.clients.any(), g.clients.recall()
+	if slices.ContainsFunc(m.Clients, isUnknownLeft) {
+		refuse(askers, fmt.Errorf("volume %s has moved to host %s under a client here, which may still run: stop it, then run `graven volume takeover %[1]s`", g.o.Name, s.Last))
+		return false, nil
+	}
+	err = g.o.Control.Enter(ctx, used || len(askers) > 0, m.Entry)
 	if !errors.Is(err, ErrElsewhere) {
 		return err == nil, err
 	}
 	refuse(askers, err)
-	if used || g.own != nil {
-		return false, g.unlessStarting(err)
-	}
-	g.say("this gateway waits until the volume is needed on its host", s)
-	return false, nil
+	g.say("this gateway waits: "+err.Error(), s)
+	return false, nil // the next change of the state may allow it
 }

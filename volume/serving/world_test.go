@@ -1,6 +1,7 @@
 package serving
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,7 +107,7 @@ func (w *world) request(f func() (hostlist.List, error)) error {
 	case w.away:
 		err = errAway
 	case errors.Is(err, hostlist.ErrOtherHost):
-		err = elsewhere(err.Error())
+		err = fmt.Errorf("%w: %w", ErrElsewhere, err)
 	case err == nil:
 		w.list = next
 	}
@@ -305,10 +306,11 @@ func (v *fakeVolume) Close(store bool) error {
 // host is a gateway that runs.
 type host struct {
 	*Gateway
-	w     *world
-	place Place
-	ended chan error // of Run
-	stop  func()
+	w      *world
+	place  Place
+	ended  chan error // of Run
+	stop   func()
+	client context.Context //nolint:containedctx // of the newest client's requests
 }
 
 func (w *world) start(name string, edit ...func(*Options)) *host {
@@ -318,7 +320,10 @@ func (w *world) start(name string, edit ...func(*Options)) *host {
 		w.t.Fatal(err)
 	}
 	c := control{w, name}
-	o := Options{Name: "v1", Host: name, Control: c, Open: c.open, Key: key.Certificate(), Digest: key.Digest(), Remember: func(Memory) {}, Logger: slog.New(slog.DiscardHandler)}
+	o := Options{
+		Name: "v1", Host: name, Control: c, Open: c.open, Check: func(context.Context) error { return nil },
+		Key: key.Certificate(), Digest: key.Digest(), Remember: func(Memory) {}, Logger: slog.New(slog.DiscardHandler),
+	}
 	for _, f := range edit {
 		f(&o)
 	}
@@ -341,12 +346,17 @@ func (w *world) start(name string, edit ...func(*Options)) *host {
 // restart starts the next gateway on the socket.
 func (h *host) restart() *host {
 	h.w.t.Helper()
+	return h.restartAs(h.o.Host)
+}
+
+func (h *host) restartAs(name string) *host {
+	h.w.t.Helper()
 	h.stop()
-	return h.w.start(h.o.Host, func(o *Options) { o.Memory = h.clients.recall() })
+	return h.w.start(name, func(o *Options) { o.Memory = h.clients.recall() })
 }
 
 func (h *host) ctx() context.Context {
-	ctx, cancel := context.WithTimeout(h.w.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(cmp.Or(h.client, h.w.t.Context()), time.Minute)
 	h.w.t.Cleanup(cancel)
 	return ctx
 }
@@ -354,7 +364,9 @@ func (h *host) ctx() context.Context {
 // connect returns what ends the connection.
 func (h *host) connect(pid int) func(byClient bool) {
 	h.w.t.Helper()
-	leave, err := h.Admit(h.ctx(), nbd.Visitor{PID: pid})
+	var refuse context.CancelFunc
+	h.client, refuse = context.WithCancel(h.w.t.Context())
+	leave, err := h.Admit(h.ctx(), nbd.Visitor{PID: pid, Refuse: refuse})
 	if err != nil {
 		h.w.t.Fatalf("connect on %s: %v", h.o.Host, err)
 	}
@@ -364,6 +376,9 @@ func (h *host) connect(pid int) func(byClient bool) {
 // tryRead and tryWrite take the quick way first, as the NBD server does.
 func (h *host) tryRead(ctx context.Context) (byte, error) {
 	p := make([]byte, 512)
+	if ctx.Err() != nil {
+		return 0, ctx.Err()
+	}
 	if h.ReadNow(ctx, p, 0) {
 		return p[0], nil
 	}
@@ -372,6 +387,9 @@ func (h *host) tryRead(ctx context.Context) (byte, error) {
 }
 
 func (h *host) tryWrite(b byte) error {
+	if err := h.ctx().Err(); err != nil {
+		return err
+	}
 	if t := h.Start(h.ctx(), []byte{b}, 0); t != nil && t.Wait() == nil {
 		return nil
 	}

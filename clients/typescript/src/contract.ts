@@ -2593,7 +2593,7 @@ export interface components {
             pin?: boolean;
             /** @description With `enter`, says that a client waits on this host. Only then an entry that is not pinned is replaced. */
             wanted?: boolean;
-            /** @description With `enter`, the entry of the gateway's predecessor on the same socket, whose host may have had another name. */
+            /** @description With `enter`, the entry of the gateway's predecessor on the same socket. If that is listed, it gets the new name of its host. */
             replaces?: components["schemas"]["UUID"];
         };
         AnnounceGatewayRequest: {
