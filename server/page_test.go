@@ -144,6 +144,10 @@ func TestPage(t *testing.T) {
 	if a := c.do(http.MethodPost, "/v1/volumes/disk/snapshot-tasks", strings.TrimSuffix(writerRef(o), "}")+list); a.status != http.StatusOK {
 		t.Fatalf("report a snapshot: %d %s", a.status, a.body)
 	}
+	if a := c.do(http.MethodPost, "/v1/volumes/disk/hosts", `{"action":"takeover","entry_id":"`+storeID+`","host":"<b>far</b>"}`); a.status != http.StatusOK {
+		t.Fatalf("take the volume over: %d %s", a.status, a.body)
+	}
+	look(ctx, t, "host", shows(`[data-volume=disk]`, "on <b>far</b>"))
 	look(ctx, t, "snapshot", shows(`[data-volume=disk]`, "1 snapshot"))
 	if a := c.do(http.MethodPost, "/v1/volumes", cloneBody("copy", "disk")); a.status != http.StatusCreated {
 		t.Fatalf("clone it: %d %s", a.status, a.body)

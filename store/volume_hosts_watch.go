@@ -56,8 +56,8 @@ func (h *hostEntries) public() *VolumeHosts {
 //
 // Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
 func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-chan struct{}) (*VolumeHosts, error) {
-	var changed <-chan struct{}
 	for {
+		changed := s.view.lookAtSnapshots(idOrName, func(_ *tables, row *volumeRow) bool { return row == nil }) // before the read, so that no change is missed
 		call, cancel := s.call(ctx)
 		h, err := s.readHosts(call, idOrName)
 		cancel()
@@ -65,17 +65,18 @@ func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-
 			return nil, err
 		}
 		now := h.public()
-		if idOrName = h.id; now.Version != known {
+		switch {
+		case now.Version != known, changed == nil && idOrName == h.id: // or the view lacks the volume yet: the client asks again
+			return now, nil
+		case changed == nil:
+			idOrName = h.id
+			continue
+		}
+		select {
+		case <-changed:
+		case <-wait:
 			return now, nil
 		}
-		if changed != nil { // else it was asked for too late, and a change may have been missed
-			select {
-			case <-changed:
-			case <-wait:
-				return now, nil
-			}
-		}
-		changed = s.view.lookAtSnapshots(h.id, func(*tables, *volumeRow) bool { return false })
 	}
 }
 
