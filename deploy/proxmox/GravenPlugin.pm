@@ -1,0 +1,761 @@
+# Graven's volumes as a storage of Proxmox VE: see docs/proxmox.md.
+#
+# Each disk is a volume, and the unit graven-volume@VOLUME serves it on the node that uses it. Proxmox runs this file with taint
+# checks, so what a command has printed passes a pattern before it is returned or reaches another command.
+package PVE::Storage::Custom::GravenPlugin;
+
+use strict;
+use warnings;
+
+use Fcntl qw(:flock);
+use List::Util qw(any max min sum0);
+use POSIX ();
+use Time::HiRes ();
+use Time::Local qw(timegm);
+
+use PVE::Cluster;
+use PVE::INotify;
+use PVE::Tools;
+
+use base qw(PVE::Storage::Plugin);
+
+use constant {
+    NEWEST_API => 15,
+    BLOCK => 4096,
+    MIB => 1024 * 1024,
+    SMALLEST_LOG_MIB => 64,
+    COPIES => 2,    # of a volume on the daemons' disks
+    # Proxmox allows no dot in a snapshot's name, so these can't be a user's.
+    TEMPLATE_SNAPSHOT => 'proxmox.template',
+    EXPORT_SNAPSHOT => 'proxmox.export',
+    # Seconds.
+    RECONNECT_TIME => 86400,
+    STATUS_TIME => 5,    # pvestatd asks one storage after the other
+    COMMAND_TIME => 120,
+    BOOT_TIME => 120,    # for a control plane that starts at the same time as a VM
+    LEAVE_TIME => 3,     # for a QEMU that was just told to close a disk
+};
+
+# Tests change these.
+our $ROOT = '';
+our $PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
+
+# The list of a thousand volumes takes JSON::PP seconds. Proxmox has JSON::XS.
+my $JSON = (eval { require JSON::XS; 'JSON::XS' } // do { require JSON::PP; 'JSON::PP' })->new;
+
+push @PVE::Storage::Plugin::SHARED_STORAGE, 'graven';
+
+# Names
+
+# volume_name returns the volume for the name of a disk. Volume names have no capitals, so a bit mask after a dot says which letters are.
+sub volume_name {
+    my ($scfg, $name) = @_;
+    my $capitals = join '', map { /[A-Z]/ ? 1 : 0 } ($name =~ s/^[a-z]+//r) =~ /[A-Za-z]/g;
+    my $mask = unpack('h*', pack('b*', $capitals)) =~ s/0+\z//r;
+    my $volume = join '.', grep { length } $scfg->{graven_prefix}, lc $name, $mask;
+    return $1 if $volume =~ /\A([a-z0-9][a-z0-9._-]{0,62})\z/;
+    die "disk $name would be volume $volume, but a volume's name has up to 63 of a-z 0-9 . _ -: choose a shorter name\n";
+}
+
+# disk_name is the inverse of volume_name, and returns undef for a volume that is no disk of this storage.
+sub disk_name {
+    my ($scfg, $volume) = @_;
+    my $prefix = length $scfg->{graven_prefix} ? "$scfg->{graven_prefix}." : '';
+    my ($kind, $rest, $mask) = $volume =~ /\A\Q$prefix\E(vm|base)(-[0-9]+-[a-z0-9_-]+)(?:\.([0-9a-f]+))?\z/ or return undef;
+    my @capital = split //, unpack('b*', pack('h*', $mask // ''));
+    my $name = $kind . $rest =~ s/([a-z])/shift(@capital) ? uc $1 : $1/ger;
+    return volume_name($scfg, $name) eq $volume ? $name : undef;
+}
+
+sub parse_volname {
+    my ($class, $volname) = @_;
+    my ($base, $base_vmid, $name, $kind, $vmid) = $volname =~ m{\A(?:(base-(\d+)-[\w-]+)/)?((vm|base)-(\d+)-[\w-]+)\z}a
+        or die "'$volname' is no name of a Graven disk: write vm-VMID-NAME, with letters, digits, - and _\n";
+    return ('images', $name, $vmid, $base, $base_vmid, $kind eq 'base', 'raw');
+}
+
+sub disk {
+    my ($scfg, $volname) = @_;
+    my (undef, $name, $vmid, $base, undef, $is_template) = __PACKAGE__->parse_volname($volname);
+    return { name => $name, vmid => $vmid, base => $base, is_template => $is_template, volume => volume_name($scfg, $name) };
+}
+
+sub volname { return join '/', grep { defined } @_ }
+
+sub snapshot_of {
+    my ($disk, $snap) = @_;
+    return "$disk->{volume}\@$1" if $snap =~ /\A([A-Za-z0-9][A-Za-z0-9._:+-]{0,62})\z/;
+    die "'$snap' can't be a snapshot's name: it has 1 to 63 of A-Z a-z 0-9 . _ : + - and begins with a letter or a digit\n";
+}
+
+# A template is used through its snapshot, which nothing can write to.
+sub snapshot_in_use {
+    my ($disk, $snap) = @_;
+    return length $snap ? $snap : $disk->{is_template} ? TEMPLATE_SNAPSHOT : undef;
+}
+
+sub export_of {
+    my ($disk, $snap) = @_;
+    $snap = snapshot_in_use($disk, $snap);
+    return defined $snap ? snapshot_of($disk, $snap) : $disk->{volume};
+}
+
+sub socket_of {
+    my ($volume) = @_;
+    my $socket = "$ROOT/run/graven-$volume/$volume.sock";
+    return length $socket <= 107 ? $socket : "$ROOT/run/graven-$volume/volume.sock";
+}
+
+sub number {
+    my ($text) = @_;
+    return $1 + 0 if ($text // 0) =~ /\A([0-9]+)\z/;
+    die "'$text' is not a whole number\n";
+}
+
+sub whole_blocks { return number(POSIX::ceil($_[0] / BLOCK)) * BLOCK }
+
+# Commands
+
+sub read_file {
+    my ($path) = @_;
+    open my $file, '<', $path or return $!{ENOENT} || $!{ESRCH} ? '' : die "read $path: $!\n";
+    local $/;
+    return <$file> // '';
+}
+
+# settings returns the variables that systemd gives to a volume's gateway, or those for all gateways.
+sub settings {
+    my ($volume) = @_;
+    my $text = join "\n", map { read_file("$ROOT/etc/graven/$_.env") =~ s/\A\xEF\xBB\xBF//r } 'volume', $volume ? "volume-$volume" : ();
+    $text =~ s/\\\r?\n//g;
+    my %variables;
+    while ($text =~ /^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t\r]*$/mga) {
+        my ($name, $value) = ($1, $2);
+        $variables{$name} = $value =~ /\A(["'])(.*)\1\z/ ? $2 : $value;
+    }
+    return \%variables;
+}
+
+sub this_host {
+    my ($volume) = @_;
+    return settings($volume)->{GRAVEN_HOSTNAME} || (POSIX::uname())[1];
+}
+
+# run returns a program's exit status, its output, and the last line of its errors.
+sub run {
+    my ($command, $environment, %options) = @_;
+    my ($output, $error) = ('', '');
+    local %ENV = (%$environment, PATH => $PATH);
+    my $status = PVE::Tools::run_command(
+        [map { /\A(.*)\z/s } @$command],    # Perl taints even a constant that a tainted value has chosen; no shell reads these
+        noerr => 1,
+        timeout => COMMAND_TIME,
+        outfunc => sub { $output .= "$_[0]\n" },
+        errfunc => sub { $error = $_[0] if length $_[0] },
+        %options,
+    );
+    return ($status, $output, $error);
+}
+
+# try_graven returns the result of a command, or undef and its problem. It runs as the gateways' user, for it may write to their store.
+sub try_graven {
+    my ($volume, $arguments, %options) = @_;
+    my @user = delete $options{as_root} ? () : qw(setpriv --reuid graven --regid graven --init-groups --);
+    my $environment = { HOME => '/var/lib/graven', %{ settings($volume) } };
+    my ($status, $output, $error) = eval { run([@user, qw(graven --output json), @$arguments], $environment, %options) };
+    if (!defined $status) {
+        die $@ if $@ !~ /got timeout/;
+        return (undef, { kind => 'unavailable', text => "graven @$arguments: no answer in time\n" });
+    }
+    return length $output ? $JSON->decode($output) : {} if $status == 0;
+
+    my $problem = eval { $JSON->decode($error) };
+    $problem = { detail => $error || "graven @$arguments has failed" } if ref $problem ne 'HASH';
+    my $kind = ($problem->{type} // '') =~ /^urn:graven:problem:(.+)/ ? $1 : '';
+    $kind = 'unavailable' if !$kind && ($problem->{detail} // '') =~ /API .* does not answer/;
+    my $hint = $kind eq 'unavailable' ? 'check the servers, and GRAVEN_API in /etc/graven/volume.env' : $problem->{hint};
+    return (undef, { kind => $kind, text => join('; ', grep { length } $problem->{detail} // $problem->{title}, $hint) . "\n" });
+}
+
+sub graven {
+    my ($result, $problem) = try_graven(@_);
+    return $result // die $problem->{text};
+}
+
+# find_volume returns undef if there is no such volume.
+sub find_volume {
+    my ($volume, %options) = @_;
+    my ($record, $problem) = try_graven($volume, ['volume', 'show', $volume], %options);
+    die $problem->{text} if $problem && $problem->{kind} ne 'not-found';
+    return $record;
+}
+
+sub find_snapshot {
+    my ($disk, $snap) = @_;
+    my ($found) = grep { $_->{name} eq $snap } @{ graven($disk->{volume}, ['volume', 'snapshot', 'ls', $disk->{volume}])->{items} };
+    return $found;
+}
+
+sub take_snapshot {
+    my ($disk, $snap) = @_;
+    return graven($disk->{volume}, ['volume', 'snapshot', 'create', snapshot_of($disk, $snap)]);
+}
+
+sub remove_snapshot {
+    my ($disk, $snap) = @_;
+    graven($disk->{volume}, ['volume', 'snapshot', 'rm', snapshot_of($disk, $snap)]) if find_snapshot($disk, $snap);
+    return;
+}
+
+sub systemctl {
+    my ($volume, @verb) = @_;
+    my ($status, undef, $error) = run(['systemctl', @verb, "graven-volume\@$volume.service"], {});
+    die "systemctl @verb graven-volume\@$volume: $error; `journalctl -u graven-volume\@$volume` says why\n" if $status;
+    return;
+}
+
+# While a node shuts down, systemd would stop the gateway only after Proxmox's service, which waits here.
+sub stop_gateway {
+    my ($volume, @flags) = @_;
+    return systemctl($volume, 'stop', '--job-mode=ignore-dependencies', @flags);
+}
+
+sub gateway_runs {
+    my ($volume) = @_;
+    my ($status) = run(['systemctl', 'is-active', "graven-volume\@$volume.service"], {});
+    return $status == 0;
+}
+
+# What this node remembers: a file for each volume whose unit it has started. The file says "leaving" while a deactivation is incomplete.
+
+sub state_folder { return "$ROOT/run/graven.proxmox" }    # with a hyphen, it could be a unit's folder
+sub state_file { return state_folder() . "/$_[0].state" }
+
+sub remember {
+    my ($volume, $state) = @_;
+    open my $file, '>', state_file($volume) or die 'write ' . state_file($volume) . ": $!\n";
+    print $file $state;
+    close $file or die 'write ' . state_file($volume) . ": $!\n";
+    return;
+}
+
+sub remembered_volumes {
+    opendir my $folder, state_folder() or return;
+    return map { /\A([a-z0-9._-]+)\.state\z/ } readdir $folder;
+}
+
+# lock_volume keeps this node's other processes from the volume's unit and entry, until its result is dropped.
+sub lock_volume {
+    my ($volume, $flags) = @_;
+    mkdir state_folder(), 0700;
+    my $path = state_folder() . "/$volume.lock";
+    open my $lock, '>>', $path or die "open $path: $!\n";
+    until (flock $lock, LOCK_EX | ($flags // 0)) {
+        return undef if $!{EWOULDBLOCK};
+        die "lock $path: $!\n" if !$!{EINTR};
+    }
+    return $lock;
+}
+
+# Who uses a volume
+
+sub has_client {
+    my ($volume) = @_;
+    my $socket = socket_of($volume);
+    return scalar read_file('/proc/net/unix') =~ /^(?:\S+ ){5}03 +\d+ \Q$socket\E$/m;    # 03: connected
+}
+
+# An idle QEMU has no connection after a restart of the gateway, so its command line counts, too.
+sub in_use {
+    my ($volume) = @_;
+    return 1 if has_client($volume);
+    my ($vmid) = $volume =~ /(?:\A|\.)(?:vm|base)-([0-9]+)-/;
+    my ($pid) = read_file("$ROOT/run/qemu-server/$vmid.pid") =~ /\A([0-9]+)/ or return 0;
+    return index(read_file("/proc/$pid/cmdline"), socket_of($volume)) >= 0;
+}
+
+# ends waits a moment for a condition to end, and reports whether it has.
+sub ends {
+    my ($condition, $volume) = @_;
+    for (1 .. LEAVE_TIME * 20) {
+        return 1 if !$condition->($volume);
+        Time::HiRes::sleep(0.05);
+    }
+    return 0;
+}
+
+# Proxmox has given a VM to the node that has its configuration. A node without quorum may see an outdated one.
+sub vm_is_here {
+    my ($vmid) = @_;
+    PVE::Cluster::cfs_update();
+    my $vm = PVE::Cluster::get_vmlist()->{ids}->{$vmid};
+    return $vm && $vm->{node} eq PVE::INotify::nodename() && PVE::Cluster::check_cfs_quorum(1);
+}
+
+# qemu-server sets the variable while it starts the target of a live migration. The VM's lock would not tell the target from other nodes.
+sub vm_is_arriving { return length $ENV{PVE_MIGRATED_FROM} }
+
+# list_host puts this node into the volume's list of hosts.
+sub list_host {
+    my ($disk) = @_;
+    my $volume = $disk->{volume};
+    if (vm_is_arriving()) {
+        my (undef, $problem) = try_graven($volume, ['volume', 'join', $volume]);
+        return if !$problem;
+        die $problem->{text} if $problem->{kind} ne 'not-served';    # such as a disk that the migration copies to this storage
+    }
+    graven($volume, ['volume', 'takeover', $volume, !vm_is_arriving() && vm_is_here($disk->{vmid}) ? () : '--if-free']);
+    return;
+}
+
+# release_host may fail: the entry stops no start of the VM, and tidy tries again.
+sub release_host {
+    my ($volume, %options) = @_;
+    remember($volume, 'leaving');
+    my (undef, $problem) = try_graven($volume, ['volume', 'release', $volume], %options);
+    return warn "volume $volume is released later: $problem->{text}" if $problem && $problem->{kind} ne 'not-found';
+    unlink state_file($volume);
+    return;
+}
+
+sub serve {
+    my ($disk) = @_;
+    my $volume = $disk->{volume};
+    my $lock = lock_volume($volume);
+    my $runs = gateway_runs($volume);
+    return remember($volume, 'active') if $runs && in_use($volume);
+
+    my ($record, $problem);
+    for (my $begun = time;; sleep 1) {
+        ($record, $problem) = try_graven($volume, ['volume', 'show', $volume]);
+        last if !$problem;
+        die $problem->{text} if $problem->{kind} ne 'unavailable' || time - $begun > BOOT_TIME;
+        next if !$runs;
+        warn "volume $volume is served here, and is used without the control plane: $problem->{text}";
+        return remember($volume, 'active');
+    }
+    my @hosts = @{ $record->{hosts} // [] };
+    my $is_here = @hosts == 1 && $hosts[0]->{pinned} && $hosts[0]->{host} eq this_host($volume);
+    list_host($disk) if !$is_here;
+    remember($volume, 'active');
+    # A gateway that was left over says nothing when it has seen the new list. A new one does.
+    systemctl($volume, $is_here ? 'start' : 'restart');
+    return;
+}
+
+sub leave {
+    my ($volume) = @_;
+    return if !-e state_file($volume);
+    my $lock = lock_volume($volume);
+    remember($volume, 'leaving');
+    return if !ends(\&in_use, $volume);    # tidy goes on when the client has gone
+    stop_gateway($volume);
+    release_host($volume);
+    return;
+}
+
+# without_gateway runs code while no gateway serves the volume, and none can begin to. The code returns the volume's name from then on.
+sub without_gateway {
+    my ($disk, $code) = @_;
+    my $volume = $disk->{volume};
+    my $lock = lock_volume($volume);
+    die "disk $disk->{name} is in use on this node: stop its VM, or detach it\n" if !ends(\&has_client, $volume);
+    stop_gateway($volume);
+    list_host($disk);
+    remember($volume, 'leaving');
+    my $name = eval {
+        # Proxmox leaves disks active on nodes that their VM has left. Only a gateway can fence the one there.
+        if (graven($volume, ['volume', 'show', $volume])->{state} eq 'served') {
+            systemctl($volume, 'start');
+            stop_gateway($volume);
+        }
+        $code->();
+    };
+    my $error = $@;
+    unlink state_file($volume);
+    $name = $volume if $error;
+    release_host($name) if defined $name;
+    die $error if $error;
+    return;
+}
+
+sub is_elsewhere {
+    my ($volume, $record) = @_;
+    return 1 if !$record;
+    my ($host, @hosts) = (this_host($volume), @{ $record->{hosts} // [] });
+    return @hosts && !any { $_->{host} eq $host } @hosts;
+}
+
+# tidy completes deactivations, and stops the gateways of volumes that another node has taken or deleted.
+sub tidy {
+    my ($records) = @_;
+    my %record = map { $_->{name} => $_ } @$records;
+    for my $volume (remembered_volumes()) {
+        my $lock = lock_volume($volume, LOCK_NB) or next;
+        if (read_file(state_file($volume)) eq 'leaving') {
+            next if in_use($volume);
+        } else {
+            # The list is older than the lock.
+            next if !is_elsewhere($volume, $record{$volume}) || !is_elsewhere($volume, find_volume($volume, timeout => STATUS_TIME));
+        }
+        stop_gateway($volume, '--no-block');
+        release_host($volume, timeout => STATUS_TIME);
+    }
+    return;
+}
+
+# The storage
+
+sub api { return min(PVE::Storage::APIVER(), NEWEST_API) }
+sub type { return 'graven' }
+
+sub plugindata {
+    return { content => [{ images => 1 }, { images => 1 }], format => [{ raw => 1 }, 'raw'], 'sensitive-properties' => {} };
+}
+
+sub properties {
+    return {
+        graven_prefix => {
+            description => 'Begin the names of the volumes with this and a dot, to share a Graven cluster with other storages.',
+            type => 'string',
+            pattern => '[a-z0-9]{1,8}',
+        },
+        graven_store => {
+            description => "Store of new disks: cluster://, an S3 URL or a shared folder. Default: that of Graven's servers.",
+            type => 'string',
+        },
+        graven_replicas => {
+            description => "Number of replicas of a new disk's log.",
+            type => 'integer',
+            minimum => 1,
+            maximum => 7,
+            default => 3,
+        },
+        graven_log_size => {
+            description => "Capacity of a new disk's log, in MiB.",
+            type => 'integer',
+            minimum => SMALLEST_LOG_MIB,
+            default => 256,
+        },
+    };
+}
+
+sub options {
+    return {
+        graven_prefix => { optional => 1, fixed => 1 },
+        map { $_ => { optional => 1 } } qw(graven_store graven_replicas graven_log_size nodes disable content bwlimit),
+    };
+}
+
+sub on_add_hook {
+    my ($class, $storeid, $scfg) = @_;
+    my $storages = PVE::Storage::config()->{ids};
+    for my $id (grep { $_ ne $storeid && $storages->{$_}->{type} eq 'graven' } sort keys %$storages) {
+        next if ($storages->{$id}->{graven_prefix} // '') ne ($scfg->{graven_prefix} // '');
+        die "storage $storeid would have the same disks as storage $id: give it another --graven_prefix\n";
+    }
+    graven(undef, ['status']);
+    return;
+}
+
+# These two ask nothing of the control plane: Proxmox calls them before each activation of a disk.
+sub activate_storage { return 1 }
+sub deactivate_storage { return 1 }
+
+sub get_identity { return graven(undef, ['status'])->{cluster_id} =~ /\A([0-9a-f-]+)\z/ ? $1 : die "the cluster has no ID\n" }
+
+sub status {
+    my ($class, $storeid, $scfg) = @_;
+    my $volumes = graven(undef, ['volume', 'ls'], timeout => STATUS_TIME);
+    eval { tidy($volumes->{items}); 1 } or warn $@;
+    # The size of a bucket or a shared folder is not known here.
+    return (0, 0, 0, 1) if ($scfg->{graven_store} // $volumes->{default_store} // 'cluster://') !~ /\Acluster:/;
+
+    my $daemons = graven(undef, ['daemon', 'ls'], timeout => STATUS_TIME)->{items};
+    my @disks = map { $_->{store} // () } grep { $_->{state} ne 'down' } @$daemons;
+    my $total = int(sum0(map { number($_->{size_bytes}) } @disks) / COPIES);
+    my $free = int(sum0(map { number($_->{free_bytes}) } @disks) / COPIES);
+    return ($total, $free, $total - $free, 1);
+}
+
+# Disks
+
+# image describes a volume as Proxmox does, or returns nothing if it is no disk of this storage.
+sub image {
+    my ($scfg, $storeid, $record) = @_;
+    my $name = disk_name($scfg, $record->{name}) // return;
+    my $from = $record->{cloned_from};
+    my $base = $from && $from->{snapshot} eq TEMPLATE_SNAPSHOT ? disk_name($scfg, $from->{volume}) : undef;
+    my ($year, $month, $day, $hour, $minute, $second) = $record->{created_at} =~ /([0-9]+)/g;
+    return {
+        volid => "$storeid:" . volname($base, $name),
+        vmid => disk($scfg, $name)->{vmid},
+        format => 'raw',
+        size => number($record->{size_bytes}),
+        used => number($record->{report}->{used_bytes}),
+        parent => $base,
+        ctime => timegm($second, $minute, $hour, $day, $month - 1, $year),
+    };
+}
+
+sub list_images {
+    my ($class, $storeid, $scfg, $vmid, $vollist) = @_;
+    my @images = map { image($scfg, $storeid, $_) } @{ graven(undef, ['volume', 'ls'])->{items} };
+    my %wanted = map { $_ => 1 } @{ $vollist // [] };
+    return [grep { $vollist ? $wanted{ $_->{volid} } : !defined $vmid || $_->{vmid} eq $vmid } @images];
+}
+
+sub volume_size_info {
+    my ($class, $scfg, $storeid, $volname, $timeout) = @_;
+    my $volume = disk($scfg, $volname)->{volume};
+    my $image = image($scfg, $storeid, graven($volume, ['volume', 'show', $volume], $timeout ? (timeout => $timeout) : ()));
+    return wantarray ? @$image{qw(size format used parent ctime)} : $image->{size};
+}
+
+# log_flags says which log a new disk gets. A log takes its whole capacity in the pools, so small disks and saved RAM get the smallest.
+sub log_flags {
+    my ($scfg, $disk, $bytes) = @_;
+    my $mib = number($scfg->{graven_log_size} // 256);
+    $mib = SMALLEST_LOG_MIB if $bytes <= SMALLEST_LOG_MIB * MIB || $disk->{name} =~ /\Avm-[0-9]+-state-/;
+    return ("--capacity=${mib}MiB", '--replicas=' . number($scfg->{graven_replicas} // 3));
+}
+
+sub create_volume {
+    my ($scfg, $disk, $bytes) = @_;
+    my @store = map { "--store=$_" } ($scfg->{graven_store} // '') =~ /\A(.+)\z/;
+    my $size = max(whole_blocks($bytes), BLOCK);
+    graven($disk->{volume}, ['volume', 'create', $disk->{volume}, "--size=$size", log_flags($scfg, $disk, $size), @store]);
+    return;
+}
+
+sub alloc_image {
+    my ($class, $storeid, $scfg, $vmid, $format, $name, $kib) = @_;
+    die "a Graven disk has the format raw, not $format\n" if $format ne 'raw';
+    die "a disk of VM $vmid can't be named '$name': begin its name with vm-$vmid-\n" if length $name && $name !~ /\Avm-\Q$vmid\E-/;
+    my $disk = disk($scfg, $name || $class->find_free_diskname($storeid, $scfg, $vmid));
+    create_volume($scfg, $disk, $kib * 1024);
+    return $disk->{name};
+}
+
+sub free_image {
+    my ($class, $storeid, $scfg, $volname) = @_;
+    my $disk = disk($scfg, $volname);
+    return undef if !find_volume($disk->{volume});
+    without_gateway($disk, sub {
+        graven($disk->{volume}, ['volume', 'rm', $disk->{volume}, '--snapshots', '--yes']);
+        return undef;
+    });
+    return undef;
+}
+
+sub rename_to {
+    my ($disk, $new) = @_;
+    graven($disk->{volume}, ['volume', 'rename', $disk->{volume}, $new->{volume}]);
+    return $new->{volume};
+}
+
+sub rename_volume {
+    my ($class, $scfg, $storeid, $volname, $vmid, $name) = @_;
+    my $disk = disk($scfg, $volname);
+    my $new = disk($scfg, $name || $class->find_free_diskname($storeid, $scfg, $vmid));
+    die "the disk of a template can't be renamed, nor a disk to a template's name\n" if $disk->{is_template} || $new->{is_template};
+    without_gateway($disk, sub { rename_to($disk, $new) });
+    return "$storeid:" . volname($disk->{base}, $new->{name});
+}
+
+sub create_base {
+    my ($class, $storeid, $scfg, $volname) = @_;
+    my $disk = disk($scfg, $volname);
+    die "$volname is the disk of a template already\n" if $disk->{is_template};
+    my $template = disk($scfg, $disk->{name} =~ s/\Avm-/base-/r);
+    without_gateway($disk, sub {
+        remove_snapshot($disk, TEMPLATE_SNAPSHOT);    # of an attempt that has failed
+        take_snapshot($disk, TEMPLATE_SNAPSHOT);
+        return rename_to($disk, $template);
+    });
+    return volname($disk->{base}, $template->{name});
+}
+
+sub clone_image {
+    my ($class, $scfg, $storeid, $volname, $vmid, $snap) = @_;
+    my $source = disk($scfg, $volname);
+    die "a linked clone of $volname needs a template or a snapshot\n" if !defined snapshot_in_use($source, $snap);
+    my $clone = disk($scfg, $class->find_free_diskname($storeid, $scfg, $vmid));
+    my @log = log_flags($scfg, $clone, scalar $class->volume_size_info($scfg, $storeid, $volname));
+    graven($clone->{volume}, ['volume', 'create', $clone->{volume}, '--from=' . export_of($source, $snap), @log]);
+    return volname(length $snap ? undef : $source->{name}, $clone->{name});
+}
+
+sub volume_resize {
+    my ($class, $scfg, $storeid, $volname, $bytes, $running, $snap) = @_;
+    my $disk = disk($scfg, $volname);
+    die "a snapshot or a template keeps its size: resize a clone of $volname\n" if defined snapshot_in_use($disk, $snap);
+    # QEMU refuses Proxmox's block_resize until it has connected again. Only root may use its monitor.
+    my @guest = $running ? "--qmp=$ROOT/run/qemu-server/$disk->{vmid}.qmp" : ();
+    graven($disk->{volume}, ['volume', 'resize', $disk->{volume}, whole_blocks($bytes), @guest], as_root => $running);
+    return 1;
+}
+
+my %FEATURES = (
+    snapshot => { current => 1, snap => 1 },
+    clone => { base => 1, snap => 1 },
+    template => { current => 1 },
+    copy => { base => 1, current => 1, snap => 1 },
+    sparseinit => { base => 1, current => 1 },
+    rename => { current => 1 },
+);
+
+sub volume_has_feature {
+    my ($class, $scfg, $feature, $storeid, $volname, $snap) = @_;
+    my $kind = length $snap ? 'snap' : disk($scfg, $volname)->{is_template} ? 'base' : 'current';
+    return ($FEATURES{$feature} // {})->{$kind};
+}
+
+# Using a disk
+
+sub activate_volume {
+    my ($class, $storeid, $scfg, $volname) = @_;
+    serve(disk($scfg, $volname));
+    return 1;
+}
+
+sub deactivate_volume {
+    my ($class, $storeid, $scfg, $volname, $snap) = @_;
+    my $volume = disk($scfg, $volname)->{volume};
+    leave($volume) if !(length $snap && in_use($volume));    # one gateway serves a disk and its snapshots
+    return 1;
+}
+
+# Proxmox gives the path to qemu-img, and for machine versions before 10 to QEMU, as -drive file=PATH. There the comma begins another option,
+# without which a guest gets I/O errors while its gateway restarts. All others ignore it as the URI's fragment.
+sub path {
+    my ($class, $scfg, $volname, $storeid, $snap) = @_;
+    my $disk = disk($scfg, $volname);
+    my $path = 'nbd+unix:///' . export_of($disk, $snap) . '?socket=' . socket_of($disk->{volume}) . '#,file.reconnect-delay=' . RECONNECT_TIME;
+    return wantarray ? ($path, $disk->{vmid}, 'images') : $path;
+}
+
+sub qemu_blockdev_options {
+    my ($class, $scfg, $storeid, $volname, $machine_version, $options) = @_;
+    my $disk = disk($scfg, $volname);
+    return {
+        driver => 'nbd',
+        server => { type => 'unix', path => socket_of($disk->{volume}) },
+        export => export_of($disk, $options->{'snapshot-name'}),
+        'reconnect-delay' => 0 + RECONNECT_TIME,    # a number in JSON
+    };
+}
+
+sub map_volume {
+    my ($class, $storeid, $scfg, $volname) = @_;
+    die "$storeid:$volname is no block device, which TPM state and containers need: move it to another storage\n";
+}
+
+# Snapshots
+
+sub volume_snapshot_needs_fsfreeze { return 1 }
+
+sub volume_snapshot {
+    my ($class, $scfg, $storeid, $volname, $snap) = @_;
+    take_snapshot(disk($scfg, $volname), $snap);
+    return undef;
+}
+
+sub volume_snapshot_delete {
+    my ($class, $scfg, $storeid, $volname, $snap) = @_;
+    remove_snapshot(disk($scfg, $volname), $snap);
+    return undef;
+}
+
+# Proxmox asks before it stops the VM.
+sub volume_rollback_is_possible {
+    my ($class, $scfg, $storeid, $volname, $snap) = @_;
+    return find_snapshot(disk($scfg, $volname), $snap) ? 1 : die "disk $volname has no snapshot $snap\n";
+}
+
+sub volume_snapshot_rollback {
+    my ($class, $scfg, $storeid, $volname, $snap) = @_;
+    my $disk = disk($scfg, $volname);
+    without_gateway($disk, sub {
+        graven($disk->{volume}, ['volume', 'snapshot', 'rollback', snapshot_of($disk, $snap), '--yes']);
+        return $disk->{volume};
+    });
+    return undef;
+}
+
+# Streams: raw+size is the size as 8 bytes, little endian, and then the disk.
+
+sub volume_import_formats {
+    my ($class, $scfg, $storeid, $volname, $snap, $base_snap, $with_snapshots) = @_;
+    return $with_snapshots || defined $base_snap ? () : 'raw+size';
+}
+
+sub volume_export_formats { return volume_import_formats(@_) }
+
+sub check_stream {
+    my ($format, $base_snap, $with_snapshots) = @_;
+    die "a Graven disk is streamed as raw+size, not as $format\n" if $format ne 'raw+size';
+    die "a Graven disk is streamed whole, and without its snapshots\n" if $with_snapshots || defined $base_snap;
+    return;
+}
+
+sub volume_export {
+    my ($class, $scfg, $storeid, $stream, $volname, $format, $snap, $base_snap, $with_snapshots) = @_;
+    check_stream($format, $base_snap, $with_snapshots);
+    my $disk = disk($scfg, $volname);
+    my $volume = $disk->{volume};
+    my $was_active = read_file(state_file($volume)) eq 'active';
+    $snap = snapshot_in_use($disk, $snap) // EXPORT_SNAPSHOT;
+    serve($disk);
+    eval {
+        if ($snap eq EXPORT_SNAPSHOT) {
+            remove_snapshot($disk, $snap);    # of an export that was killed
+            take_snapshot($disk, $snap);
+        }
+        my $found = find_snapshot($disk, $snap) or die "disk $volname has no snapshot $snap\n";
+        syswrite($stream, pack('Q<', $found->{size_bytes})) or die "export $volname: $!\n";
+        my @command = ('volume', 'export', snapshot_of($disk, $snap), '--format=raw', '--socket=' . socket_of($volume));
+        graven($volume, \@command, output => '>&' . fileno $stream, timeout => 0);
+    };
+    my $error = $@;
+    eval {
+        remove_snapshot($disk, $snap) if $snap eq EXPORT_SNAPSHOT;
+        leave($volume) if !$was_active;
+        1;
+    } or warn $@;
+    die $error if $error;
+    return;
+}
+
+sub read_size {
+    my ($stream) = @_;
+    my $header = '';
+    while (length $header < 8) {
+        sysread($stream, $header, 8 - length $header, length $header) or die "the stream has ended before its size\n";
+    }
+    return number(unpack 'Q<', $header);
+}
+
+sub volume_import {
+    my ($class, $scfg, $storeid, $stream, $volname, $format, $snap, $base_snap, $with_snapshots, $may_rename) = @_;
+    check_stream($format, $base_snap, $with_snapshots);
+    my $disk = disk($scfg, $volname);
+    if (find_volume($disk->{volume})) {
+        die "disk $disk->{name} exists already\n" if !$may_rename;
+        my $free = $class->find_free_diskname($storeid, $scfg, $disk->{vmid});
+        $disk = disk($scfg, $disk->{is_template} ? $free =~ s/\Avm-/base-/r : $free);
+    }
+    create_volume($scfg, $disk, read_size($stream));
+    eval {
+        # The format is named, for a guest may have written the header of another to its disk.
+        graven($disk->{volume}, ['volume', 'import', $disk->{volume}, '-', '--format=raw', '--yes'], input => '<&' . fileno $stream, timeout => 0);
+        take_snapshot($disk, TEMPLATE_SNAPSHOT) if $disk->{is_template};
+    };
+    if (my $error = $@) {
+        eval { $class->free_image($storeid, $scfg, $disk->{name}); 1 } or warn $@;
+        die $error;
+    }
+    return "$storeid:$disk->{name}";
+}
+
+1;
