@@ -46,7 +46,7 @@ build: ## build bin/graven
 	go build -ldflags "$(LDFLAGS)" -o $(BIN)/graven ./cmd/graven
 
 .PHONY: packages
-packages: build $(NFPM) ## build a deb and an rpm into bin/packages
+packages: build $(NFPM) ## build a deb, an rpm and the deb for Proxmox VE into bin/packages
 	@NFPM=$(NFPM) VERSION='$(VERSION)' deploy/package/build $(BIN)/graven $(BIN)/packages
 
 .PHONY: packages-test
