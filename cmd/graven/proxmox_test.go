@@ -228,6 +228,11 @@ func TestProxmoxMigration(t *testing.T) {
 	b.call("vdisk_alloc", "gv", 100, "raw", nil, 8192)
 	b.activate("gv:vm-100-disk-1")
 	p.hasHosts("vm-100-disk-1", "b")
+
+	// Its target is lost, whose gateway still has the lease.
+	b.crash("vm-100-disk-1")
+	a.call("vdisk_free", "gv:vm-100-disk-1")
+	a.hasDisks("gv", nil, volid)
 }
 
 // Streams, a second storage, and bad input.

@@ -364,7 +364,7 @@ sub without_gateway {
     list_host($disk);
     remember($volume, 'leaving');
     my $name = eval {
-        # Proxmox leaves disks active on nodes that their VM has left. Only a gateway can fence the one there.
+        # A node that the VM has left may have the lease still, and may be lost. Only a gateway can fence it.
         if (graven($volume, ['volume', 'show', $volume])->{state} eq 'served') {
             systemctl($volume, 'start');
             stop_gateway($volume);
