@@ -4,11 +4,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -52,6 +54,7 @@ func TestVolumeHosts(t *testing.T) {
 	on("h2", "serve v1 --migration-listen 0.0.0.0:7100", exitUsage, "that the other hosts can connect to")
 	h1 := serve("h1", "serving")
 	h1.must("write -P 1 0 40M")
+	must(t, append([]string{"volume", "snapshot", "create", "v1@monday"}, c.as("h1")...)...)
 	h2 := serve("h2", "waiting")
 	refused(h2, "it is on host h1; if it no longer runs there, `graven volume takeover v1`")
 	on("h2", "takeover v1 --if-free", exitFailed, "it is on host h1")
@@ -74,6 +77,12 @@ func TestVolumeHosts(t *testing.T) {
 	refused(h1, "it is on host h2") // it is pinned there
 	on("h1", "takeover v1", exitOK, "h1, pinned")
 	h1.must("read -P 3 2M 4k")
+	// A backup copies only what has changed, although the volume has moved, and has been off.
+	must(t, append([]string{"volume", "snapshot", "create", "v1@tuesday"}, c.as("h1")...)...)
+	changed := runOf(t, disk.Tool(t, "nbdinfo"), "--map=qemu:dirty-bitmap:monday", "--totals", strings.Replace(h1.uri, "/v1?", "/v1@tuesday?", 1))
+	if !regexp.MustCompile(`(?m)^ *8192 .* dirty$`).MatchString(changed) {
+		t.Errorf("two blocks have changed, and a backup learns:\n%s", changed)
+	}
 	if _, errs, status := graven(t, nil, append([]string{"volume", "rename", "v1", "v2"}, c.as("h1")...)...); status != exitFailed || !strings.Contains(errs, "stop its gateway") {
 		t.Errorf("rename a served volume: %d, %s", status, errs)
 	}

@@ -130,6 +130,22 @@ func TestSourceComesBack(t *testing.T) {
 	a.refusesOld()
 }
 
+// The source has taken the log back, unnoticed, before it leaves.
+func TestSourceWritesAndLeaves(t *testing.T) {
+	t.Parallel()
+	w, a, b := migration(t)
+	a.stop()
+	b.reads(1)
+	a = a.restart()
+	a.writes(2)
+	a.stop()
+	w.release("a")
+	for r := b.route.Load(); !r.first; r = b.route.Load() {
+		<-r.ended.Done()
+	}
+	b.reads(2)
+}
+
 func TestFencedGatewaysAnswerNothing(t *testing.T) {
 	t.Parallel()
 	t.Run("for the other host", func(t *testing.T) {
