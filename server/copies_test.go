@@ -54,9 +54,10 @@ func TestVolumeOnDisks(t *testing.T) {
 	if err := json.Unmarshal(a.body, &w); err != nil {
 		t.Fatal(err)
 	}
-	a = c.do(http.MethodPost, "/v1/volumes/v1/copies", fmt.Sprintf(`{"writer_id":%q,"epoch":%d,"nonce":%q,"number":1,"complete":[%q]}`, w.WriterID, w.Epoch, w.Nonce, v.Copies[0].CopyID))
+	on1 := slices.IndexFunc(v.Copies, func(c openapi.VolumeCopy) bool { return c.DaemonID == "d1" }) // d0 reports later that it has no copy
+	a = c.do(http.MethodPost, "/v1/volumes/v1/copies", fmt.Sprintf(`{"writer_id":%q,"epoch":%d,"nonce":%q,"number":1,"complete":[%q]}`, w.WriterID, w.Epoch, w.Nonce, v.Copies[on1].CopyID))
 	var set openapi.CopySet
-	if err := json.Unmarshal(a.body, &set); err != nil || set.Number != 2 || !set.Copies[0].Complete || set.Copies[1].Complete || set.Grant == "" {
+	if err := json.Unmarshal(a.body, &set); err != nil || set.Number != 2 || !set.Copies[on1].Complete || set.Copies[1-on1].Complete || set.Grant == "" {
 		t.Errorf("complete: %d %s", a.status, a.body)
 	}
 
@@ -71,7 +72,7 @@ func TestVolumeOnDisks(t *testing.T) {
 	get[openapi.Status](c, "/v1/status") // the next one shows what has changed since
 	c.do(http.MethodPut, "/v1/daemons/d0/store", storeReport(diskOf("d0"), `,"unreachable":[{"daemon_id":"d1","address":"127.0.0.1:7072","error":"i/o timeout"}]`))
 	alarm(openapi.AlarmStoreDisk, "can't be reached by all hosts: d0 can't connect to 127.0.0.1:7072: i/o timeout")
-	alarm(openapi.AlarmVolumeCopies, "volume v1 has only one complete copy, on "+set.Copies[0].DaemonID)
+	alarm(openapi.AlarmVolumeCopies, "volume v1 has only one complete copy, on d1")
 	stray := uuid.NewString()
 	c.do(http.MethodPut, "/v1/daemons/d0/store", strings.Replace(storeReport(diskOf("d0"), ""), `"copies":[]`, fmt.Sprintf(`"copies":[{"copy_id":%q,"volume_id":%q,"bytes":7}]`, stray, uuid.NewString()), 1))
 	alarm(openapi.AlarmStoreDisk, "has copies that no volume lists: 1, with 7 bytes")

@@ -285,3 +285,27 @@ func lostOfHosts() []lostAnswer {
 		}},
 	}
 }
+
+func tellingsOfHosts() []telling {
+	type acts = func(context.Context) error
+	takesOver := func(from string) func(t *testing.T, s *Store) (acts, string) {
+		return func(t *testing.T, s *Store) (acts, string) {
+			v := makeVolume(t, s)
+			if from != "" {
+				listHost(t, s, v, HostEnter, from)
+			}
+			return func(ctx context.Context) error {
+				_, err := s.ListHost(ctx, v.Name, hostReq(HostTakeover, "h2"))
+				return err
+			}, v.Name
+		}
+	}
+	return []telling{
+		{kind: JournalVolumeHosts, stage: takesOver("")},
+		{kind: JournalVolumeTakenOver, stage: takesOver("h1")},
+		{kind: JournalVolumeRenamed, stage: func(t *testing.T, s *Store) (acts, string) {
+			v := makeVolume(t, s)
+			return func(ctx context.Context) error { return s.RenameVolume(ctx, v.Name, v.Name+"-new") }, v.Name + "-new"
+		}},
+	}
+}

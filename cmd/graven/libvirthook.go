@@ -42,7 +42,7 @@ func newLibvirtHook(a *app) *cobra.Command {
 	var root string
 	cmd := &cobra.Command{
 		Use:    "libvirt-hook DOMAIN OPERATION",
-		Short:  "Start and stop the gateways of a libvirt domain, whose XML is on the standard input",
+		Short:  "Start and stop the gateways of the libvirt domain on the standard input",
 		Hidden: true,
 		Args:   exactly("DOMAIN", "OPERATION"),
 	}

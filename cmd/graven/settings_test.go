@@ -49,6 +49,8 @@ func sampleOf(f *pflag.Flag) (text, shown string) {
 		return "1d", "24h0m0s"
 	case "SIZE":
 		return "3MiB", "3MiB"
+	case "PORTS":
+		return "127.0.0.1:7-8", "127.0.0.1:7-8"
 	case "stringSlice":
 		return "a, b", "[a,b]"
 	case "stringArray":
