@@ -104,7 +104,7 @@ func (w *wire) send(ctx context.Context, most time.Duration, decides bool, happe
 }
 
 // RoundTrip implements http.RoundTripper.
-func (w *wire) RoundTrip(r *http.Request) (answer *http.Response, err error) {
+func (w *wire) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 	var body []byte
 	if r.Body != nil {
 		if body, err = io.ReadAll(r.Body); err != nil {
@@ -118,6 +118,7 @@ func (w *wire) RoundTrip(r *http.Request) (answer *http.Response, err error) {
 	// A disk that is emptied by hand while a request to make a copy there is late gets an empty one, and nobody notices: no test of that.
 	makes := r.Method == http.MethodPut && strings.Count(r.URL.Path, "/") == strings.Count("/v1/copies/ID", "/")
 	var mu sync.Mutex
+	var answer *http.Response // a late request sets it after the return
 	if err := w.send(r.Context(), 5*time.Millisecond, makes || strings.HasSuffix(r.URL.Path, "/room"), func() {
 		a := w.serve(r, body)
 		w.tell(r, a)
@@ -176,8 +177,10 @@ func (c *cluster) serve(r *http.Request, body []byte) (answer *http.Response) {
 }
 
 // Change implements mirror.Control.
-func (w *wire) Change(ctx context.Context, ch mirror.Change) (state *mirror.State, err error) {
+func (w *wire) Change(ctx context.Context, ch mirror.Change) (*mirror.State, error) {
 	var mu sync.Mutex
+	var state *mirror.State // a late request sets these after the return
+	var err error
 	life := w.generation()
 	if lost := w.send(ctx, patience/5, changes(&ch), func() {
 		if w.generation() != life {
