@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +33,7 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 		t.Fatalf("the volume has the objects %q, want some", paths)
 	}
 	whole := map[string][]byte{}
+	var spots []sectors // that are damaged
 	for i, path := range paths {
 		object := strings.TrimPrefix(path, dirs[0]+"/")
 		name, ok := format.ParseName(object)
@@ -42,10 +44,10 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 		h.ok(err)
 		trailer, extents, err := format.DecodeTail(b, name)
 		h.ok(err)
-		var used []int // blocks that stay as they are
+		used := map[int]uint64{} // places of blocks that stay as they are, by index
 		for _, e := range extents {
 			if e.Place*blockSectors >= h.filled.first {
-				used = append(used, int(e.Index), int(e.Index+e.Blocks-1))
+				used[int(e.Index)], used[int(e.Index+e.Blocks-1)] = e.Place, e.Place+uint64(e.Blocks)-1
 			}
 		}
 		if len(used) == 0 {
@@ -55,7 +57,8 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 			if i%3 != 2 && i%3 != k { // one of them, the other, or both
 				continue
 			}
-			block := []int{slices.Min(used), slices.Max(used)}[k]
+			block := slices.Sorted(maps.Keys(used))[k*(len(used)-1)]
+			spots = append(spots, sectors{used[block] * blockSectors, (used[block] + 1) * blockSectors})
 			damaged := bytes.Clone(b)
 			damaged[format.BlockOffset(trailer.Version, trailer.Kind, int(trailer.Blocks), block)+7] ^= 1
 			path := filepath.Join(dir, object)
@@ -64,7 +67,7 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 		}
 	}
 	h.until("all objects are whole", func() bool {
-		h.compareStored() // a copy's damage is found when that copy is read
+		h.compareDisk(slices.Repeat(spots, 16)...) // a copy's damage is found when that copy is read, and most reads go to the other
 		for path, b := range whole {
 			if now, err := os.ReadFile(path); err == nil && !bytes.Equal(now, b) { // without a file, nothing needs it any more
 				return false
