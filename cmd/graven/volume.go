@@ -426,6 +426,8 @@ func volumeHint(err error) error {
 		return withHint(err, "`graven volume ls` lists the volumes")
 	case openapi.IsProblem(err, openapi.ProblemNameTaken):
 		return withHint(err, "choose another name, or delete that volume with `graven volume rm NAME`")
+	case isAgentsLog(err):
+		return withHint(err, "an agent repairs the volume: repeat the command when it has ended")
 	case openapi.IsProblem(err, openapi.ProblemLogInUse):
 		return withHint(err, "stop its gateway first")
 	}

@@ -74,3 +74,29 @@ func TestVolumeCopiesInUse(t *testing.T) {
 		})
 	}
 }
+
+// A deletion waits for an agent that has opened the volume to repair it.
+func TestVolumeRmWaitsForAgent(t *testing.T) {
+	skipShort(t)
+	c := volumeCluster(t)
+	must(t, "volume", "create", "v1", "--size", "1MiB", "--capacity", "64MiB", "--api", c.api)
+	api, err := openapi.NewClientWithResponses(c.api)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := c.volume("v1").Log.LogID
+	r := openapi.OpenLogRequest{Writer: openapi.WriterInfo{Host: "h1"}, Volume: true, Recovering: true, LeaseTTLSeconds: 600}
+	opened, err := checked(api.OpenLogWithResponse(t.Context(), log, nil, r))
+	if err != nil {
+		t.Fatal(err)
+	}
+	rm := start(t, nil, "volume", "rm", "v1", "--yes", "--api", c.api)
+	rm.await(t, "an agent repairs volume v1; waiting")
+	w := opened.JSON200
+	if _, err := checked(api.CloseLogWithResponse(t.Context(), log, openapi.WriterRequest{WriterID: w.WriterID, Epoch: w.Epoch, Nonce: w.Nonce})); err != nil {
+		t.Fatal(err)
+	}
+	if status := rm.exit(t); status != exitOK {
+		t.Errorf("exit status %d: %s", status, rm.stderr())
+	}
+}

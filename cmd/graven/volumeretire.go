@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/openapi"
@@ -21,11 +22,36 @@ type deletion struct {
 	api   *openapi.ClientWithResponses
 	v     *openapi.Volume
 	store objects.Store // nil if the objects are to stay there
+
+	waits time.Time // since when an agent is waited for
+}
+
+// agentTime is how long a deletion waits for an agent that has opened the volume to repair it.
+const agentTime = time.Minute
+
+// waitsForAgent reports whether a request was refused because of such an agent, and is to be repeated now.
+func (d *deletion) waitsForAgent(ctx context.Context, err error) bool {
+	if !isAgentsLog(err) {
+		return false
+	}
+	if d.waits.IsZero() {
+		d.waits = time.Now()
+		note(d.err, "note: an agent repairs volume %s; waiting until it has closed it", d.v.Name)
+	}
+	return time.Since(d.waits) < agentTime && sleep(ctx, tendPoll/4) == nil
+}
+
+func isAgentsLog(err error) bool {
+	p, ok := errors.AsType[*openapi.ProblemError](err)
+	return ok && p.Problem.Type == openapi.ProblemLogInUse && p.Problem.Writer != nil && p.Problem.Writer.Recovering
 }
 
 // retire deletes a volume that has clones, and removes the objects that they don't need.
 func (d *deletion) retire(ctx context.Context) error {
 	rsp, err := checked(d.api.RetireVolumeWithResponse(apiclient.Repeatable(ctx), d.v.VolumeID, nil))
+	for d.waitsForAgent(ctx, err) {
+		rsp, err = checked(d.api.RetireVolumeWithResponse(apiclient.Repeatable(ctx), d.v.VolumeID, nil))
+	}
 	if i := slices.IndexFunc(d.v.Clones, func(c openapi.Clone) bool { return !c.Held }); i >= 0 && openapi.IsProblem(err, openapi.ProblemConflict) {
 		return withHint(err, "`graven volume serve %s` makes its disk, and `graven volume rm %s` deletes it; then repeat the command", d.v.Clones[i].Name, d.v.Clones[i].Name)
 	}
@@ -70,6 +96,7 @@ func (d *deletion) finish(ctx context.Context) error {
 		switch {
 		case openapi.IsProblem(err, openapi.ProblemNotFound):
 			return nil
+		case d.waitsForAgent(ctx, err):
 		case err != nil && !isLast && d.isLastNow(ctx): // the others were deleted meanwhile
 		case err != nil || !isLast:
 			return err

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
 
@@ -49,6 +50,8 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 			}
 			select {
 			case <-time.After(tendPoll):
+				v, err := findVolume(ctx, g.api, volumeID)
+				ok = err != nil || v.State != openapi.VolumeDeleting // the deletion waits for this agent
 			case <-g.vol.Done(): // a gateway has the volume
 				ok = false
 			case <-ctx.Done():
