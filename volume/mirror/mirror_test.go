@@ -239,7 +239,7 @@ func TestEtcdRestored(t *testing.T) {
 	o := c.options()
 	o.Grace = 100 * time.Millisecond
 	s := c.gateway(o, nil)
-	n, b := c.put(s, 1)
+	c.put(s, 1)
 	c.eventually("both are complete", c.isComplete("d1", "d2"))
 	c.mu.Lock()
 	old := c.state
@@ -247,6 +247,7 @@ func TestEtcdRestored(t *testing.T) {
 	c.mu.Unlock()
 	c.hosts[1].stop()
 	c.eventually("the third host is complete", c.isComplete("d1", "d3"))
+	n, _ := c.put(s, 2) // which the second host lacks
 	named := s.ToName()
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
@@ -263,7 +264,6 @@ func TestEtcdRestored(t *testing.T) {
 	}
 	c.hosts[0].start()
 	c.eventually("two are complete", func() bool { names, all := c.complete(); return len(names) == 2 && all == 2 })
-	_ = b
 }
 
 // A gateway on the copy's host reads from its folder.

@@ -1,0 +1,34 @@
+package mirror
+
+import (
+	"testing"
+
+	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/unchanged"
+)
+
+// mutations lists rules that matter only when a disk fails between two requests, which the random worlds of volume/sim seldom play.
+func mutations() []mutate.Mutation {
+	one := func(rule, file, old, weak string) mutate.Mutation {
+		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/mirror/" + file, Old: old, New: weak}}}
+	}
+	return []mutate.Mutation{
+		one("copies are asked again before another one is called incomplete", "put.go", "p.s.set.Lost(p.name, id)", "_ = id"),
+		one("a copy that counts is not made again", "member.go", "if seen || counts {", "if seen && counts {"),
+		one("what an earlier disk had does not count", "fill.go", "		if s.members[m.id] != m {\n", "		if false {\n"),
+		one("copies that the record lacks are adopted", "begin.go", "if len(unknown) > 0 {", "if len(unknown) < 0 {"),
+	}
+}
+
+// TestMutation expects the scenarios to notice when one of the rules is removed.
+func TestMutation(t *testing.T) {
+	unchanged.Skip(t, "volume")
+	mutate.Notice(t, "../..", mutations(), []string{"-test.failfast", "-test.run", "^Test(CopyIs|NamedCopy|EtcdRestored)"}, "--- FAIL")
+}
+
+func TestMutationsFit(t *testing.T) {
+	t.Parallel()
+	for _, m := range mutations() {
+		mutate.Fit(t, "../..", m)
+	}
+}
