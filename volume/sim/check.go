@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // damageCheckpoint takes away or cuts off one of the two copies of the newest checkpoint, if both are there.
@@ -97,9 +98,14 @@ func (w *world) broken() string {
 
 // storeAlone opens and reads what the store alone holds.
 func (w *world) storeAlone(newest *history) (*volume.Volume, []byte, error) {
+	return w.readAll(newest, w.store.alone(w.id))
+}
+
+// readAll opens and reads the disk with a gateway that only checks it.
+func (w *world) readAll(l *history, store objects.Store) (*volume.Volume, []byte, error) {
 	w.checks++
-	o := w.options(newest.open(), checker+w.checks)
-	o.Store = w.store.alone(w.id)
+	o := w.options(l.open(), checker+w.checks)
+	o.Store = store
 	v, err := volume.Open(context.Background(), o)
 	if err != nil {
 		return nil, nil, err

@@ -55,7 +55,7 @@ func (w *world) makeClone(ctx context.Context, c *clone, want []byte) ([]byte, e
 
 // useClone writes parts of the clone's disk, and to want. Most become segments of their own.
 func (w *world) useClone(v *gateway, want []byte) error {
-	go w.report(v.Volume)
+	go w.report(v.Volume, false)
 	for range w.n(20) {
 		at := w.n(int(w.disk/format.BlockSize)) * format.BlockSize
 		p := bytes.Repeat([]byte{byte(w.n(256))}, min(len(want)-at, (1+w.n(20))*format.BlockSize))

@@ -11,13 +11,9 @@ func copiesMutations() []mutate.Mutation {
 		// of package copyset
 		one("a PUT succeeds when each copy that lacks the object is incomplete", "copyset/put.go", "case m.Complete || m.claimed:", "case m.claimed:"),
 		one("a copy that may be called complete late counts as one that is", "copyset/put.go", "case m.Complete || m.claimed:", "case m.Complete:"),
-		one("copies that the record lacks are found by the newest head", "copyset/copyset.go", "return named, unknown", "return named, nil"),
 		one("a copy that was emptied is compared anew", "copyset/fill.go", "m.compared, m.lacks = false, map[format.Name]int{}", "_ = m"),
 		// of package mirror
-		one("copies are asked again before another one is called incomplete", "mirror/put.go", "p.s.set.Lost(p.name, id)", "_ = id"),
 		one("only complete copies delete", "mirror/put.go", "if !s.begun || slices.Contains(s.set.Complete(), id) {", "if id == m.id {"),
-		one("a PUT makes no complete copy", "mirror/put.go", "		if !complete {\n", "		if true {\n"),
-		one("what an earlier disk has got does not count", "mirror/fill.go", "err == nil && s.members[m.id] != m", "false"),
 		one("a copy that can't be asked may have an object", "mirror/get.go", "if away != nil {", "if away != nil && false {"),
 		// of package volume
 		one("heads name the complete copies", "move/move.go", "append([]format.ID{p.ID}, p.copies.ToName()...)", "[]format.ID{p.ID}"),

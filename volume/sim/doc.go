@@ -8,7 +8,8 @@
 // what they have left behind has happened or never will when the next one begins. Each read is
 // checked: it returns what the newest acknowledged write has left, or one that runs at the time. After each open the
 // store alone is compared with the log's history up to the LSN that the newest head names. One of the two copies of a checkpoint is
-// damaged at times. Clones of snapshots are made, written and deleted; nothing but their own writes may change them. In the end the disk rests, and the
+// damaged at times. Before each open, a copy of the store is recovered as if the log was lost: it has to be the disk of some moment, and to keep
+// what clones need. Clones of snapshots are made, written and deleted; nothing but their own writes may change them. In the end the disk rests, and the
 // store has what it needs and nothing else.
 //
 // In some worlds, the store is a package volume/mirror with copies of each volume on the disks of agents, which run the code of package volume/copies.

@@ -43,6 +43,10 @@ func mutations() []mutate.Mutation {
 		one("what a clone needs stays where it is", "layout/clones.go", "n = i + 1", "n = 0"),
 		one("a deleted snapshot stays while a clone needs it", "layout/snapshots.go", "&& len(all[i].Holders) == 0 ", ""),
 		one("objects are deleted when the checkpoint is on record", "free.go", "told || !v.opts.Reports", "told || true"),
+		one("a clone is made when its hold is on record", "clone.go", " && slices.Contains(s.Holders, v.opts.ID) })", " })"),
+		one("a rollback leaves the number of a segment out", "layout/snapshots.go", "	m.Top.LastSegment++\n	m.Top.LastTerm = m.o.Term\n", ""),
+		one("no merged object has blocks from before and after a snapshot", "layout/collect.go", "top.Objects[i:min(end, i+mostVictims)]", "top.Objects[i:min(entriesUpto(top, len(top.Snapshots)), i+mostVictims)]"),
+		one("a clone counts on from the numbers that it shares", "layout/clones.go", "LastSegment: newest.LastSegment, LastTerm: newest.LastTerm, ", ""),
 	}
 }
 

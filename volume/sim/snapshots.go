@@ -212,11 +212,16 @@ func (w *world) checkpointOf(head *format.Head) *format.Checkpoint {
 	if head.Checkpoint.Number == 0 {
 		return nil
 	}
-	at := format.Name{Volume: w.id, Kind: format.KindCheckpoint, Number: head.Checkpoint}
+	return w.checkpointIn(w.store, head.Checkpoint)
+}
+
+// checkpointIn reads either copy of a checkpoint.
+func (w *world) checkpointIn(store shelf, n format.Number) *format.Checkpoint {
+	at := format.Name{Volume: w.id, Kind: format.KindCheckpoint, Number: n}
 	second := at
 	second.Kind = format.KindCopy
 	for _, name := range []format.Name{at, second} {
-		if top, err := format.DecodeCheckpoint([]byte(w.store.content(name.String())), at); err == nil {
+		if top, err := format.DecodeCheckpoint([]byte(store.content(name.String())), at); err == nil {
 			return top
 		}
 	}

@@ -144,7 +144,12 @@ func run(seed uint64, s scale) string {
 			<-stopped
 			c.calm()
 		})
-		w.log.headed = c.inspect
+		w.log.headed = func() {
+			if _, head := w.log.newestHead(); head != nil && len(head.Stores) < 2 { // the first one is the store
+				panic("violated: a head names no copy, so a restored etcd would know of none" + c.story())
+			}
+			c.inspect()
+		}
 		w.ledger.failed = func() { c.breaks("%s", w.ledger.broken) }
 		go func() {
 			defer close(stopped)
@@ -183,6 +188,9 @@ func run(seed uint64, s scale) string {
 func (w *world) live() string {
 	w.setCurrent(nil)
 	s := w.open()
+	if broken := w.checkLostLog(); broken != "" {
+		return broken
+	}
 	if w.oneIn(4) {
 		w.damageCheckpoint()
 	}
@@ -205,7 +213,9 @@ func (w *world) live() string {
 	if broken := w.checkClones(false); broken != "" {
 		return broken
 	}
-	go w.report(v)
+	if w.spread || !w.oneIn(3) { // else the control plane is away
+		go w.report(v, true)
+	}
 	if len(v.Snapshots()) > 0 && w.oneIn(5) {
 		return w.rollback(g) // and no other checkpoint, by which it is recognized
 	}
@@ -250,17 +260,21 @@ func (w *world) live() string {
 	return w.broken()
 }
 
-// report puts checkpoints on record, until the volume ends. It gives up after a while, so that a volume that hangs is noticed.
-func (w *world) report(v *volume.Volume) {
+// report puts checkpoints on record, until the volume ends. It gives up after a while, so that a volume that hangs is noticed. Of the world's own
+// volume, the control plane takes no report from a fenced gateway.
+func (w *world) report(v *volume.Volume, own bool) {
 	for end := time.Now().Add(time.Hour); v.Err() == nil && time.Now().Before(end); {
 		name := v.Stats().Checkpoint
 		w.pause(100 * time.Millisecond)
-		if w.current(v) {
-			w.mu.Lock()
+		w.mu.Lock()
+		taken := !own || w.now == v
+		if own && taken {
 			w.recorded = name
-			w.mu.Unlock()
 		}
-		v.Reported(name)
+		w.mu.Unlock()
+		if taken {
+			v.Reported(name)
+		}
 	}
 }
 
@@ -277,7 +291,7 @@ func (w *world) rest() string {
 	v := g.Volume
 	w.old = append(w.old, g)
 	w.setCurrent(v)
-	go w.report(v)
+	go w.report(v, true)
 	<-time.After(2 * time.Minute) // until no clone is being made any more
 	if err := w.releaseClones(v); err != nil {
 		return "release violated: " + err.Error()
