@@ -170,15 +170,32 @@ func (r *released) checkVolumes() {
 		r.t.Errorf("%d volumes, want %d", len(got), len(want))
 	}
 	for _, v := range want {
-		must(r.t, "volume", "set", v.Name, "--store", filepath.Join(r.dir, "store"), "--api", r.api)
+		if !inCluster(&v) {
+			must(r.t, "volume", "set", v.Name, "--store", filepath.Join(r.dir, "store"), "--api", r.api)
+		}
 		if now := r.volume(v.Name); now.VolumeID != v.VolumeID || now.SizeBytes != v.SizeBytes {
 			r.t.Errorf("volume %+v, want %+v", now, v)
 		}
-		hash, err := os.ReadFile(filepath.Join(r.dir, "expect", v.Name+".disk"))
+		r.compareDisk(v.Name, r.disk(v))
+	}
+	snapshots, err := filepath.Glob(filepath.Join(r.dir, "expect", "*@*.disk"))
+	r.ok(err)
+	for _, file := range snapshots {
+		name, image := strings.TrimSuffix(filepath.Base(file), ".disk"), filepath.Join(r.t.TempDir(), "image")
+		r.run("volume", "export", name, "--format", "raw", "--out", image)
+		content, err := os.ReadFile(image)
 		r.ok(err)
-		if got := fmt.Sprintf("%x\n", sha256.Sum256(r.disk(v))); got != string(hash) {
-			r.t.Errorf("volume %s has the content %s, want %s", v.Name, got, hash)
-		}
+		r.compareDisk(name, content)
+	}
+}
+
+// compareDisk compares a volume or a snapshot with what it had before the crash.
+func (r *released) compareDisk(name string, content []byte) {
+	r.t.Helper()
+	hash, err := os.ReadFile(filepath.Join(r.dir, "expect", name+".disk"))
+	r.ok(err)
+	if got := fmt.Sprintf("%x\n", sha256.Sum256(content)); got != string(hash) {
+		r.t.Errorf("%s has the content %s, want %s", name, got, hash)
 	}
 }
 

@@ -57,6 +57,7 @@ func TestWriteReleased(t *testing.T) {
 	w.writeLogs()
 	w.writeControl()
 	w.writeVolumes()
+	w.writeHistory()
 	w.writeFiles()
 	w.writeWithout4()
 	w.crash()
@@ -185,18 +186,51 @@ func (w *releaseWriter) writeVolumes() {
 	if !w.can("volume") {
 		return
 	}
-	const size = 64 << 20
 	for _, name := range []string{"clean", "disk", "unused"} {
-		w.run("volume", "create", name, "--size", fmt.Sprint(size), "--capacity", "64MiB", "--store", filepath.Join(w.dir, "store"), "--exclude", "d4")
-		disk := newDiskModel(size / sector)
+		disk := w.createVolume(name, filepath.Join(w.dir, "store"))
 		if name != "unused" {
 			w.writeDisk(name, disk, syscall.SIGTERM)
 		}
 		if name == "disk" {
 			w.writeDisk(name, disk, syscall.SIGKILL)
 		}
-		w.expect(name+".disk", fmt.Appendf(nil, "%x\n", sha256.Sum256(appendContent(nil, disk.wrote, 0))))
+		w.expectDisk(name, disk)
 	}
+}
+
+func (w *releaseWriter) createVolume(name, store string) *diskModel {
+	w.t.Helper()
+	const size = 64 << 20
+	w.run("volume", "create", name, "--size", fmt.Sprint(size), "--capacity", "64MiB", "--store", store, "--exclude", "d4")
+	return newDiskModel(size / sector)
+}
+
+// expectDisk notes what a volume or a snapshot has.
+func (w *releaseWriter) expectDisk(name string, disk *diskModel) {
+	w.t.Helper()
+	w.expect(name+".disk", fmt.Appendf(nil, "%x\n", sha256.Sum256(appendContent(nil, disk.wrote, 0))))
+}
+
+// writeHistory leaves a volume on the daemons' disks with snapshots, of which one is deleted and has a clone.
+func (w *releaseWriter) writeHistory() {
+	w.t.Helper()
+	if !w.can("store", "format") {
+		return
+	}
+	disk := w.createVolume("history", clusterStore)
+	for _, day := range []string{"monday", "tuesday", "wednesday"} {
+		w.writeDisk("history", disk, syscall.SIGTERM)
+		w.run("volume", "snapshot", "create", "history@"+day)
+		if day == "tuesday" {
+			w.run("volume", "create", "twin", "--from", "history@"+day, "--capacity", "64MiB", "--exclude", "d4")
+			w.run("volume", "snapshot", "rm", "history@"+day)
+			w.expectDisk("twin", disk)
+		} else {
+			w.expectDisk("history@"+day, disk)
+		}
+	}
+	w.writeDisk("history", disk, syscall.SIGKILL)
+	w.expectDisk("history", disk)
 }
 
 // writeDisk writes to a volume, and ends its gateway.

@@ -20,10 +20,11 @@ import (
 
 var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 takes one from the clock")
 
-// lastRelease is the commit of the release before this one, and firstVolumes of the last one that makes volumes of format version 1.
+// Releases, by their commits.
 const (
-	lastRelease  = "453564f"
-	firstVolumes = "0bae252"
+	lastRelease  = "622b36d" // the one before this one
+	beforeClones = "453564f" // the last one without clones, store disks and lists of hosts
+	firstVolumes = "0bae252" // the last one that makes volumes of format version 1
 )
 
 // releasedProgram builds the program of a release, which is a commit of this repository.

@@ -10,10 +10,10 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// A cluster with processes of the last release gets copies of volumes once its servers and two agents are new. What is old goes on beside them.
+// A cluster with processes of a release before clones gets copies of volumes once its servers and two agents are new. What is old goes on beside them.
 func TestVolumeCopiesBesideReleased(t *testing.T) {
 	skipShort(t)
-	old := releasedProgram(t, lastRelease)
+	old := releasedProgram(t, beforeClones)
 	today, err := exec.LookPath("graven")
 	if err != nil {
 		t.Fatal(err)

@@ -8,10 +8,10 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// A gateway of the last release knows neither snapshots nor clones. It ends with one line, and changes nothing.
+// A gateway of a release before clones knows neither snapshots nor clones. It ends with one line, and changes nothing.
 func TestClonesBesideReleased(t *testing.T) {
 	skipShort(t)
-	old := releasedProgram(t, lastRelease)
+	old := releasedProgram(t, beforeClones)
 	c := volumeCluster(t)
 	refused := func(name, want string) {
 		t.Helper()
@@ -20,10 +20,10 @@ func TestClonesBesideReleased(t *testing.T) {
 		_, said, _ := strings.Cut(strings.TrimSpace(p.stderr()), "error: ") // before that, it warns of the variables of `make test`
 		said, _, _ = strings.Cut(said, "\nhint: ")
 		if !strings.Contains(said, want) || strings.Contains(said, "\n") {
-			t.Fatalf("the last release on %s:\n%s\nwant one line with %q", name, said, want)
+			t.Fatalf("the older release on %s:\n%s\nwant one line with %q", name, said, want)
 		}
 		if status := p.exit(t); status == exitOK {
-			t.Errorf("the last release on %s: exit status %d", name, status)
+			t.Errorf("the older release on %s: exit status %d", name, status)
 		}
 	}
 	must(t, "volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB", "--store", t.TempDir(), "--api", c.api)

@@ -159,10 +159,10 @@ func TestVolumeStaysWithItsHost(t *testing.T) {
 	}
 }
 
-// A gateway of the last release can't take part in a migration, and respects a pin.
+// A gateway of a release before clones can't take part in a migration, and respects a pin.
 func TestHostsBesideReleased(t *testing.T) {
 	skipShort(t)
-	old := releasedProgram(t, lastRelease)
+	old := releasedProgram(t, beforeClones)
 	c := volumeCluster(t)
 	must(t, "volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB", "--store", t.TempDir(), "--api", c.api)
 	serveOld := func(flags ...string) *served {
