@@ -15,6 +15,7 @@ type device struct {
 	medium    media.Device
 	persister media.Persister // for a medium whose writes are persistent when they return, so that a sync has nothing to do; else nil
 	blocks    bool            // a write with persister may wait for a disk
+	padded    sync.Pool       // buffers for writes that are completed to whole pages
 
 	mu      sync.Mutex
 	ended   sync.Cond // signals that a sync has ended

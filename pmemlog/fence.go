@@ -114,7 +114,7 @@ func (r *Replica) scan() (format.ScanResult, error) {
 	}
 	r.publish(func() {
 		r.scanned, r.stop, r.failed, r.blank = true, res.Stop, nil, false
-		r.chain, r.durable = chain, chain.LSN
+		r.chain, r.durable, r.found = chain, chain.LSN, chain.LSN
 		r.acked = format.Position{}
 		r.suspect = res.Suspect()
 		r.sealed = ownSeal(r.slot.Seals, r.term) != nil

@@ -70,6 +70,7 @@ type Replica struct {
 	suspect bool         // the watermark is higher than what the replica holds
 	sealed  bool         // the header holds the seal of term
 	chain   format.Chain // the tail: what the next write must follow
+	found   uint64       // LSN of the tail that the last scan has found
 	durable uint64       // LSN up to which all is persistent
 	acked   format.Position
 	rewinds uint64 // counts changes that set tail and durable anew; a flush that began before such a change does not raise them
