@@ -12,8 +12,9 @@ import (
 
 // Headers of the protocol.
 const (
-	headerDisk  = "Graven-Disk"  // of a request: the disk for which it is meant
-	headerError = "Graven-Error" // of an answer: which kind of error it is
+	headerStream = "Graven-Stream" // of a request that stores an object: see objects.InStream
+	headerDisk   = "Graven-Disk"   // of a request: the disk for which it is meant
+	headerError  = "Graven-Error"  // of an answer: which kind of error it is
 )
 
 // Errors of a Client, besides those of [objects.Store] and of [Disk]; test with errors.Is.

@@ -95,6 +95,9 @@ func (c *Client) request(ctx context.Context, method, path string, query url.Val
 		r.Header = header
 	}
 	r.Header.Set(headerDisk, c.disk)
+	if objects.IsInStream(ctx) {
+		r.Header.Set(headerStream, "1")
+	}
 	if grant != "" {
 		r.Header.Set("Authorization", "Bearer "+grant)
 	}

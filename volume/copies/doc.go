@@ -38,7 +38,8 @@
 //
 // # On the wire
 //
-// HTTP/1.1. Each request has the header Graven-Disk with the disk's ID, and the grant as Authorization: Bearer GRANT.
+// HTTP/1.1. Each request has the header Graven-Disk with the disk's ID, and the grant as Authorization: Bearer GRANT. With Graven-Stream: 1, a
+// stored object does not stay in the system's cache.
 //
 //	GET    /v1/copies/COPY/OBJECT      an object, or the part that a Range header with one range names
 //	PUT    /v1/copies/COPY/OBJECT      needs a Content-Length; Expect: 100-continue saves sending what is refused

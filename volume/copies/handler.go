@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -158,11 +159,11 @@ func (h *handler) put(x *exchange, name format.Name) error {
 	if size < 0 || size > MaxObject {
 		return fmt.Errorf("%w: a PUT needs a Content-Length of at most %d", ErrRequest, MaxObject)
 	}
-	return h.storing(x, func() error { return h.disk.put(x.copy, name, size, x) })
+	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, x) })
 }
 
 // storing calls f, which stores an object, if not too many are being stored, and answers.
-func (h *handler) storing(x *exchange, f func() error) error {
+func (h *handler) storing(x *exchange, name format.Name, f func() error) error {
 	select {
 	case h.puts <- struct{}{}:
 		defer func() { <-h.puts }()
@@ -171,6 +172,9 @@ func (h *handler) storing(x *exchange, f func() error) error {
 	}
 	if err := f(); err != nil {
 		return err
+	}
+	if x.r.Header.Get(headerStream) != "" { // it went through the cache, since it is read back to check it
+		h.disk.folder.DropCache(path.Join(x.copy.dir(), name.String()))
 	}
 	x.moving()
 	x.w.WriteHeader(http.StatusNoContent)

@@ -25,7 +25,7 @@ func (h *handler) build(x *exchange, name format.Name) error {
 	if size := x.r.ContentLength; size < 0 || size > format.MaxRecipe {
 		return fmt.Errorf("%w: a recipe needs a Content-Length of at most %d", ErrRequest, format.MaxRecipe)
 	}
-	return h.storing(x, func() error {
+	return h.storing(x, name, func() error {
 		b := make([]byte, x.r.ContentLength)
 		if _, err := io.ReadFull(x, b); err != nil {
 			return fmt.Errorf("read the recipe: %w", err)

@@ -160,21 +160,28 @@ func (s *Store) Tail(ctx context.Context, name string, most int64) (b []byte, er
 	return b, err
 }
 
-// GetNow implements [objects.Quick]: a copy on this host may be in the system's cache.
+// GetNow implements [objects.Quick].
 func (s *Store) GetNow(text string, off int64, p []byte) bool {
-	if f := s.here(text); f != nil && f.GetNow(text, off, p) {
-		return true
+	return s.Fetch(text, off, p) == objects.Done
+}
+
+// Fetch implements [objects.Fetcher]: a copy on this host may be in the system's cache.
+func (s *Store) Fetch(text string, off int64, p []byte) objects.Fetched {
+	if f := s.here(text); f != nil {
+		return f.Fetch(text, off, p)
 	}
 	n, ok := format.ParseName(text)
 	if !ok {
-		return false
+		return objects.NotBegun
 	}
 	for _, m := range s.near(n.Volume) {
-		if f := m.folder.Load(); f != nil && f.GetNow(text, off, p) {
-			return true
+		if f := m.folder.Load(); f != nil {
+			if got := f.Fetch(text, off, p); got != objects.NotBegun {
+				return got
+			}
 		}
 	}
-	return false
+	return objects.NotBegun
 }
 
 // here returns the complete copy on this host if the object is one of the volume's own; nil if there is none that works. Most reads need nothing else.

@@ -90,6 +90,15 @@ func (l *local) Get(ctx context.Context, name string, off int64, p []byte) error
 	return err
 }
 
+// Fetch implements [objects.Fetcher]. Reads from a slow disk must not wait for each other, so they don't count as begun.
+func (l *local) Fetch(name string, off int64, p []byte) objects.Fetched {
+	got := l.Folder.Fetch(name, off, p)
+	if got == objects.Begun && (l.hangs() || l.average.Load() >= int64(slowDisk)) {
+		return objects.NotBegun
+	}
+	return got
+}
+
 // get reads, and notes how long that takes.
 func (l *local) get(ctx context.Context, name string, off int64, p []byte) error {
 	const short, weight = 64 << 10, 16

@@ -55,8 +55,15 @@ func (s *Store) Tail(ctx context.Context, name string, most int64) (b []byte, er
 
 // GetNow implements [objects.Quick].
 func (s *Store) GetNow(name string, off int64, p []byte) bool {
-	now := s.current.Load()
-	return now != nil && now.quick != nil && now.quick.GetNow(name, off, p)
+	return s.Fetch(name, off, p) == objects.Done
+}
+
+// Fetch implements [objects.Fetcher].
+func (s *Store) Fetch(name string, off int64, p []byte) objects.Fetched {
+	if now := s.current.Load(); now != nil {
+		return objects.Fetch(now.Store, name, off, p)
+	}
+	return objects.NotBegun
 }
 
 // List implements [objects.Store]. Before Begin, it lists all places.

@@ -77,7 +77,6 @@ type hooks struct{ renamed, sweep func() }
 type place struct {
 	Place
 	copies Copies         // nil if it has only one
-	quick  objects.Quick  // nil if nothing is at hand there
 	using  sync.WaitGroup // objects that are being stored; added under the lock of the store, while the place is used
 }
 
@@ -103,8 +102,7 @@ func New(o Options, places ...Place) *Store {
 
 func newPlace(p Place) *place {
 	c, _ := p.Store.(Copies)
-	q, _ := p.Store.(objects.Quick)
-	return &place{Place: p, copies: c, quick: q}
+	return &place{Place: p, copies: c}
 }
 
 // Close implements [objects.Store].

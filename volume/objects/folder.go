@@ -24,16 +24,20 @@ const markerName = "graven-store"
 // unfinished is the suffix of files that a Put is writing.
 const unfinished = ".new-"
 
-// maxFiles is how many objects a folder keeps open for reads, if the process may open twice as many files.
-const maxFiles = 1024
+// maxFiles is how many objects a folder keeps open for reads, which are 128 GiB of a disk. A process may have several folders, so
+// each takes an eighth of the files that the process may open, or up to half of them for the first fewFiles.
+const (
+	maxFiles = 16 << 10
+	fewFiles = 1 << 10
+)
 
 // filesToKeep returns how many objects a folder may keep open under the process's limit.
 func filesToKeep() int {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
-		return maxFiles
+		return fewFiles
 	}
-	return int(max(1, min(maxFiles, limit.Cur/2)))
+	return int(max(1, min(fewFiles, limit.Cur/2), min(maxFiles, limit.Cur/8)))
 }
 
 // Folder is a store in a folder. It keeps the folder open, so that all calls reach the same file system,
@@ -47,6 +51,7 @@ type Folder struct {
 	// forgotten counts the calls of Forget: a file that was opened before one may be that of an object which was replaced.
 	forgotten atomic.Uint64
 	read      func(file *os.File, p []byte, off int64) (int, error)
+	noDirect  atomic.Bool // the file system has refused a request past its cache
 
 	mu     sync.Mutex
 	synced map[string]bool // folders whose entry is durable
@@ -158,16 +163,22 @@ func newUUID() string {
 // Put implements [Store]. It writes a new file, syncs it, renames it, and syncs the folders. After an error
 // the next Put writes another file: a second fsync of the same one may succeed without having written
 // anything.
-func (f *Folder) Put(_ context.Context, name string, b []byte) error {
-	return f.sparing(func() error { return f.put(name, b) })
+func (f *Folder) Put(ctx context.Context, name string, b []byte) error {
+	return f.sparing(func() error { return f.put(ctx, name, b) })
 }
 
-func (f *Folder) put(name string, b []byte) error {
+func (f *Folder) put(ctx context.Context, name string, b []byte) error {
 	u, err := f.upload(name)
 	if err != nil {
 		return err
 	}
-	if _, err := u.Write(b); err != nil {
+	if IsInStream(ctx) {
+		b, err = u.writeDirectly(ctx, b)
+	}
+	if err == nil {
+		_, err = u.Write(b)
+	}
+	if err != nil {
 		return errors.Join(err, u.Abort())
 	}
 	return u.Commit()
@@ -254,7 +265,10 @@ func isFull(err error) bool {
 }
 
 // Get implements [Store].
-func (f *Folder) Get(_ context.Context, name string, off int64, p []byte) error {
+func (f *Folder) Get(ctx context.Context, name string, off int64, p []byte) error {
+	if IsInStream(ctx) && f.getDirectly(ctx, name, off, p) {
+		return nil
+	}
 	return f.failed("read", name, f.readable(name, func() error {
 		for {
 			file, err := f.open(name)
@@ -331,23 +345,6 @@ func mediumFailed(err error) bool {
 		}
 	}
 	return false
-}
-
-// GetNow implements [Quick]. It reads what the system has in its cache. Not all file systems can do that.
-func (f *Folder) GetNow(name string, off int64, p []byte) bool {
-	file, ok := f.files.Get(name)
-	if !ok {
-		return false
-	}
-	raw, err := file.SyscallConn()
-	if err != nil {
-		return false
-	}
-	n := 0
-	if cerr := raw.Control(func(fd uintptr) { n, err = unix.Preadv2(int(fd), [][]byte{p}, off, unix.RWF_NOWAIT) }); cerr != nil {
-		return false // it has just left the cache
-	}
-	return err == nil && n == len(p)
 }
 
 // sparing repeats what fails because the process has too many files open, after it has closed some that are kept for reads, or because

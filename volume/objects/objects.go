@@ -45,6 +45,33 @@ type Quick interface {
 	GetNow(name string, off int64, p []byte) bool
 }
 
+// Fetcher is a Quick store that asks its disk for what is not at hand. So one goroutine can keep a disk busy.
+type Fetcher interface {
+	// Fetch is GetNow, and tells whether the disk has been asked.
+	Fetch(name string, off int64, p []byte) Fetched
+}
+
+// Fetched is how far a read has come without waiting.
+type Fetched int
+
+// The outcomes of Fetch.
+const (
+	NotBegun Fetched = iota
+	Begun            // the bytes are on their way into the system's cache, and Get waits for nothing else
+	Done
+)
+
+// Fetch reads as far as a store can without waiting.
+func Fetch(s Store, name string, off int64, p []byte) Fetched {
+	if f, ok := s.(Fetcher); ok {
+		return f.Fetch(name, off, p)
+	}
+	if q, ok := s.(Quick); ok && q.GetNow(name, off, p) {
+		return Done
+	}
+	return NotBegun
+}
+
 // ByRecipe is a Store on hosts that may have a replica of the volume's log.
 type ByRecipe interface {
 	// PutByRecipe is Put of a segment, whose blocks the log still has. The recipe is one of package volume/format; a host that can't follow it gets the bytes.

@@ -265,7 +265,7 @@ func TestOpenFilesAreBounded(t *testing.T) {
 		}
 		return n
 	}
-	for i := range maxFiles + 5 {
+	for i := range filesToKeep() + 5 {
 		name := strconv.Itoa(i)
 		if err := os.WriteFile(filepath.Join(dir, name), []byte{byte(i)}, 0o600); err != nil {
 			t.Fatal(err)
@@ -276,10 +276,10 @@ func TestOpenFilesAreBounded(t *testing.T) {
 			}
 		}
 	}
-	if n := open(); n != maxFiles {
-		t.Errorf("%d files are open, want %d", n, maxFiles)
+	if n := open(); n != filesToKeep() {
+		t.Errorf("%d files are open, want %d", n, filesToKeep())
 	}
-	last := strconv.Itoa(maxFiles + 4)
+	last := strconv.Itoa(filesToKeep() + 4)
 	if err := f.Delete(ctx, last); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,146 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// How a folder uses the system's cache.
+
+// GetNow implements [Quick]. It reads what the system has in its cache. Not all file systems can do that.
+func (f *Folder) GetNow(name string, off int64, p []byte) bool { return f.Fetch(name, off, p) == Done }
+
+// Fetch implements [Fetcher].
+func (f *Folder) Fetch(name string, off int64, p []byte) Fetched {
+	file, ok := f.files.Get(name)
+	if !ok {
+		return NotBegun
+	}
+	n := 0
+	err := control(file, func(fd int) (err error) {
+		n, err = unix.Preadv2(fd, [][]byte{p}, off, unix.RWF_NOWAIT) // it starts the transfer of what the cache lacks
+		return err
+	})
+	switch {
+	case err == nil && n == len(p):
+		return Done
+	case err == nil || errors.Is(err, unix.EAGAIN):
+		return Begun
+	}
+	return NotBegun
+}
+
+// control calls f with the descriptor of a file, unless that has been closed.
+func control(file *os.File, f func(fd int) error) error {
+	raw, err := file.SyscallConn()
+	if err != nil {
+		return err
+	}
+	if closed := raw.Control(func(fd uintptr) { err = f(int(fd)) }); closed != nil {
+		return closed
+	}
+	return err
+}
+
+type streamKey struct{}
+
+// InStream marks the reads or objects of a long sequence, such as a backup or the copy of an image. A folder has them pass the system's cache: that
+// takes less of the CPU, and leaves the cache to what is used again. Their buffers should begin at a page of memory. If the file system
+// refuses such requests, refused is called once.
+func InStream(ctx context.Context, refused func(error)) context.Context {
+	return context.WithValue(ctx, streamKey{}, refused)
+}
+
+// IsInStream reports whether InStream has marked a request.
+func IsInStream(ctx context.Context) bool { return ctx.Value(streamKey{}) != nil }
+
+const (
+	directUnit = 4096 // of direct requests, in bytes; disks with smaller blocks take it, too
+	// leastDirect is the shortest direct request, in bytes. For shorter ones, to open the object once more costs more than it saves.
+	leastDirect = 128 << 10
+)
+
+// mayPass reports whether a request can pass the cache.
+func (f *Folder) mayPass(p []byte, off int64) bool {
+	return len(p) >= leastDirect && (uint64(off)|uint64(len(p))|uint64(uintptr(unsafe.Pointer(&p[0]))))%directUnit == 0 && !f.noDirect.Load()
+}
+
+// refuses reports whether an error says that the file system has no direct requests, or larger blocks. None is tried from then on.
+func (f *Folder) refuses(ctx context.Context, err error) bool {
+	if !errors.Is(err, unix.EINVAL) {
+		return false
+	}
+	if refused, ok := ctx.Value(streamKey{}).(func(error)); ok && !f.noDirect.Swap(true) {
+		refused(fmt.Errorf("%s: O_DIRECT: %w", f.path, unix.EINVAL))
+	}
+	return true
+}
+
+// getDirectly reads past the cache, unless that has the bytes. It returns false if it has not read them, for whatever reason: the usual read finds that out.
+func (f *Folder) getDirectly(ctx context.Context, name string, off int64, p []byte) bool {
+	if !f.mayPass(p, off) {
+		return false
+	}
+	file, err := f.root().OpenFile(name, os.O_RDONLY|unix.O_DIRECT, 0)
+	if err == nil {
+		defer file.Close()
+		if isCached(file, off, len(p)) {
+			return false
+		}
+		_, err = f.read(file, p, off)
+	}
+	return !f.refuses(ctx, err) && err == nil
+}
+
+// writeDirectly writes the whole blocks of an object past the cache, if it can, and returns the rest. Commit makes them durable like any others.
+func (u *Upload) writeDirectly(ctx context.Context, b []byte) (rest []byte, err error) {
+	whole := b[:len(b)/directUnit*directUnit]
+	if !u.f.mayPass(whole, u.size) {
+		return b, nil
+	}
+	flags := func(to int) error {
+		return control(u.file, func(fd int) error { _, err := unix.FcntlInt(uintptr(fd), unix.F_SETFL, to); return err })
+	}
+	n := 0
+	if err = flags(unix.O_DIRECT); err == nil {
+		n, err = u.Write(whole)
+	}
+	if u.f.refuses(ctx, err) {
+		err = nil
+	}
+	return b[n:], errors.Join(err, flags(0))
+}
+
+// DropCache has the system drop an object from its cache.
+func (f *Folder) DropCache(name string) {
+	if file, err := f.root().Open(name); err == nil {
+		_ = control(file, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) }) // advice
+		_ = file.Close()
+	}
+}
+
+// isCached reports whether the system's cache has all of a range. For a file that this user may not write, the system always says so.
+func isCached(file *os.File, off int64, n int) bool {
+	page := int64(os.Getpagesize())
+	from := off / page * page
+	n += int(off - from)
+	pages := make([]byte, (int64(n)+page-1)/page)
+	err := control(file, func(fd int) error {
+		b, err := unix.Mmap(fd, from, n, unix.PROT_READ, unix.MAP_SHARED)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = unix.Munmap(b) }() // it fails only for an address that is not mapped
+		if _, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&b[0])), uintptr(n), uintptr(unsafe.Pointer(&pages[0]))); errno != 0 {
+			return errno
+		}
+		return nil
+	})
+	return err == nil && !slices.ContainsFunc(pages, func(state byte) bool { return state&1 == 0 })
+}
