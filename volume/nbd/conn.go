@@ -8,11 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // conn is a client's connection.
@@ -48,9 +45,8 @@ type conn struct {
 
 // Limits of what the workers of a connection keep.
 const (
-	maxIdle  = 64       // workers
-	maxKept  = 64 << 10 // bytes of a worker's buffer
-	maxBegun = 64       // writes that a worker begins before it waits for them
+	maxIdle  = 64 // workers
+	maxBegun = 64 // requests that a worker begins before it waits for them
 )
 
 func newConn(s *server, accepted net.Conn) *conn {
@@ -64,15 +60,16 @@ type request struct {
 	flags, command uint16
 	cookie, off    uint64
 	length         uint32
-	data           []byte              // of a WRITE, or for a READ
-	memory         *semaphore.Weighted // that data were taken from; nil for none
+	data           []byte   // of a WRITE, or for a READ
+	memory         *buffers // that data were taken from; nil for none
+	buf            *[]byte  // which has them
 }
 
 // release gives the memory for the data back.
 func (r *request) release() {
 	if r.memory != nil {
-		r.memory.Release(int64(r.length))
-		r.memory = nil
+		r.memory.give(r.buf, r.length)
+		r.memory, r.buf, r.data = nil, nil, nil
 	}
 }
 
@@ -156,96 +153,6 @@ func (c *conn) work() {
 	}
 }
 
-// worker does requests.
-type worker struct {
-	*conn
-	buf   []byte // for the data of a request
-	begun batch
-}
-
-// take does all quick reads and begins all writes that have arrived. It returns when writes have begun, or with a request that this
-// worker has to do.
-func (w *worker) take() (*request, Code, error) {
-	c := w.conn
-	for {
-		if c.gone.Load() {
-			return nil, OK, c.finishLeft()
-		}
-		r, code := c.unread, c.refused
-		if c.unread = nil; r == nil {
-			var err error
-			if r, code, err = c.read(w.buf); err != nil {
-				if r != nil {
-					r.release()
-				}
-				return nil, OK, err
-			}
-		}
-		if c.gone.Load() { // it was noticed while the request waited for memory
-			c.unread, c.refused = r, code
-			continue
-		}
-		if code != OK || c.quick == nil || c.allowed.Err() != nil {
-			return w.leave(r, code)
-		}
-		switch {
-		case r.command == cmdRead && r.length <= maxCopied && c.quick.ReadNow(c.allowed, r.data, r.off):
-			if err := c.answer(r, OK, c.more()); err != nil {
-				return nil, OK, err
-			}
-			w.keep(r)
-			if len(w.begun) == 0 {
-				continue
-			}
-		case r.command == cmdWrite:
-			t := c.quick.Start(c.allowed, r.data, r.off)
-			if t == nil {
-				return w.leave(r, code)
-			}
-			w.keep(r)
-			w.begun = append(w.begun, pending{t, r})
-		default:
-			return w.leave(r, code)
-		}
-		if !c.more() || len(w.begun) == maxBegun {
-			return nil, OK, nil
-		}
-	}
-}
-
-// more reports whether another request has arrived.
-func (c *conn) more() bool { return c.in.Buffered() >= headerSize }
-
-// leave returns a request that takes time. If writes have begun, it is left to the next worker.
-func (w *worker) leave(r *request, code Code) (*request, Code, error) {
-	if len(w.begun) == 0 {
-		return r, code, nil
-	}
-	w.unread, w.refused, w.buf = r, code, nil // the next worker uses the buffer
-	return nil, OK, nil
-}
-
-// keep takes a request's buffer for the next one.
-func (w *worker) keep(r *request) {
-	r.release()
-	if r.data == nil {
-		return
-	}
-	if w.buf = r.data[:0]; cap(w.buf) > maxKept {
-		w.buf = nil
-	}
-	r.data = nil
-}
-
-// finish does and answers what take has returned or begun. An error ends the connection.
-func (w *worker) finish(r *request, code Code) error {
-	if r != nil {
-		defer w.keep(r)
-		return w.conn.finish(r, code)
-	}
-	return w.begun.finish(w.conn)
-}
-
 // finish does a request and answers it. An error ends the connection.
 func (c *conn) finish(r *request, code Code) error {
 	if c.ctx.Err() != nil {
@@ -279,8 +186,8 @@ func (c *conn) codeOf(err error) (Code, error) {
 // errLeaves means that the client has sent DISC.
 var errLeaves = errors.New("the client has disconnected")
 
-// read reads a request. Its data may be in buf. A code other than OK is the answer to one that can't be done.
-func (c *conn) read(buf []byte) (*request, Code, error) {
+// read reads a request. A code other than OK is the answer to one that can't be done.
+func (c *conn) read() (*request, Code, error) {
 	r, err := c.readHeader()
 	if err != nil {
 		return nil, OK, err
@@ -297,7 +204,8 @@ func (c *conn) read(buf []byte) (*request, Code, error) {
 			}
 			c.noteHangUp()
 		}
-		r.memory, r.data = memory, slices.Grow(buf[:0], int(r.length))[:r.length]
+		r.memory, r.buf = memory, memory.buffer(r.length)
+		r.data = (*r.buf)[:r.length]
 	}
 	if r.command == cmdWrite {
 		if _, err := io.ReadFull(c.in, r.data); err != nil {

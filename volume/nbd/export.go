@@ -12,11 +12,12 @@ type export struct {
 	name     string
 	flags    uint16
 	disk     Disk
-	quick    Quick               // the disk, if it is one
-	mapper   Mapper              // the same
-	snapshot Snapshot            // nil for the disk
-	reads    *semaphore.Weighted // memory for data
-	writes   *semaphore.Weighted // the same: writes may wait for long
+	quick    Quick    // the disk, if it is one
+	fetcher  Fetcher  // the same
+	mapper   Mapper   // the same
+	snapshot Snapshot // nil for the disk
+	reads    *buffers // memory for data
+	writes   *buffers // the same: writes may wait for long
 }
 
 // errNoExport means that the client asks for what this server never has.
@@ -25,6 +26,7 @@ var errNoExport = errors.New("there is no such export")
 func (s *server) diskExport(disk Disk) *export {
 	e := &export{name: s.opts.Name, flags: exportFlags, disk: disk, reads: s.newMemory(), writes: s.newMemory()}
 	e.quick, _ = disk.(Quick)
+	e.fetcher, _ = disk.(Fetcher)
 	e.mapper, _ = disk.(Mapper)
 	return e
 }
@@ -37,8 +39,8 @@ func (s *server) snapshotExport(name string, snapshot Snapshot) *export {
 	}
 }
 
-func (s *server) newMemory() *semaphore.Weighted {
-	return semaphore.NewWeighted(max(s.opts.Memory/2, MaxPayload))
+func (s *server) newMemory() *buffers {
+	return &buffers{Weighted: semaphore.NewWeighted(max(s.opts.Memory/2, MaxPayload))}
 }
 
 // find returns what the client means. The disk also has the empty name.

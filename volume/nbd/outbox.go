@@ -7,7 +7,8 @@ import (
 
 // outbox sends replies. Those that are ready at about the same time leave in one write.
 type outbox struct {
-	to net.Conn
+	to   net.Conn
+	turn chan struct{} // capacity 1: large replies leave in the order in which they are ready
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -21,14 +22,18 @@ const (
 	maxWaiting = 256 << 10 // bytes that wait while the client does not read
 )
 
-func (o *outbox) init(to net.Conn) { o.to, o.changed.L = to, &o.mu }
+func (o *outbox) init(to net.Conn) { o.to, o.turn, o.changed.L = to, make(chan struct{}, 1), &o.mu }
 
 // send sends a reply. It may return before the reply is written; then the goroutine that writes gets the error. With more, another
 // one follows at once, and they leave together.
 func (o *outbox) send(head, data []byte, more bool) error {
+	large := len(data) > maxCopied
+	if large {
+		o.turn <- struct{}{}
+		defer func() { <-o.turn }()
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	large := len(data) > maxCopied
 	for o.writing && (large || len(o.waiting) > maxWaiting) {
 		o.changed.Wait()
 	}

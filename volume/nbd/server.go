@@ -7,8 +7,6 @@ import (
 	"net"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // Disk is what is served. Its methods return when the request is done.
@@ -31,6 +29,12 @@ type Quick interface {
 	// Start begins a write, of which it copies the data. It returns nil if that would have to wait, or can't be done;
 	// then nothing has happened.
 	Start(ctx context.Context, p []byte, off uint64) Ticket
+}
+
+// Fetcher is a Quick disk that can begin reads. One goroutine waits for all that have arrived together.
+type Fetcher interface {
+	// Fetch is ReadNow. If the read is not done, begun says that its data are on their way, so that Read will not take long.
+	Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool)
 }
 
 // Settler is a Disk on which a request may go on after its context has ended.
@@ -76,8 +80,8 @@ const (
 
 type server struct {
 	opts    Options
-	live    *export             // the disk
-	backups *semaphore.Weighted // memory for the data of snapshots
+	live    *export  // the disk
+	backups *buffers // memory for the data of snapshots
 
 	mu       sync.Mutex
 	conns    map[*conn]bool

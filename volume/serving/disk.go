@@ -61,6 +61,15 @@ func (g *Gateway) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 	return r.first && r.own.ReadNow(ctx, p, off)
 }
 
+// Fetch implements nbd.Fetcher.
+func (g *Gateway) Fetch(ctx context.Context, p []byte, off uint64) (done, begun bool) {
+	r := g.route.Load()
+	if f, ok := r.own.(nbd.Fetcher); ok && r.first {
+		return f.Fetch(ctx, p, off)
+	}
+	return g.ReadNow(ctx, p, off), false
+}
+
 // Start implements nbd.Quick.
 func (g *Gateway) Start(ctx context.Context, p []byte, off uint64) nbd.Ticket {
 	if r := g.route.Load(); r.first {

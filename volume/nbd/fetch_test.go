@@ -1,0 +1,74 @@
+package nbd
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"testing"
+)
+
+// fetching is a disk that begins all reads and writes. The read at offset 0 waits.
+type fetching struct {
+	memory
+	goOn chan struct{}
+}
+
+type endedTicket struct{}
+
+func (endedTicket) Ended() bool { return true }
+func (endedTicket) Wait() error { return nil }
+
+func (f *fetching) Fetch(context.Context, []byte, uint64) (done, begun bool) { return false, true }
+
+func (f *fetching) ReadNow(ctx context.Context, p []byte, off uint64) bool {
+	return off%2 == 1 && f.memory.Read(ctx, p, off) == nil
+}
+
+func (f *fetching) Read(ctx context.Context, p []byte, off uint64) error {
+	if off == 0 {
+		select {
+		case <-f.goOn:
+		case <-ctx.Done():
+		}
+	}
+	return f.memory.Read(ctx, p, off)
+}
+
+func (f *fetching) Start(ctx context.Context, p []byte, off uint64) Ticket {
+	_ = f.Write(ctx, p, off) // it does not fail
+	return endedTicket{}
+}
+
+// Of the requests that arrive together, none waits for a read that the disk is slow with.
+func TestBegunReads(t *testing.T) {
+	t.Parallel()
+	const reads = maxBegun + 10
+	disk := &fetching{memory: memory{b: make([]byte, 256)}, goOn: make(chan struct{})}
+	for i := range disk.b {
+		disk.b[i] = byte(i)
+	}
+	c := dial(t, served(t, disk))
+	c.choose()
+	var all bytes.Buffer
+	add := func(command uint16, off uint64, data ...byte) {
+		for _, part := range []any{uint32(magicRequest), uint16(0), command, off, off, uint32(1), data} {
+			_ = binary.Write(&all, binary.BigEndian, part) // into memory
+		}
+	}
+	add(cmdWrite, 200, 1)
+	for i := range uint64(reads) {
+		add(cmdRead, i)
+	}
+	c.send(all.Bytes())
+	answered := map[uint64]bool{}
+	for range reads {
+		cookie := binary.BigEndian.Uint64(c.read(replySize)[8:])
+		if cookie == 0 || answered[cookie] || cookie != 200 && c.read(1)[0] != byte(cookie) {
+			t.Fatalf("a wrong reply to request %d", cookie)
+		}
+		answered[cookie] = true
+	}
+	close(disk.goOn)
+	c.wantReply(0, OK)
+	c.read(1)
+}

@@ -1,0 +1,111 @@
+package nbd
+
+import "sync"
+
+// worker does requests.
+type worker struct {
+	*conn
+	begun   batch
+	fetched reads
+}
+
+// take does all quick reads, and begins all writes and reads from a near disk that have arrived. It returns when some have begun, or with a
+// request that this worker has to do.
+func (w *worker) take() (*request, Code, error) {
+	c := w.conn
+	for {
+		if c.gone.Load() {
+			return nil, OK, c.finishLeft()
+		}
+		r, code := c.unread, c.refused
+		if c.unread = nil; r == nil {
+			var err error
+			if r, code, err = c.read(); err != nil {
+				if r != nil {
+					r.release()
+				}
+				return nil, OK, err
+			}
+		}
+		if c.gone.Load() { // it was noticed while the request waited for memory
+			c.unread, c.refused = r, code
+			continue
+		}
+		if code != OK || c.quick == nil || c.allowed.Err() != nil {
+			return w.leave(r, code)
+		}
+		if taken, err := w.begin(r); err != nil {
+			return nil, OK, err
+		} else if !taken {
+			return w.leave(r, code)
+		}
+		if n := w.pending(); n > 0 && (!c.more() || n == maxBegun) {
+			return nil, OK, nil
+		}
+	}
+}
+
+// begin does or begins a request, if that needs no waiting.
+func (w *worker) begin(r *request) (taken bool, err error) {
+	c := w.conn
+	switch {
+	case r.command == cmdRead && r.length <= maxCopied:
+		done, begun := c.fetch(r)
+		if done {
+			defer r.release()
+			return true, c.answer(r, OK, c.more())
+		}
+		if begun {
+			w.fetched = append(w.fetched, r)
+		}
+		return begun, nil
+	case r.command == cmdWrite:
+		if t := c.quick.Start(c.allowed, r.data, r.off); t != nil {
+			r.release()
+			w.begun = append(w.begun, pending{t, r})
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// fetch reads as far as the disk can without waiting.
+func (c *conn) fetch(r *request) (done, begun bool) {
+	if c.fetcher != nil {
+		return c.fetcher.Fetch(c.allowed, r.data, r.off)
+	}
+	return c.quick.ReadNow(c.allowed, r.data, r.off), false
+}
+
+// pending is how many requests have begun.
+func (w *worker) pending() int { return len(w.begun) + len(w.fetched) }
+
+// more reports whether another request has arrived.
+func (c *conn) more() bool { return c.in.Buffered() >= headerSize }
+
+// leave returns a request that takes time. If others have begun, it is left to the next worker.
+func (w *worker) leave(r *request, code Code) (*request, Code, error) {
+	if w.pending() == 0 {
+		return r, code, nil
+	}
+	w.unread, w.refused = r, code
+	return nil, OK, nil
+}
+
+// finish does and answers what take has returned or begun. An error ends the connection.
+func (w *worker) finish(r *request, code Code) error {
+	switch {
+	case r != nil:
+		defer r.release()
+		return w.conn.finish(r, code)
+	case len(w.fetched) == 0:
+		return w.begun.finish(w.conn)
+	case len(w.begun) == 0:
+		w.fetched.finish(w.conn)
+		return nil
+	}
+	var reading sync.WaitGroup // writes wait for the log, and reads for a disk: neither for the other
+	defer reading.Wait()
+	reading.Go(func() { w.fetched.finish(w.conn) })
+	return w.begun.finish(w.conn)
+}
