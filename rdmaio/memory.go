@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 )
@@ -15,10 +16,12 @@ import (
 // card can read it until then. All methods may be called from any goroutine.
 type Memory struct {
 	bytes []byte
+	used  atomic.Bool // something is attached
 
 	mu       sync.Mutex
 	closed   bool
 	attached map[any]io.Closer
+	refused  error // see RefuseAttach
 }
 
 // NewMemory maps size bytes. They use RAM only once they are written.
@@ -45,14 +48,40 @@ func (m *Memory) Attach(key any, open func(b []byte) (io.Closer, error)) (io.Clo
 	if m.closed {
 		return nil, fmt.Errorf("rdmaio: memory: %w", os.ErrClosed)
 	}
-	if c := m.attached[key]; c != nil {
-		return c, nil
+	if c := m.attached[key]; c != nil || m.refused != nil {
+		return c, m.refused
 	}
 	c, err := open(m.bytes)
 	if err == nil {
 		m.attached[key] = c
+		m.used.Store(true)
 	}
 	return c, err
+}
+
+// RefuseAttach has Attach fail with an error. Call it before the memory is used.
+func (m *Memory) RefuseAttach(why error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.refused = why
+}
+
+// IsAttached reports whether anything is attached. It never waits.
+func (m *Memory) IsAttached() bool { return m.used.Load() }
+
+// Release gives the whole pages of a range back to the system; they read as zeroes afterwards. It
+// does nothing and returns false if anything is attached: a card would go on reading the old pages.
+func (m *Memory) Release(off, n uint64) bool {
+	if !m.mu.TryLock() { // a registration takes long
+		return false
+	}
+	defer m.mu.Unlock()
+	if m.closed || len(m.attached) > 0 { // rule: registered memory is never released
+		return false
+	}
+	page := uint64(os.Getpagesize())
+	from, to := (off+page-1)/page*page, (off+n)/page*page
+	return from >= to || unix.Madvise(m.bytes[from:to], unix.MADV_DONTNEED) == nil
 }
 
 // Close closes everything attached and unmaps the memory. If something attached can't be

@@ -53,6 +53,9 @@ func (p *peer) then(err error, f func(c *core.Core)) error {
 // load reads the chosen replica's log into the mirror and scans it there. Nothing else uses the
 // mirror before the core gets the Loaded event.
 func (p *peer) load(ctx context.Context, conn rdmaio.Session, e core.Effect) error {
+	if err := p.w.mayLoad(e.To - e.From); err != nil {
+		return err
+	}
 	m := p.w.mirror
 	for from := e.From; from < e.To; {
 		n := min(e.To-from, m.ToEnd(from))

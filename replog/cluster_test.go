@@ -102,7 +102,7 @@ func newCluster(t *testing.T, s setup) *cluster {
 	c := &cluster{t: t, log: Log{Cluster: testCluster, ID: testLog, Name: "vm-1", Capacity: s.capacity, AckQuorum: s.quorum}}
 	c.state.version = 1
 	for i := range s.daemons + s.spares {
-		d := startDaemon(t, i, s.file)
+		d := startDaemon(t, i, s.file, s.capacity>>20<<20)
 		c.daemons = append(c.daemons, d)
 		if s.proxied {
 			c.proxies = append(c.proxies, faultproxy.Start(t, d.address()))

@@ -35,10 +35,10 @@ func testTCP() tcp.Options {
 	return tcp.Options{Logger: slog.New(slog.DiscardHandler), DeadAfter: 2 * time.Second, BusyEvery: 200 * time.Millisecond}
 }
 
-func startDaemon(t *testing.T, i int, file bool) *daemon {
+func startDaemon(t *testing.T, i int, file bool, capacity uint64) *daemon {
 	t.Helper()
 	d := &daemon{t: t, name: fmt.Sprintf("d%d", i)}
-	o := pmemlog.FormatOptions{PoolID: format.ID{0xd0, byte(i)}, ClusterID: testCluster, Size: 8 << 20, Replicas: 4}
+	o := pmemlog.FormatOptions{PoolID: format.ID{0xd0, byte(i)}, ClusterID: testCluster, Size: 8<<20 + int64(capacity), Replicas: 4}
 	var err error
 	if file {
 		d.path = filepath.Join(t.TempDir(), "pool")

@@ -12,7 +12,7 @@ import (
 // MemoryError is returned when this machine has too little memory for the log's mirror.
 type MemoryError struct {
 	Log      string // its name
-	Capacity uint64 // of the ring, in bytes: the memory that the mirror needs
+	Capacity uint64 // of the ring, or the length of a short log, in bytes: the memory that the mirror needs
 	Err      error
 }
 
@@ -26,16 +26,38 @@ func (e *MemoryError) Error() string {
 func (e *MemoryError) Unwrap() error { return e.Err }
 
 func (w *Writer) mapMirror() error {
-	err := checkRoom(w.grant.Capacity, w.opts.room())
-	var m *rdmaio.Memory
-	if err == nil {
+	room := w.opts.room()
+	tight := checkRoom(w.grant.Capacity, room)
+	m, err := (*rdmaio.Memory)(nil), tight
+	if tight == nil || w.opts.Short {
 		m, err = rdmaio.NewMemory(w.grant.Capacity)
 	}
 	if err != nil {
 		return &MemoryError{Log: w.grant.Name, Capacity: w.grant.Capacity, Err: err}
 	}
-	w.memory, w.mirror = m, m.Bytes()
+	w.memory, w.mirror, w.loadable = m, m.Bytes(), w.grant.Capacity
+	if tight != nil {
+		m.RefuseAttach(&MemoryError{Log: w.grant.Name, Capacity: w.grant.Capacity, Err: tight})
+		w.loadable = room - min(room, shortReserve)
+	}
 	return nil
+}
+
+// shortReserve is the memory that the caller of a short log needs to make it shorter, in bytes.
+const shortReserve = 32 << 20
+
+// mayLoad ends the open if the records of a short log don't fit into memory.
+func (w *Writer) mayLoad(n uint64) error {
+	err := checkRoom(n, w.loadable)
+	if err == nil {
+		return nil
+	}
+	err = &MemoryError{Log: w.grant.Name, Capacity: n, Err: err}
+	select {
+	case w.refusals <- err:
+	default: // the open ends with another one
+	}
+	return err
 }
 
 // unmapMirror releases the memory. No session reads it any more, and calls of the writer return

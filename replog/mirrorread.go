@@ -22,8 +22,8 @@ func (w *Writer) Done() <-chan struct{} { return w.ended.Done() }
 
 // ReadAt copies payload bytes of the record at lsn, from offset off in the payload on, without
 // checking them. lsn must be that of a record which this writer has appended, or found at its
-// open. It also works below the trim LSN, until newer records have overwritten the bytes; then it
-// returns ErrOverwritten.
+// open. It also works below the trim LSN, until newer records have overwritten the bytes or they are
+// released; then it returns ErrOverwritten.
 func (w *Writer) ReadAt(p []byte, lsn uint64, off int) error {
 	for from := lsn + format.HeaderSize + uint64(off); len(p) > 0; {
 		n := min(len(p), copyStep)

@@ -150,7 +150,9 @@ func openOnce(ctx context.Context, c Control, r OpenRequest, o Options) (*Writer
 		err = w.lossRecorded(ctx)
 	}
 	if err == nil {
-		w.oldest = w.TrimLSN()
+		w.mu.Lock()
+		w.oldest = w.core.TrimPoint().LSN
+		w.mu.Unlock()
 		return w, nil
 	}
 	var fenced *core.FencedError

@@ -72,6 +72,11 @@ type Options struct {
 	// ends.
 	AcceptLoss func(ctx context.Context, l core.Loss) bool
 
+	// Short says that the caller keeps the log shorter than this process's memory, and calls
+	// [Writer.Release] after each trim. Then a log is opened whose ring does not fit, as long as
+	// its records do. Its sessions use TCP, since an RDMA card needs all of the ring.
+	Short bool
+
 	// room returns how much memory the process may still use, in bytes. Tests replace it.
 	room func() uint64
 }

@@ -31,7 +31,8 @@ type Writer struct {
 	core     *core.Core
 	memory   *rdmaio.Memory // holds the mirror; released after the last session has been closed
 	mirror   format.Ring
-	oldest   uint64        // the trim LSN at the open: the mirror has nothing below it
+	loadable uint64        // how many bytes of records the open may load
+	oldest   uint64        // the trim LSN at the open, or up to where memory was released: the mirror has nothing below it
 	chain    format.Chain  // the chain behind the last record in the mirror
 	waiting  tickets       // appended and not yet committed, in the order of their LSNs
 	changed  chan struct{} // closed and replaced at every change other than an append or a commit

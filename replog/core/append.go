@@ -7,7 +7,10 @@ import (
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
-var errOverrun = errors.New("is behind by more than the ring's capacity: the writer reconnects and fills it again")
+var (
+	errOverrun  = errors.New("is behind by more than the ring's capacity: the writer reconnects and fills it again")
+	errNoMemory = errors.New("is behind by more than the writer has memory for: the writer reconnects and fills it again")
+)
 
 // Admit makes room for n bytes at the tail, padding included. It returns ErrFull when the ring
 // has no room. It cuts each session that still has to send bytes which the append will
@@ -25,13 +28,34 @@ func (c *Core) Admit(n uint64) error {
 	if c.tail+n <= c.cfg.Capacity {
 		return nil
 	}
-	lost := c.tail + n - c.cfg.Capacity // the append overwrites all below in the mirror
+	c.cutBelow(c.tail+n-c.cfg.Capacity, errOverrun) // the append overwrites all below in the mirror
+	return nil
+}
+
+// cutBelow cuts each session that still has to send bytes below an LSN.
+func (c *Core) cutBelow(lost uint64, why error) {
 	for i := range c.replicas {
 		if r := &c.replicas[i]; r.stage > reported && r.needs() < lost {
-			c.cut(r, errOverrun)
+			c.cut(r, why)
 		}
 	}
-	return nil
+}
+
+// Unneeded returns an LSN below which nothing reads the mirror any more. Up to most bytes below the
+// trim LSN stay for replicas that are behind. It cuts the sessions of those that need more; the
+// driver must carry out these Cut effects before it frees the memory.
+func (c *Core) Unneeded(most uint64) uint64 {
+	if c.phase != Open {
+		return 0
+	}
+	c.cutBelow(c.trim.LSN-min(most, c.trim.LSN), errNoMemory)
+	below := c.trim.LSN
+	for i := range c.replicas {
+		if r := &c.replicas[i]; r.stage > reported {
+			below = min(below, r.needs()) // rule: the mirror keeps what a session has to send
+		}
+	}
+	return below
 }
 
 // needs returns the lowest LSN that the replica's session may still read from the mirror.
