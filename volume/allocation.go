@@ -23,7 +23,7 @@ func (v *Volume) Allocation(ctx context.Context, off, n uint64, f func(n uint64,
 func (v *Volume) allocation(r *request, off, n uint64, f func(n uint64, hole bool) bool) error {
 	size := v.Size()
 	if r.past != nil {
-		size = r.past.Size
+		size = r.past.Size()
 	}
 	if err := checkRange(size, off, n); err != nil || n == 0 {
 		return err
@@ -54,14 +54,14 @@ type allocation struct {
 }
 
 func (a *allocation) look(r *request, place, blocks uint64) (goOn bool, err error) {
-	pieces, tree := []layout.Piece{{Place: place, Blocks: blocks}}, r.past
-	if tree == nil {
+	pieces, tree := []layout.Piece{{Place: place, Blocks: blocks}}, (*format.Checkpoint)(nil)
+	if r.past == nil {
 		a.v.mu.Lock()
 		pieces, tree = a.v.layout.Locate(nil, place, blocks)
 		a.v.mu.Unlock()
 		r.top = tree
 	} else {
-		r.top = a.v.top()
+		r.top, tree = a.v.top(), r.past.tree
 	}
 	top := r.top
 	for _, p := range pieces {

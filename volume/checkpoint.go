@@ -51,13 +51,15 @@ type merger struct {
 
 	name    format.Name // of the object of pages that is being made
 	builder *format.Builder
+	built   func() // takes its buffer back
+	many    bool   // an object of pages has been full
 	puts    errgroup.Group
 }
 
 func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	m.Start(time.Now().UnixMilli())
 	m.Revert()
-	m.puts.SetLimit(puts)
+	m.puts.SetLimit(m.v.limits.puts / 2)
 	err := m.Changes(mergeStep, func(some []layout.PageChange) error { return m.mergeSome(ctx, some) })
 	if err = m.stored(ctx, err); err == nil {
 		err = m.stored(ctx, m.writeAgain(ctx))
@@ -169,7 +171,11 @@ func (v *Volume) canDelayMerge() bool {
 func (m *merger) write(ctx context.Context, number uint64, page *format.Page) error {
 	if m.builder == nil {
 		m.name = m.v.name(format.KindPages, m.NewObject())
-		m.builder = format.NewBuilder(format.Trailer{Name: m.name, Version: m.Top.Version}, nil)
+		var buf []byte // the first object may have few pages
+		if m.built = func() {}; m.many {
+			buf, m.built = m.v.objects.get(format.MaxBlocks)
+		}
+		m.builder = format.NewBuilder(format.Trailer{Name: m.name, Version: m.Top.Version}, buf)
 	}
 	ref, err := m.builder.Add(number, func(b []byte) error {
 		page.Encode(b)
@@ -181,6 +187,7 @@ func (m *merger) write(ctx context.Context, number uint64, page *format.Page) er
 	m.Place(number, ref)
 	m.v.cache.Add(ref, page)
 	if m.builder.Blocks() == format.MaxBlocks {
+		m.many = true
 		m.putPages(ctx)
 	}
 	return nil
@@ -191,9 +198,12 @@ func (m *merger) putPages(ctx context.Context) {
 	if m.builder == nil {
 		return
 	}
-	name := m.name
+	name, built := m.name, m.built
 	m.Finished(name.Number.Number, m.builder.Blocks())
 	object, _ := m.builder.Finish()
 	m.builder = nil
-	m.puts.Go(func() error { return m.v.putObject(ctx, name, object) })
+	m.puts.Go(func() error {
+		defer built()
+		return m.v.putObject(ctx, name, object)
+	})
 }

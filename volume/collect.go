@@ -162,7 +162,9 @@ func (m *merger) move(ctx context.Context, g *layout.Group) error {
 		return nil
 	}
 	name := m.v.name(format.KindMerged, m.NewObject())
-	b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, make([]byte, 0, format.MaxBlocks*12+len(g.Living)*block+format.MaxTail))
+	buf, done := m.v.objects.get(len(g.Living))
+	defer done()
+	b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, buf)
 	for left := g.Living; len(left) > 0; {
 		n := span(left)
 		if err := m.moveSpan(ctx, b, g.Victims[left[0].Victim], left[:n]); err != nil {

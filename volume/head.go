@@ -80,6 +80,9 @@ func (v *Volume) commitHead() (bool, error) {
 	if err := v.log.Trim(h.Upto); err != nil {
 		return false, err
 	}
+	if v.rest.notes(freed); v.limits.log < v.opts.Ring {
+		v.release()
+	}
 	if segments > 0 {
 		v.mu.Lock()
 		more := v.layout.Waiting() > 0

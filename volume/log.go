@@ -23,6 +23,12 @@ type Log interface {
 	Err() error
 }
 
+// Releaser is a Log that can give back the memory of trimmed records; see replog.Writer.
+type Releaser interface {
+	Release(most uint64)
+	Held() uint64
+}
+
 // Ticket is an append whose outcome is not known yet.
 type Ticket interface {
 	// Span returns the LSN of the record, and the one after it.

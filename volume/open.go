@@ -27,10 +27,11 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		return nil, err
 	}
 	v.running.Go(v.cut)
-	for range puts {
+	for range v.limits.puts {
 		v.running.Go(v.put)
 	}
 	v.running.Go(v.heads)
+	v.running.Go(v.rests)
 	v.running.Go(v.settleLeft)
 	v.running.Go(func() {
 		select {
@@ -52,23 +53,27 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 // newVolume returns a volume that does nothing yet.
 func newVolume(o Options) (*Volume, error) {
 	o.setDefaults()
+	limits, err := limitsOf(&o)
+	if err != nil {
+		return nil, err
+	}
 	v := &Volume{
-		opened: time.Now(), opts: o, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
+		opened: time.Now(), opts: o, limits: limits, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
 		freed: make(chan struct{}), changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
 		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), tidied: make(chan struct{}, 1), sweepAgain: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
 	}
-	v.quick, _ = o.Store.(objects.Quick)
 	v.copies, _ = o.Store.(Copies)
+	v.rest.wake = make(chan struct{}, 1)
 	v.slow.Interval = slowEvery
 	v.refused.Interval = time.Hour
 	v.ended, v.cancel = context.WithCancel(context.Background())
 	v.cancel()
 	v.ctx, v.cancel = context.WithCancel(context.Background())
-	cache, err1 := lru.New[format.Ref, *format.Page](cachedPages)
-	fronts, err2 := lru.New[format.Name, *format.Front](maxFronts)
+	cache, err1 := lru.New[format.Ref, *format.Page](limits.pages)
+	fronts, err2 := lru.New[format.Name, *format.Front](limits.fronts)
 	trees, err3 := lru.New[format.Number, *format.Checkpoint](cachedTrees)
 	v.cache, v.fronts, v.trees = cache, fronts, trees
 	return v, errors.Join(err1, err2, err3)
@@ -111,7 +116,7 @@ func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments [
 	v.version = max(head.Version, upgrade)
 	v.size.Store(head.Size)
 	v.layout = layout.New(layout.Options{
-		Volume: v.opts.ID, Term: v.opts.Term, Ring: v.opts.Ring, Version: upgrade,
+		Volume: v.opts.ID, Term: v.opts.Term, Ring: v.limits.log, Version: upgrade, Shorten: v.opts.Shorten && v.version == format.Version2,
 		SegmentBlocks: v.opts.SegmentBlocks, CheckpointSegments: v.opts.CheckpointSegments,
 	}, head, top, segments, changes)
 }
@@ -173,8 +178,8 @@ func (v *Volume) create(ctx context.Context) error {
 	stored := errors.New("stored")
 	err := v.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
 		err := v.store.List(ctx, v.opts.ID.String()+"/", func(name string, _ int64) error {
-			if n, _ := format.ParseName(name); v.opts.Origin != nil && n.Kind == format.KindCheckpoint && n.Number.Number == 1 {
-				return nil // the last attempt to make the clone ended there
+			if n, _ := format.ParseName(name); n.Kind == format.KindCheckpoint && n.Number.Number == 1 && v.beginsWithCheckpoint() {
+				return nil // the last attempt ended there
 			}
 			return stored
 		})
@@ -205,7 +210,19 @@ func (v *Volume) first(ctx context.Context) (*format.Head, *format.Checkpoint, e
 	if v.opts.Upgrade {
 		v.opts.Version = format.Version2
 	}
-	return &format.Head{Version: v.opts.Version, Size: v.opts.Size, Stores: []format.ID{v.opts.StoreID}}, layout.EmptyTop(v.opts.Size), nil
+	head, top := &format.Head{Version: v.opts.Version, Size: v.opts.Size, Stores: []format.ID{v.opts.StoreID}}, layout.EmptyTop(v.opts.Size)
+	if !v.beginsWithCheckpoint() {
+		return head, top, nil
+	}
+	name := v.name(format.KindCheckpoint, 1)
+	head.Checkpoint, top.Version, top.Time, top.Short = name.Number, format.Version2, time.Now().UnixMilli(), true
+	top.CountRuns()
+	return head, top, v.putObject(ctx, name, top.Encode(format.Trailer{Name: name}))
+}
+
+// beginsWithCheckpoint reports whether a new disk has one: it is a clone, or so large that its checkpoints are short, which the first one says.
+func (v *Volume) beginsWithCheckpoint() bool {
+	return v.opts.Origin != nil || layout.IsLarge(v.opts.Size) && (v.opts.Version == format.Version2 || v.opts.Upgrade)
 }
 
 func errWrongSize(is, want uint64) error {

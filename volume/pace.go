@@ -28,9 +28,9 @@ const (
 
 // fill is how full the log is: of bytes, or of extents in the index, whichever is more.
 func (v *Volume) fill() float64 {
-	used := float64(v.log.Tail()-v.log.TrimLSN()) / float64(v.opts.Ring)
+	used := float64(v.log.Tail()-v.log.TrimLSN()) / float64(v.limits.log)
 	if v.light.Load() {
-		used = min(1, used*max(1, float64(v.opts.Ring)/lightRing))
+		used = min(1, used*max(1, float64(v.limits.log)/lightRing))
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()

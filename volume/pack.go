@@ -78,28 +78,37 @@ func (v *Volume) cutAll(all bool) int64 {
 
 // put stores segments until there are no more.
 func (v *Volume) put() {
-	buf := []byte{}
 	for s := range v.toPut {
-		b, err := v.build(s, buf)
-		if err != nil {
-			continue // the volume has ended
-		}
-		object, extents := b.Finish()
-		if err := v.putSegment(s, object); err != nil {
-			continue
-		}
-		buf = b.Buffer()
-		v.mu.Lock()
-		v.layout.Stored(s, extents, int64(len(object)))
-		v.mu.Unlock()
-		wake(v.wakeHead)
+		_ = v.putOne(s) // it fails only when the volume ends
 	}
+}
+
+func (v *Volume) putOne(s *layout.Segment) error {
+	buf, done := v.objects.get(s.Blocks)
+	defer done()
+	b, err := v.build(s, buf)
+	if err != nil {
+		return err
+	}
+	object, extents := b.Finish()
+	if err := v.putSegment(s, object); err != nil {
+		return err
+	}
+	v.mu.Lock()
+	v.layout.Stored(s, extents, int64(len(object)))
+	v.mu.Unlock()
+	wake(v.wakeHead)
+	return nil
 }
 
 // putSegment stores a segment. While the store refuses an older one, it waits: newer ones would take the last room, and the
 // log can't be trimmed without the oldest.
 func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
-	return v.retry(v.ctx, "write to the store", func(ctx context.Context) (bool, error) {
+	ctx := v.ctx
+	if s.Sequence > cachedWindows/segmentWindows {
+		ctx = objects.InStream(ctx, v.notDirect)
+	}
+	return v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		v.mu.Lock()
 		err := v.layout.RefusedBefore(s)
 		v.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
@@ -150,15 +159,13 @@ func (v *Volume) tryStore(n int, leave room, put func() error) error {
 	}
 	if err == nil {
 		v.stored.Add(int64(n))
+		v.rest.notes(uint64(n))
 	}
 	return err
 }
 
 // build reads the segment's blocks from the log.
 func (v *Volume) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
-	if need := format.FrontSize(v.version, format.KindSegment, format.MaxBlocks) + s.Blocks*format.StoredBlock + format.MaxTail; cap(buf) < need {
-		buf = make([]byte, 0, need)
-	}
 	b := format.NewBuilder(format.Trailer{Name: v.name(format.KindSegment, s.Number), Version: v.version, Before: s.Before, First: s.First, End: s.End}, buf)
 	var err error
 	s.Pieces(func(place, blocks uint64, at layout.LogRef) bool {

@@ -68,19 +68,24 @@ func (s *Snapshot) Close() {
 	for _, o := range s.older {
 		o.Close()
 	}
-	s.v.mu.Lock()
-	defer s.v.mu.Unlock()
-	s.v.layout.EndReading(s.info.ID)
-	wake(s.v.wakeHead) // space may be freed
+	s.v.endReading(s.info.ID)
+}
+
+func (v *Volume) endReading(id format.ID) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.layout.EndReading(id)
+	wake(v.wakeHead) // space may be freed
 }
 
 // Size returns the size of the disk in bytes.
 func (s *Snapshot) Size() uint64 { return s.info.Size }
 
-func (s *Snapshot) request(ctx context.Context) *request { return &request{Context: ctx, past: s.tree} }
+func (s *Snapshot) request(ctx context.Context) *request { return &request{Context: ctx, past: s} }
 
 // Read fills p with the snapshot's content from an offset on.
 func (s *Snapshot) Read(ctx context.Context, p []byte, off uint64) error {
+	s.v.rest.notes(uint64(len(p)))
 	return s.v.read(s.request(ctx), p, off)
 }
 
@@ -209,14 +214,4 @@ func (v *Volume) top() *format.Checkpoint {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.layout.Top()
-}
-
-// readPast fills p with blocks of a snapshot.
-func (v *Volume) readPast(r *request, p []byte, place uint64) error {
-	for {
-		r.top = v.top()
-		if err := v.readMapped(r, p, place, r.past); !errors.Is(err, errMoved) {
-			return err
-		}
-	}
 }

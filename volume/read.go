@@ -17,21 +17,34 @@ func (v *Volume) Read(ctx context.Context, p []byte, off uint64) error {
 	return v.done(r, v.read(r, p, off))
 }
 
-// errWait means that a read would have to wait.
-var errWait = errors.New("the store has to be waited for")
+var (
+	// errWait means that a read would have to wait.
+	errWait = errors.New("the store has to be waited for")
+	// errBegun is an errWait of a read for which a disk on this host has been asked, and nothing else is needed.
+	errBegun = fmt.Errorf("%w: its disk has been asked", errWait)
+)
 
 // ReadNow is Read if that needs no waiting: if the blocks are in memory, or the store has them at hand. Else it returns false, and p may
 // have any content.
-func (v *Volume) ReadNow(_ context.Context, p []byte, off uint64) bool {
+func (v *Volume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
+	done, _ := v.Fetch(ctx, p, off)
+	return done
+}
+
+// Fetch is ReadNow. If the read is not done, begun says that its blocks are on their way from a disk on this host.
+func (v *Volume) Fetch(_ context.Context, p []byte, off uint64) (done, begun bool) {
 	r := v.begin(v.ended, OpRead, off, uint64(len(p))) // so that it does not wait for the log either
 	r.now = true
-	return v.read(r, p, off) == nil && v.done(r, nil) == nil
+	if err := v.read(r, p, off); err != nil {
+		return false, errors.Is(err, errBegun)
+	}
+	return v.done(r, nil) == nil, false
 }
 
 func (v *Volume) read(r *request, p []byte, off uint64) error {
 	size := v.Size()
 	if r.past != nil {
-		size = r.past.Size
+		size = r.past.Size()
 	}
 	if err := checkRange(size, off, uint64(len(p))); err != nil {
 		return err
@@ -41,6 +54,18 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 		return v.stopped(err)
 	}
 	r.measure(logged, begun)
+	if !r.now {
+		v.readAhead(r, off, uint64(len(p)), size)
+	}
+	err := v.readBytes(r, p, off)
+	if r.now && err == nil { // else it is repeated
+		v.readAhead(r, off, uint64(len(p)), size)
+	}
+	return err
+}
+
+// readBytes fills p, which may begin and end within blocks.
+func (v *Volume) readBytes(r *request, p []byte, off uint64) error {
 	for len(p) > 0 {
 		n := len(p) / block * block
 		var err error
@@ -52,6 +77,9 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 		} else {
 			err = v.readBlocks(r, p[:n], off/block)
 		}
+		if err != nil && n < len(p) {
+			return notBegun(err)
+		}
 		if err != nil {
 			return err
 		}
@@ -62,39 +90,50 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 
 // readBlocks fills p with whole blocks.
 func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
+	for {
+		var few [4]run
+		runs, err := v.locate(r, few[:0], p, place)
+		if err == nil {
+			runs, err = v.takeAhead(r, runs)
+		}
+		if err == nil {
+			err = v.readRuns(r, runs)
+		}
+		if !errors.Is(err, errMoved) {
+			return err
+		}
+	}
+}
+
+// locate fills the parts of p that are in the log, or zeroes. It adds the others to runs, in their order.
+func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run, err error) {
 	if r.past != nil {
-		return v.readPast(r, p, place)
+		r.top = v.top()
+		return v.locateMapped(r, runs, p, place, r.past.tree)
 	}
 	var few [8]layout.Piece
 	v.mu.Lock()
 	pieces, top := v.layout.Locate(few[:0], place, uint64(len(p)/block))
 	v.mu.Unlock()
-	for i := range pieces {
+	r.top = top
+	for i := 0; i < len(pieces) && err == nil; i++ {
 		c := &pieces[i]
 		b := p[(c.Place-place)*block:][:c.Blocks*block]
-		r.top = top
-		var err error
 		switch {
 		case c.From == layout.FromMap:
-			err = v.readMapped(r, b, c.Place, top)
+			runs, err = v.locateMapped(r, runs, b, c.Place, top)
 		case c.From == layout.FromStore:
-			err = v.readStored(r, b, c.Ref)
+			runs = addRun(runs, run{b, c.Place, c.Ref})
 		case c.Log.Zero:
 			clear(b)
 		default:
 			err = v.log.ReadAt(b, c.Log.LSN, int(c.Log.Block)*block)
 			if errors.Is(err, ErrOverwritten) && v.moved(c) {
-				err = v.readBlocks(r, b, c.Place)
+				err = errMoved
 			}
 		}
-		if errors.Is(err, errMoved) {
-			err = v.readBlocks(r, b, c.Place)
-		}
-		if err != nil {
-			return err
-		}
 	}
-	return nil
+	return runs, err
 }
 
 // moved reports whether a piece of the log is elsewhere by now.
@@ -104,33 +143,37 @@ func (v *Volume) moved(p *layout.Piece) bool {
 	return v.layout.Moved(p)
 }
 
-// readMapped fills p with blocks that only the map knows.
-func (v *Volume) readMapped(r *request, p []byte, place uint64, top *format.Checkpoint) error {
+// locateMapped is locate for blocks that only the map knows.
+func (v *Volume) locateMapped(r *request, runs []run, p []byte, place uint64, top *format.Checkpoint) ([]run, error) {
 	for len(p) > 0 {
 		at := int(place % format.PageRefs)
-		n := min(len(p)/block, format.PageRefs-at)
 		ref := top.Pages[place/format.PageRefs]
 		page, cached := v.cache.Get(ref)
 		if !cached {
 			pages, err := v.pages(r, []format.Ref{ref})
 			if err != nil {
-				return err
+				return nil, notBegun(err)
 			}
 			page = pages[0]
 		}
-		for refs := page[at : at+n]; len(refs) > 0; {
-			run := format.Run(refs)
+		for refs := page[at:min(at+len(p)/block, format.PageRefs)]; len(refs) > 0; {
+			n := format.Run(refs)
 			if refs[0] == format.Damaged {
-				return v.unmapped(place)
+				return nil, v.unmapped(place)
 			}
-			if err := v.readStored(r, p[:run*block], refs[0]); err != nil {
-				return err
-			}
-			refs, p = refs[run:], p[run*block:]
+			runs = addRun(runs, run{p[:n*block], place, refs[0]})
+			refs, p, place = refs[n:], p[n*block:], place+uint64(n)
 		}
-		place += uint64(n)
 	}
-	return nil
+	return runs, nil
+}
+
+// notBegun returns the error of a read after which another one is needed.
+func notBegun(err error) error {
+	if errors.Is(err, errBegun) {
+		return errWait
+	}
+	return err
 }
 
 var errUnmapped = errors.New("the part of the map that named its objects was lost; write the blocks again")

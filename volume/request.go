@@ -38,12 +38,13 @@ type request struct {
 	about           Request
 	begun           time.Time
 	now             bool // the request must not wait for the store
+	stream          bool // it reads ahead of a long sequence
 
 	from objects.Store // the only copy of the store that is read; nil for any
 
 	top  *format.Checkpoint // the newest one when the blocks were located that are being read
 	tree *format.Checkpoint // for merges: where blocks are found instead of in the newest one
-	past *format.Checkpoint // for reads of a snapshot: its map
+	past *Snapshot          // that is read; nil for the disk
 }
 
 func (v *Volume) begin(ctx context.Context, op Op, off, n uint64) *request {
@@ -55,6 +56,9 @@ func (v *Volume) done(r *request, err error) error {
 	r.about.Err, r.about.Took = err, time.Since(r.begun)
 	if err != nil {
 		wake(v.left)
+	}
+	if r.about.Op == OpRead || r.about.Op == OpWrite {
+		v.rest.notes(r.about.Bytes)
 	}
 	if v.opts.Observe != nil {
 		v.opts.Observe(&r.about)

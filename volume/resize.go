@@ -53,6 +53,14 @@ func (v *Volume) Resize(ctx context.Context, size uint64) error {
 	return v.checkpointUntil(ctx, func() *layout.Merge { return v.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
 }
 
+// Shorten returns when [Options.Shorten] has taken effect, and reports whether the volume's checkpoints are short.
+func (v *Volume) Shorten(ctx context.Context) (short bool, err error) {
+	if !v.top().Short && v.opts.Shorten && v.version == format.Version2 && layout.IsLarge(v.Size()) {
+		err = v.checkpointUntil(ctx, v.layout.ShortMerge, func(*layout.Merge) bool { return true })
+	}
+	return v.top().Short, err
+}
+
 // checkpointUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
 // is to be called later.
 func (v *Volume) checkpointUntil(ctx context.Context, next func() *layout.Merge, isLast func(*layout.Merge) bool) error {

@@ -32,11 +32,13 @@ type Stats struct {
 	// Damaged names objects that are damaged or missing, and ranges of the disk of which the map is lost, up to 100, each with the
 	// reason.
 	Damaged map[string]string
+	// Memory is what the volume keeps in memory.
+	Memory Memory
 }
 
 // Stats returns what the volume is doing.
 func (v *Volume) Stats() Stats {
-	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.stored.Load())), Version: v.version}
+	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.stored.Load())), Version: v.version, Memory: v.memory()}
 	v.freer.mu.Lock()
 	s.Freeing = v.freer.bytes
 	v.freer.mu.Unlock()

@@ -139,7 +139,7 @@ func (v *Volume) frontOf(r *request, o layout.Object, ref format.Ref) (*format.F
 	}
 	b := make([]byte, format.FrontSize(o.Version, o.Kind, o.Blocks))
 	if err := v.get(r, b, o, ref, 0); err != nil {
-		return nil, err
+		return nil, notBegun(err)
 	}
 	f := format.DecodeFront(b, o.Kind, o.Blocks)
 	if r.from == nil {
@@ -156,10 +156,7 @@ func (v *Volume) fetch(r *request, p []byte, o layout.Object, ref format.Ref, in
 // get reads a part of an object.
 func (v *Volume) get(r *request, p []byte, o layout.Object, ref format.Ref, off int64) error {
 	if r.now {
-		if v.quick == nil || !v.quick.GetNow(o.String(), off, p) {
-			return errWait
-		}
-		return nil
+		return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(v.store, o.String(), off, p)]
 	}
 	name := o.String()
 	if r.from != nil {

@@ -67,12 +67,19 @@ type Options struct {
 	// Progress is called while Open reads the store, from any goroutine: how many of its objects it has read, and of how many.
 	Progress func(done, of int)
 
+	// Memory is how many bytes the gateway may use, the log included; 0 for no limit. See [PlanMemory].
+	Memory uint64
+	// Rested is called when a burst of requests is over, and its memory is left to the garbage collector.
+	Rested func()
+
 	// Version is the format of a new volume; the newest if zero. See package volume/format.
 	Version uint32
 	// Origin is what a new disk begins with; nil for an empty one, which has the given Size.
 	Origin *Origin
 	// Upgrade gives the volume the newest format.
 	Upgrade bool
+	// Shorten gives a disk of more than 1 TiB short checkpoints, which new ones have; see [Volume.Shorten]. It needs the newest format.
+	Shorten bool
 	// Reports says that the caller puts the names of checkpoints on record, and then calls [Volume.Reported]. Until then, what older ones
 	// need is not deleted.
 	Reports bool
@@ -105,6 +112,9 @@ func (o *Options) setDefaults() {
 	if o.Progress == nil {
 		o.Progress = func(int, int) {}
 	}
+	if o.Rested == nil {
+		o.Rested = func() {}
+	}
 	if o.Version == 0 {
 		o.Version = format.Version2
 	}
@@ -125,10 +135,10 @@ func (o *Options) setDefaults() {
 // Volume is an open disk. Make it with [Open].
 type Volume struct {
 	opts     Options
+	limits   limits
 	log      Log
 	store    objects.Store
-	quick    objects.Quick // the store, or nil if it always has to be waited for
-	copies   Copies        // the store, or nil if it is not one that keeps several copies
+	copies   Copies // the store, or nil if it is not one that keeps several copies
 	size     atomic.Uint64
 	version  uint32 // of what is written
 	maxWrite int    // bytes of a record
@@ -142,6 +152,9 @@ type Volume struct {
 	fronts  *lru.Cache[format.Name, *format.Front]
 	trees   *lru.Cache[format.Number, *format.Checkpoint] // of snapshots
 	buffers sync.Pool
+	objects objectBuffers
+	ahead   ahead
+	rest    resting
 	pace    pace
 	health  health
 	slow    slowLog

@@ -283,7 +283,7 @@ func (v *Volume) full(size uint64, came time.Time) (<-chan struct{}, error) {
 	switch {
 	case v.closed:
 		return nil, ErrClosed
-	case v.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+headReserve:
+	case v.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+headReserve+(v.opts.Ring-v.limits.log):
 		return nil, nil
 	case !came.IsZero() && v.health.fullSince(came.Add(fullTime)) && !v.mayFree(came):
 		return nil, ErrFull

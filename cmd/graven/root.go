@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
@@ -22,6 +23,7 @@ type app struct {
 	localTime bool
 	given     map[string]settings.Value // settings from variables and the config file, for flags that the command line does not set
 	log       *logQueue                 // in front of err, for server, agent and dev
+	tightOnce sync.Once                 // says that a gateway has little memory
 }
 
 // Output formats.

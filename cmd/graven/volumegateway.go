@@ -62,10 +62,12 @@ type gateway struct {
 	report  *control.Reporter
 	snaps   *control.Snapshots
 	stats   *volumeMetrics
+	memory  uint64 // that the gateway may use, in bytes; 0 for no limit
 
 	as serving.Opening // of `volume serve`
 
 	upgrade bool   // the volume gets the newest format
+	shorten bool   // and short checkpoints, if it is large
 	brief   bool   // the command changes the volume and ends, and has no --takeover
 	tending string // the name of the agent that opens the volume only to make its copies complete; "" for others
 

@@ -16,7 +16,8 @@ type volumeMetrics struct {
 	seconds                                                              *prometheus.HistogramVec
 	parts, bytes, errors                                                 *prometheus.CounterVec
 	used, stored, freeing, unstored, behind, fill, rate, failing, damage *prometheus.Desc
-	uncopied, uncopiedTime                                               *prometheus.Desc
+	uncopied, uncopiedTime, memory                                       *prometheus.Desc
+	ops                                                                  map[volume.Op]*opMetrics // read-only
 }
 
 func newVolumeMetrics(name string) *volumeMetrics {
@@ -27,7 +28,7 @@ func newVolumeMetrics(name string) *volumeMetrics {
 	gauge := func(name, help string) *prometheus.Desc {
 		return prometheus.NewDesc("graven_volume_"+name, help, nil, labels)
 	}
-	return &volumeMetrics{
+	m := &volumeMetrics{
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "graven_volume_request_seconds", Help: "Time of the requests, by operation.", ConstLabels: labels,
 			Buckets: prometheus.ExponentialBuckets(25e-6, 2, 20),
@@ -47,24 +48,48 @@ func newVolumeMetrics(name string) *volumeMetrics {
 
 		uncopied:     gauge("uncopied_bytes", "What is still to be copied: to a copy on the daemons' disks, or to the store to which the volume is being moved."),
 		uncopiedTime: gauge("uncopied_seconds", "How long that will take; 0 while it is not known."),
+
+		memory: prometheus.NewDesc("graven_volume_memory_bytes",
+			"Memory that the gateway holds, by its use: log (records), index (where blocks are), caches (of the map and of checksums) and buffers (objects being stored, blocks read ahead).",
+			[]string{"use"}, labels),
+		ops: map[volume.Op]*opMetrics{},
+	}
+	for _, op := range []volume.Op{volume.OpRead, volume.OpWrite, volume.OpZero, volume.OpDiscard} {
+		m.ops[op] = m.of(op)
+	}
+	return m
+}
+
+// opMetrics are the series of an operation. To find them by their labels would take a tenth of a read's time.
+type opMetrics struct {
+	seconds                         prometheus.Observer
+	bytes, errors, wait, log, store prometheus.Counter
+}
+
+func (m *volumeMetrics) of(op volume.Op) *opMetrics {
+	name := string(op)
+	return &opMetrics{
+		seconds: m.seconds.WithLabelValues(name), bytes: m.bytes.WithLabelValues(name), errors: m.errors.WithLabelValues(name),
+		wait: m.parts.WithLabelValues(name, "wait"), log: m.parts.WithLabelValues(name, "log"), store: m.parts.WithLabelValues(name, "store"),
 	}
 }
 
 // observe counts a request.
 func (m *volumeMetrics) observe(r *volume.Request) {
-	op := string(r.Op)
-	m.seconds.WithLabelValues(op).Observe(r.Took.Seconds())
-	m.bytes.WithLabelValues(op).Add(float64(r.Bytes))
-	for _, p := range [...]struct {
-		name string
-		took time.Duration
-	}{{"wait", r.Wait}, {"log", r.Log}, {"store", r.Store}} {
-		if p.took > 0 {
-			m.parts.WithLabelValues(op, p.name).Add(p.took.Seconds())
-		}
-	}
+	op := m.ops[r.Op]
+	op.seconds.Observe(r.Took.Seconds())
+	op.bytes.Add(float64(r.Bytes))
+	addTime(op.wait, r.Wait)
+	addTime(op.log, r.Log)
+	addTime(op.store, r.Store)
 	if r.Err != nil {
-		m.errors.WithLabelValues(op).Inc()
+		op.errors.Inc()
+	}
+}
+
+func addTime(c prometheus.Counter, took time.Duration) {
+	if took > 0 {
+		c.Add(took.Seconds())
 	}
 }
 
@@ -77,7 +102,7 @@ func (m *volumeMetrics) Describe(c chan<- *prometheus.Desc) {
 	for _, v := range m.counters() {
 		v.Describe(c)
 	}
-	for _, d := range []*prometheus.Desc{m.used, m.stored, m.freeing, m.unstored, m.behind, m.fill, m.rate, m.failing, m.damage, m.uncopied, m.uncopiedTime} {
+	for _, d := range []*prometheus.Desc{m.used, m.stored, m.freeing, m.unstored, m.behind, m.fill, m.rate, m.failing, m.damage, m.uncopied, m.uncopiedTime, m.memory} {
 		c <- d
 	}
 }
@@ -116,5 +141,8 @@ func (m *volumeMetrics) Collect(c chan<- prometheus.Metric) {
 	}
 	for _, g := range all {
 		c <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.value)
+	}
+	for use, bytes := range map[string]uint64{"log": s.Memory.Log, "index": s.Memory.Index, "caches": s.Memory.Caches, "buffers": s.Memory.Buffers} {
+		c <- prometheus.MustNewConstMetric(m.memory, prometheus.GaugeValue, float64(bytes), use)
 	}
 }

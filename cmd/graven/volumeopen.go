@@ -31,7 +31,11 @@ func (g *gateway) openLog(ctx context.Context) error {
 		Log: log, Volume: true, Clone: g.record.ClonedFrom != nil, Host: g.hostname, HostEntry: g.as.Entry, Writes: g.as.Writes,
 		Takeover: g.takeover, TakeoverFrom: cmp.Or(g.as.From, g.lock.left(g.record.VolumeID).WriterID),
 	}
-	o := replog.Options{ReplaceAfter: g.replaceAfter, Log: g.log}
+	short, err := g.planMemory()
+	if err != nil {
+		return err
+	}
+	o := replog.Options{ReplaceAfter: g.replaceAfter, Log: g.log, Short: short}
 	if o.ReplaceAfter <= 0 {
 		o.ReplaceAfter = -1
 	}
@@ -133,6 +137,7 @@ func (g *gateway) openVolume(ctx context.Context) error {
 		Version: uint32(max(1, g.record.InitialFormat)), ID: id, Size: uint64(g.record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
 		Term:  format.Term{Epoch: grant.Term.Epoch, Nonce: grant.Term.Nonce},
 		Store: g.store, Logger: g.log, Observe: metrics.observe, Reports: true, Upgrade: g.upgrade, CollectRate: int(g.collectRate),
+		Memory: g.memory, Rested: freeMemory, Shorten: g.shorten,
 		Progress: func(done, of int) {
 			text := fmt.Sprintf("opening volume %s: %d of %d objects read", g.record.Name, done, of)
 			read.Store(&text)

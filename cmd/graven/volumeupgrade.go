@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -17,8 +19,8 @@ func newVolumeUpgrade(a *app) *cobra.Command {
 		Short: "Give a volume of an older release the newest format",
 		Long: `Give a volume that an older release has made the newest format. Its data stay
 where they are, and it takes a moment. From then on, all space in its store that
-the disk no longer needs is freed, and releases that don't know the format can't
-serve the volume any more.
+the disk no longer needs is freed, and a disk of more than 1 TiB has shorter
+checkpoints. Releases that don't know the format can't serve it any more.
 
 Stop the volume's gateway first, and start it again afterwards. Guests wait
 meanwhile.`,
@@ -31,15 +33,19 @@ meanwhile.`,
 		if err != nil {
 			return err
 		}
-		g := gateway{app: a, serveFlags: fl, log: log, upgrade: true, brief: true}
+		g := gateway{app: a, serveFlags: fl, log: log, upgrade: true, shorten: true, brief: true}
 		return g.with(cmd.Context(), args[0], func() error {
-			if err := g.close(cmd.Context()); err != nil {
+			short, err := g.vol.Shorten(cmd.Context())
+			if err := errors.Join(err, g.close(cmd.Context())); err != nil {
 				return err
 			}
 			note(a.err, "Start the volume's gateway again.")
-			return a.showValue(map[string]any{"volume": g.record.Name, "format_version": newestFormat}, func(t *table) {
+			return a.showValue(map[string]any{"volume": g.record.Name, "format_version": newestFormat, "short_checkpoints": short}, func(t *table) {
 				t.row("volume", g.record.Name)
 				t.row("format", newestFormat)
+				if short {
+					t.row("checkpoints", "short")
+				}
 			})
 		})
 	}

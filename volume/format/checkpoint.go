@@ -18,6 +18,7 @@ const (
 	entryVersion = 1 << 14 // the object is of version 2
 
 	flagShares = 1 // see Checkpoint.Shares
+	flagShort  = 2 // see Checkpoint.Short
 
 	// PageRefs is the number of references in a page of the map.
 	PageRefs = BlockSize / 8
@@ -50,14 +51,15 @@ func (p *Page) Decode(b []byte) error {
 //	8    i64  time, in milliseconds since 1970
 //	16   u64  the last segment that it includes
 //	24   u64  upto: it includes all log records below this LSN
-//	32   u64  references to pages
+//	32   u64  references to pages; in a short one, the words that they take
 //	40   u64  objects
 //	48   u32  authors
 //	52   u32  snapshots; zero in version 1
 //	56   u64  the highest number of an object of kind p or m; zero in version 1
 //	64   in version 2 only: epoch and nonce of the last segment, u64 each, u64 blocks of the disk that hold data if the objects don't say it,
-//	     and u64 flags: 1 if it names objects of other volumes
-//	     the references, u64 each
+//	     and u64 flags: 1 if it names objects of other volumes, 2 if it is short
+//	     the references, u64 each. In a short one, a number of 2 or more without bit 63 is the length of a run that begins with the
+//	     reference before it: all holes, all lost, or consecutive pages of one object
 //	     the objects: u64 reference of the first block, u64 number in its name, u32 author, u16 blocks,
 //	     u16 blocks alive. In version 2, bit 14 of blocks is set for an object of version 2, and bit 15 for one of kind m
 //	     the authors: UUID of the volume, u64 epoch, u64 nonce
@@ -78,6 +80,10 @@ type Checkpoint struct {
 	// Shares says that some objects are those of other volumes, from which this one was cloned. The release before would delete them as its own, and
 	// refuses such a checkpoint.
 	Shares bool
+	// Short says that runs of references to pages are written as two words. Version 2 only; the release before refuses such a checkpoint.
+	Short bool
+
+	words int // that the references of a short one take; see CountRuns
 }
 
 // Author is a writer of objects: a volume in a term.
@@ -119,7 +125,11 @@ func (o *Object) count() uint16 {
 
 // Bytes returns the size of the checkpoint's object.
 func (c *Checkpoint) Bytes() int64 {
-	n := checkpointFixed + len(c.Pages)*8 + len(c.Objects)*entrySize + len(c.Authors)*authorSize + TrailerSize
+	words := len(c.Pages)
+	if c.Short {
+		words = c.words
+	}
+	n := checkpointFixed + words*8 + len(c.Objects)*entrySize + len(c.Authors)*authorSize + TrailerSize
 	if c.Version == Version2 {
 		n += checkpointMore
 		for i := range c.Snapshots {
@@ -129,6 +139,9 @@ func (c *Checkpoint) Bytes() int64 {
 	return int64(n)
 }
 
+// Memory returns about how many bytes the checkpoint takes in memory.
+func (c *Checkpoint) Memory() uint64 { return uint64(len(c.Pages)*8 + len(c.Objects)*32) }
+
 // Encode returns the bytes of the checkpoint's object.
 func (c *Checkpoint) Encode(t Trailer) []byte {
 	le := binary.LittleEndian
@@ -137,7 +150,6 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 	le.PutUint64(b[8:], uint64(c.Time))
 	le.PutUint64(b[16:], c.LastSegment)
 	le.PutUint64(b[24:], c.Upto)
-	le.PutUint64(b[32:], uint64(len(c.Pages)))
 	le.PutUint64(b[40:], uint64(len(c.Objects)))
 	le.PutUint32(b[48:], uint32(len(c.Authors)))
 	le.PutUint32(b[52:], uint32(len(c.Snapshots)))
@@ -148,9 +160,9 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 		b = le.AppendUint64(b, c.Used)
 		b = le.AppendUint64(b, c.flags())
 	}
-	for _, r := range c.Pages {
-		b = le.AppendUint64(b, uint64(r))
-	}
+	fixed := len(b)
+	b = c.appendRefs(b)
+	le.PutUint64(b[32:], uint64(len(b)-fixed)/8)
 	for _, o := range c.Objects {
 		b = le.AppendUint64(b, uint64(o.First))
 		b = le.AppendUint64(b, o.Number)
@@ -170,11 +182,14 @@ func (c *Checkpoint) Encode(t Trailer) []byte {
 	return appendTrailer(b, &t, crc32c.Checksum(b))
 }
 
-func (c *Checkpoint) flags() uint64 {
+func (c *Checkpoint) flags() (flags uint64) {
 	if c.Shares {
-		return flagShares
+		flags |= flagShares
 	}
-	return 0
+	if c.Short {
+		flags |= flagShort
+	}
+	return flags
 }
 
 func decodeObject(b []byte, version uint32) Object {
@@ -219,13 +234,13 @@ func DecodeCheckpoint(b []byte, want Name) (*Checkpoint, error) {
 		}
 		c.LastTerm = Term{le.Uint64(b[64:]), le.Uint64(b[72:])}
 		flags := le.Uint64(b[88:])
-		c.Used, c.Shares, newer = le.Uint64(b[80:]), flags&flagShares != 0, flags&^flagShares != 0
+		c.Used, c.Shares, c.Short, newer = le.Uint64(b[80:]), flags&flagShares != 0, flags&flagShort != 0, flags&^(flagShares|flagShort) != 0
 	}
 	if newer {
 		return nil, fmt.Errorf("%w: checkpoint %s", ErrVersion, want)
 	}
 	left := uint64(len(b) - fixed)
-	if !isSize(c.Size) || pages != PagesOf(c.Size) || c.LastSegment > MaxNumber {
+	if !isSize(c.Size) || pages > PagesOf(c.Size) || pages < PagesOf(c.Size) && !c.Short || c.LastSegment > MaxNumber {
 		return bad("header")
 	}
 	if objects > left/entrySize || authors > left/authorSize || snapshots > MaxSnapshots {
@@ -235,11 +250,8 @@ func DecodeCheckpoint(b []byte, want Name) (*Checkpoint, error) {
 		return bad("length")
 	}
 	b = b[fixed:]
-	c.Pages = make([]Ref, pages)
-	for i := range c.Pages {
-		if c.Pages[i] = Ref(le.Uint64(b[i*8:])); !c.Pages[i].check(KindPages) {
-			return bad("reference to a page")
-		}
+	if !c.decodeRefs(b[:pages*8]) {
+		return bad("reference to a page")
 	}
 	b = b[pages*8:]
 	c.Objects = make([]Object, objects)

@@ -4,7 +4,8 @@
 // # What it promises
 //
 // Pure functions over bytes: no I/O, no clock, no state. Decoding never panics, and never
-// allocates more than a small multiple of the bytes that it is given. Each block of an
+// allocates more than a small multiple of the bytes that it is given, or the 64 MiB
+// that the references of a short checkpoint with a correct checksum can stand for. Each block of an
 // object can be checked alone, so that a reader fetches only what it needs.
 //
 // # What it assumes

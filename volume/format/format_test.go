@@ -433,6 +433,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(someHead3().Encode())
 	c3, _ := someCheckpoint3()
 	f.Add(c3.Encode(at))
+	f.Add(someShortCheckpoint(1 << 30).Encode(at))
 	change := someSnapshotChange()
 	f.Add(change.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {

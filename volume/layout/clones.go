@@ -97,7 +97,7 @@ func heldTrees(top *format.Checkpoint) (n int) {
 func Clone(newest *format.Checkpoint, s *format.Snapshot, tree *format.Checkpoint) *format.Checkpoint {
 	top := &format.Checkpoint{
 		Version: format.Version2, Size: s.Size, Time: newest.Time, LastSegment: newest.LastSegment, LastTerm: newest.LastTerm, LastObject: newest.LastObject,
-		Pages: slices.Clone(tree.Pages[:format.PagesOf(s.Size)]), Authors: slices.Clone(newest.Authors), Used: usedBlocks(tree), Shares: true,
+		Pages: slices.Clone(tree.Pages[:format.PagesOf(s.Size)]), Authors: slices.Clone(newest.Authors), Used: usedBlocks(tree), Shares: true, Short: newest.Short,
 	}
 	for _, o := range newest.Objects {
 		last := s.LastSegment
@@ -108,6 +108,7 @@ func Clone(newest *format.Checkpoint, s *format.Snapshot, tree *format.Checkpoin
 			top.Objects = append(top.Objects, o)
 		}
 	}
+	top.CountRuns()
 	return top
 }
 

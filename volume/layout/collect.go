@@ -388,6 +388,7 @@ func (m *Merge) Finish() {
 	if len(m.Top.Snapshots) > 0 || m.Top.Shares {
 		m.Top.Used = m.used
 	}
+	m.Top.CountRuns()
 	m.sum = summarize(m.Top, &m.o, m.version, m.spared)
 }
 

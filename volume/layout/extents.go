@@ -28,6 +28,11 @@ func (m *extents[L]) len() int { return m.tree.Len() }
 
 func (m *extents[L]) put(place uint64, r run[L]) {
 	m.tree.Set(place, r)
+	m.count(r)
+}
+
+// count notes a run that was added to the tree.
+func (m *extents[L]) count(r run[L]) {
 	m.blocks += r.blocks
 	if !r.at.Empty() {
 		m.data += r.blocks

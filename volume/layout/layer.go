@@ -23,21 +23,23 @@ func (l *Layout) endLayer(last, upto uint64, snapshot *format.SnapshotRecord) {
 // addSegments adds what an open has found behind the checkpoint.
 func (l *Layout) addSegments(records []format.SnapshotRecord, segments []Directory) {
 	last := l.top.LastSegment
-	endLayers := func(before uint64) {
-		for ; len(records) > 0 && records[0].Segment < before; records = records[1:] {
-			r := records[0]
-			l.records = append(l.records, &r)
-			if !r.Delete {
-				l.endLayer(last, r.End, &r)
-			}
+	fill := func(upto uint64) { // the newest layer gets the segments up to one
+		n := 0
+		for ; n < len(segments) && segments[n].Number.Number <= upto; n++ {
+			s := &segments[n]
+			last = s.Number.Number
+			l.newSegments[last] = segmentRow{Term: s.Term, version: s.Version, blocks: storedBlocks(s.Extents), size: s.Size()}
+		}
+		l.layers[len(l.layers)-1].load(segments[:n])
+		segments = segments[n:]
+	}
+	for _, r := range records {
+		if l.records = append(l.records, &r); !r.Delete {
+			fill(r.Segment)
+			l.endLayer(last, r.End, &r)
 		}
 	}
-	for _, s := range segments {
-		endLayers(s.Number.Number)
-		l.addSegment(s.Number.Number, segmentRow{Term: s.Term, version: s.Version, size: s.Size()}, s.Extents)
-		last = s.Number.Number
-	}
-	endLayers(format.MaxNumber + 1)
+	fill(format.MaxNumber)
 }
 
 // addSegment adds what a segment holds to the newest layer.
@@ -45,11 +47,18 @@ func (l *Layout) addSegment(number uint64, row segmentRow, es []format.Extent) {
 	y := l.layers[len(l.layers)-1]
 	for _, e := range es {
 		y.set(e.Place, uint64(e.Blocks), e.Ref)
+	}
+	row.blocks = storedBlocks(es)
+	l.newSegments[number] = row
+}
+
+func storedBlocks(es []format.Extent) (n uint32) {
+	for _, e := range es {
 		if e.Ref != format.Hole {
-			row.blocks += e.Blocks
+			n += e.Blocks
 		}
 	}
-	l.newSegments[number] = row
+	return n
 }
 
 // waiting is how many extents wait for a checkpoint that has not begun.

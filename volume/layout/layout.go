@@ -18,6 +18,7 @@ type Options struct {
 	Term    format.Term // of this writer
 	Ring    uint64      // the log's capacity, in bytes
 	Version uint32      // to which the volume is upgraded; its own if zero
+	Shorten bool        // checkpoints of a large disk are short from now on
 
 	SegmentBlocks      int // the most in a segment
 	CheckpointSegments int // after how many of them a checkpoint is made
@@ -46,11 +47,12 @@ type Layout struct {
 	putOff      bool                  // see [Merge.PutOff]; of the newest checkpoint
 	awaiting    map[string]int        // by the name of a snapshot: how many callers wait for its checkpoint
 
-	lastCut uint64                   // the newest segment that was cut
-	records []*format.SnapshotRecord // committed changes of snapshots that the checkpoint does not include, in the order of LSNs
-	reading map[format.ID]int        // by snapshot: how many readers it has
-	holds   []hold                   // that the checkpoint does not have
-	noting  []hold                   // those that the checkpoint gets which is being made
+	lastCut  uint64                   // the newest segment that was cut
+	sequence int                      // its Sequence
+	records  []*format.SnapshotRecord // committed changes of snapshots that the checkpoint does not include, in the order of LSNs
+	reading  map[format.ID]int        // by snapshot: how many readers it has
+	holds    []hold                   // that the checkpoint does not have
+	noting   []hold                   // those that the checkpoint gets which is being made
 }
 
 // segmentRow is a segment behind the checkpoint.
@@ -208,6 +210,14 @@ func (l *Layout) Indexed() int { return max(l.index.len(), len(l.unpacked)) }
 
 // Extents is how many extents the index of the log has.
 func (l *Layout) Extents() int { return l.index.len() }
+
+// Unmerged is how many extents the segments behind the checkpoint have.
+func (l *Layout) Unmerged() (n int) {
+	for _, y := range l.layers {
+		n += y.len()
+	}
+	return n
+}
 
 // Head returns the newest committed head.
 func (l *Layout) Head() format.Head { return l.head }

@@ -90,11 +90,22 @@ func (l *Layout) startMerge() *Merge {
 	}
 }
 
+// IsLarge reports whether a disk is so large that short checkpoints are worth it: the release before can't read them.
+func IsLarge(size uint64) bool { return size > 1<<40 }
+
+// ShortMerge returns the first short checkpoint, with [Options.Shorten]. It returns nil while one is being made.
+func (l *Layout) ShortMerge() *Merge {
+	if l.merging {
+		return nil
+	}
+	return l.startMerge()
+}
+
 // due reports whether so much is behind the checkpoint that the next one has to be made. That of a large disk is not made for a few blocks.
 func (l *Layout) due() bool {
 	n := len(l.newSegments)
 	return len(l.layers) > 1 || l.mustDelete() || l.mustHold() || l.mustCatchUp() || l.waiting() >= mergeAt || len(l.head.Writers) == format.MaxWriters || n >= l.o.CheckpointSegments ||
-		n >= l.checkpointAfter() && blocksOf(l.newSegments) >= 4*uint64(l.top.Bytes())/format.BlockSize
+		n >= l.checkpointAfter() && blocksOf(l.newSegments) >= 4*max(uint64(l.top.Bytes()), uint64(8*len(l.top.Pages)))/format.BlockSize
 }
 
 // Due reports whether the next checkpoint waits for the one that is being made.
@@ -153,9 +164,14 @@ func (m *Merge) Start(now int64) {
 	size := cmp.Or(m.size, m.old.Size)
 	m.Top = &format.Checkpoint{
 		Version: m.version, Size: size, Time: now, LastSegment: m.layer.last.Number, LastTerm: m.layer.last.Term, Upto: m.layer.upto, LastObject: m.old.LastObject,
+		Short: m.old.Short || m.o.Shorten && IsLarge(size),
 		Pages: make([]format.Ref, format.PagesOf(size)), Objects: slices.Clone(m.old.Objects), Authors: slices.Clone(m.old.Authors),
 	}
-	copy(m.Top.Pages, m.old.Pages)
+	for i, ref := range m.old.Pages[:min(len(m.old.Pages), len(m.Top.Pages))] {
+		if ref != format.Hole { // the memory of holes stays untouched
+			m.Top.Pages[i] = ref
+		}
+	}
 	m.used = usedBlocks(m.old)
 	m.startSnapshots()
 	maps.DeleteFunc(m.spared, func(_ format.Ref, since int64) bool { return now-since > spareTime })

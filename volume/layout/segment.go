@@ -9,6 +9,7 @@ type Segment struct {
 	Before     format.Number // names the segment before it; zero for the first
 	First, End uint64        // LSNs
 	Blocks     int           // at most, without zeroes
+	Sequence   int           // how many segments in a row, up to this one, have few and long extents
 
 	pieces extents[LogRef]
 	since  int64 // when its first change came; 0 if it has none
@@ -28,6 +29,22 @@ func (s *Segment) IsStored() bool { return s.snapshot != nil }
 
 // Pieces visits what the segment holds, in the order of the disk, until f returns false.
 func (s *Segment) Pieces(f func(place, blocks uint64, at LogRef) bool) { s.pieces.all(f) }
+
+// sequentialRun is how many blocks follow one another in a segment of sequential writes, on average and at least.
+const sequentialRun = 64
+
+// runs is how many separate ranges of the disk the segment has.
+func (s *Segment) runs() (n int) {
+	var end uint64
+	s.pieces.all(func(place, blocks uint64, _ LogRef) bool {
+		if n == 0 || place != end {
+			n++
+		}
+		end = place + blocks
+		return n <= format.MaxBlocks/sequentialRun
+	})
+	return n
+}
 
 // add takes a change, or returns false if the segment has no room for it.
 func (s *Segment) add(c *Change, most int) bool {
@@ -84,7 +101,10 @@ func (l *Layout) cut() *Segment {
 	s := l.filling
 	s.Before = l.segmentName(l.lastCut)
 	l.lastCut++
-	s.Number = l.lastCut
+	if l.sequence++; s.Blocks < l.o.SegmentBlocks/2 || s.runs() > s.Blocks/sequentialRun {
+		l.sequence = 0
+	}
+	s.Number, s.Sequence = l.lastCut, l.sequence
 	l.cuts, l.filling = append(l.cuts, s), &Segment{First: s.End}
 	return s
 }

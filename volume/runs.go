@@ -1,0 +1,93 @@
+package volume
+
+import (
+	"errors"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gravenio/graven/volume/format"
+)
+
+// run is consecutive blocks of the disk that one request to the store reads.
+type run struct {
+	p     []byte
+	place uint64
+	ref   format.Ref // of the first block
+}
+
+func (c *run) end() uint64 { return c.place + uint64(len(c.p)/block) }
+
+// addRun adds a run, or fills it if it is a hole.
+func addRun(runs []run, c run) []run {
+	if c.ref == format.Hole {
+		clear(c.p)
+		return runs
+	}
+	return append(runs, c)
+}
+
+// readRuns reads runs, all at the same time: a disk that was written at random has one for each block.
+func (v *Volume) readRuns(r *request, runs []run) error {
+	if len(runs) == 0 {
+		return nil
+	}
+	v.rest.notesRead()
+	if len(runs) == 1 {
+		return v.readStored(r, runs[0].p, runs[0].ref)
+	}
+	begun, others, err := v.fetchRuns(r, runs)
+	switch {
+	case err != nil:
+		return err
+	case r.now && len(others) > 0:
+		return errWait
+	case r.now && len(begun) > 0:
+		return errBegun
+	}
+	if err := v.readSideBySide(r, others); err != nil {
+		return err
+	}
+	for _, c := range begun {
+		if err := v.readStored(r, c.p, c.ref); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fetchRuns reads the runs that the store has at hand. It returns those for which a disk has been asked, and the others.
+func (v *Volume) fetchRuns(r *request, runs []run) (begun, others []run, err error) {
+	quick := *r
+	quick.now = true
+	for _, c := range runs {
+		err := errWait
+		if !r.stream || len(c.p) < leastStreamed { // else it would be read into the cache
+			err = v.readStored(&quick, c.p, c.ref)
+		}
+		switch {
+		case errors.Is(err, errBegun):
+			begun = append(begun, c)
+		case errors.Is(err, errWait):
+			others = append(others, c)
+		case err != nil:
+			return nil, nil, err
+		}
+	}
+	return begun, others, nil
+}
+
+func (v *Volume) readSideBySide(r *request, runs []run) error {
+	if len(runs) == 0 {
+		return nil
+	}
+	defer r.measure(stored, time.Now())
+	g, ctx := errgroup.WithContext(r)
+	g.SetLimit(gets)
+	for _, c := range runs {
+		own := *r // the times of a request are measured by one goroutine
+		own.Context = ctx
+		g.Go(func() error { return v.readStored(&own, c.p, c.ref) })
+	}
+	return g.Wait()
+}
