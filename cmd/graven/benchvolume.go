@@ -23,15 +23,16 @@ func newBenchVolume(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "volume",
 		Short: "Measure a block volume, its log alone, and a plain disk",
-		Long: `Measure requests of 4 KiB to a block volume. The command starts a cluster and a
-gateway, and removes them afterwards. Clients are fio and ` + "`qemu-img bench`" + `.
-For comparison, each round also measures:
+		Long: `Measure random requests of 4 KiB and sequential ones of 1 MiB to a block volume.
+The command starts a cluster and a gateway, and removes them afterwards. Clients
+are fio and ` + "`qemu-img bench`" + `. For comparison, each round also measures:
 
   log          appends to a bare log in the same cluster
   nbdkit null  a disk that does nothing, for the cost of NBD
   nbdkit file  a file on the same disk; each write is synced, and not replicated
   objects      objects of 8 MiB that are written to the same disk
 
+Reads find the disk in the page cache; uncached and sequential reads don't.
 Sustained writes fill the volume's log several times. After them the gateway is
 killed, and the next one opens the volume. CPU is that of the servers. A ratio
 is the median over the rounds, and stands beside its aim.
@@ -92,7 +93,7 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 }
 
 func benchVolumeRows(t *table, r *bench.VolumeResult) {
-	fmt.Fprintf(t.w, "4 KiB blocks, a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
+	fmt.Fprintf(t.w, "4 KiB blocks, 1 MiB in sequence; a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
 		humanSize(r.Size), humanSize(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, seconds(r.Seconds))
 	t.row("MEDIA", "WHAT", "DEPTH", "", "OPS/S", "P50", "P99.9", "LONGEST", "CPU/OP", "AIM")
 	for _, i := range r.Items {
@@ -103,7 +104,7 @@ func benchVolumeRows(t *table, r *bench.VolumeResult) {
 		for _, f := range i.Subjects {
 			t.row(i.Media, what, i.Depth, f.Name, rate(f.Rate), spellKnown(f.P50), spellKnown(f.P999), spellKnown(f.Max), spellKnown(f.CPU), "")
 		}
-		aim := strconv.FormatFloat(i.Ratio.Aim, 'f', -1, 64) + "x"
+		aim := strconv.FormatFloat(i.Ratio.Aim, 'g', 2, 64) + "x"
 		if i.Ratio.Time {
 			t.row(i.Media, what, i.Depth, i.Ratio.Name, "", times(i.Ratio.Value), "", "", "", "≤"+aim)
 		} else {

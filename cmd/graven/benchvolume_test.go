@@ -23,7 +23,7 @@ func TestBenchVolumeEndToEnd(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), r); err != nil {
 		t.Fatalf("%v in:\n%s", err, out)
 	}
-	if len(r.Items) != 7 || len(r.Gateways) != 1 || r.Ack != 2 || r.Gateways[0].Memory <= 0 || r.Gateways[0].Open <= 0 {
+	if len(r.Items) != 11 || len(r.Gateways) != 1 || r.Ack != 2 || r.Gateways[0].Memory <= 0 || r.Gateways[0].Open <= 0 {
 		t.Fatalf("result:\n%s", out)
 	}
 	for _, i := range r.Items {
@@ -41,7 +41,7 @@ func TestBenchVolumeEndToEnd(t *testing.T) {
 	if err := (&app{streams: streams{out: &text}}).showTable(func(t *table) { benchVolumeRows(t, r) }); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"volume/(log+null)", "write by qemu-img", "nbdkit file", "≥0.8x", "after its SIGKILL"} {
+	for _, want := range []string{"volume/(log+null)", "write by qemu-img", "uncached read", "sequential write", "nbdkit file", "≥0.8x", "after its SIGKILL"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, text.String())
 		}

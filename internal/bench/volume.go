@@ -34,9 +34,10 @@ type VolumeOptions struct {
 }
 
 const (
-	volumeBlock = 4 << 10 // of all requests, in bytes
-	volumeName  = "bench"
-	deepVolume  = 32 // requests under way in the measurements of throughput
+	volumeBlock     = 4 << 10 // of random requests, in bytes
+	sequentialBlock = 1 << 20
+	volumeName      = "bench"
+	deepVolume      = 32 // requests under way in the measurements of throughput
 )
 
 // volumeBench measures volumes on one medium.
@@ -88,7 +89,7 @@ func (b *volumeBench) run(ctx context.Context) (err error) {
 	if err := b.fill(ctx); err != nil {
 		return err
 	}
-	for _, phase := range [][]*volumeCase{b.reads(), b.writes(), b.sustained()} {
+	for _, phase := range [][]*volumeCase{b.reads(), b.sequential(), b.writes(), b.sustained()} {
 		if err := b.rounds(ctx, phase); err != nil {
 			return err
 		}
@@ -144,7 +145,7 @@ func (b *volumeBench) startDisks(ctx context.Context) error {
 	if err := b.startGateway(ctx); err != nil {
 		return err
 	}
-	if b.null, err = b.startNBDKit(ctx, subjectNull, "null", strconv.FormatInt(b.Size, 10)); err != nil {
+	if b.null, err = b.startNBDKit(ctx, subjectNull, "", "null", strconv.FormatInt(b.Size, 10)); err != nil {
 		return err
 	}
 	file := filepath.Join(b.dir, "disk")
@@ -154,7 +155,7 @@ func (b *volumeBench) startDisks(ctx context.Context) error {
 	if err := os.Truncate(file, b.Size); err != nil {
 		return err
 	}
-	if b.disk, err = b.startNBDKit(ctx, subjectDisk, "--filter=fua", "file", file, "fuamode=force"); err != nil {
+	if b.disk, err = b.startNBDKit(ctx, subjectDisk, file, "--filter=fua", "file", file, "fuamode=force"); err != nil {
 		return err
 	}
 	b.store, err = openPuts(filepath.Join(b.dir, "puts"))
@@ -173,7 +174,7 @@ func (b *volumeBench) startGateway(ctx context.Context) error {
 		return err
 	}
 	pids := append([]int{p.PID()}, b.cluster.agents...)
-	b.volume = &nbdSubject{subject: subjectVolume, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: pids}
+	b.volume = &nbdSubject{subject: subjectVolume, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: pids, files: filepath.Join(b.dir, "store")}
 	return nil
 }
 
@@ -214,9 +215,19 @@ func (b *volumeBench) newCase(what string, w volumeWork, ratio VolumeRatio, subj
 
 func (b *volumeBench) reads() (cases []*volumeCase) {
 	for _, depth := range []int{1, 16} {
-		cases = append(cases, b.newCase("read", volumeWork{op: opRead, depth: depth}, ratioToDisk, &b.volume, &b.disk))
+		cases = append(cases, b.newCase("read", volumeWork{op: opRead, depth: depth, cache: intoCache}, ratioToDisk, &b.volume, &b.disk))
 	}
-	return cases
+	for _, depth := range []int{1, 16} {
+		cases = append(cases, b.newCase("uncached read", volumeWork{op: opRead, depth: depth, cache: outOfCache}, ratioToDisk, &b.volume, &b.disk))
+	}
+	return append(cases, b.newCase("sequential read", volumeWork{op: opScan, depth: 4, cache: outOfCache}, ratioToDisk, &b.volume, &b.disk))
+}
+
+// sequential writes the whole disk once more.
+func (b *volumeBench) sequential() []*volumeCase {
+	ratio := ratioToDisk
+	ratio.Aim = 1 / float64(b.Replicas+1) // each byte goes to that many files on this disk
+	return []*volumeCase{b.newCase("sequential write", volumeWork{op: opFill, depth: 4, bytes: b.Size}, ratio, &b.volume, &b.disk)}
 }
 
 func (b *volumeBench) writes() (cases []*volumeCase) {

@@ -36,6 +36,7 @@ type VolumeItem struct {
 	What     string          `json:"what"`
 	Client   string          `json:"client"`
 	Depth    int             `json:"depth"`
+	Block    int64           `json:"block_bytes"`
 	Subjects []*VolumeFigure `json:"subjects"`
 	Ratio    VolumeRatio     `json:"ratio"`
 
@@ -99,7 +100,7 @@ func newVolumeResult(o *VolumeOptions) *VolumeResult {
 }
 
 func (r *VolumeResult) item(media, what string, w *volumeWork, ratio VolumeRatio) *VolumeItem {
-	i := &VolumeItem{Media: media, What: what, Client: cmp.Or(w.client, ClientFio), Depth: w.depth, Ratio: ratio, rounds: map[string][]VolumeFigure{}}
+	i := &VolumeItem{Media: media, What: what, Client: cmp.Or(w.client, ClientFio), Depth: w.depth, Block: w.block(), Ratio: ratio, rounds: map[string][]VolumeFigure{}}
 	r.Items = append(r.Items, i)
 	return i
 }

@@ -4,7 +4,10 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"math"
 	"net"
 	"net/url"
@@ -18,6 +21,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/subprocess"
 	"github.com/gravenio/graven/volume/objects"
@@ -26,6 +30,7 @@ import (
 // What clients do with a disk, by the names that fio has for it.
 const (
 	opFill  = "write"
+	opScan  = "read"
 	opWrite = "randwrite"
 	opRead  = "randread"
 	opMixed = "randrw"
@@ -44,6 +49,40 @@ type volumeWork struct {
 	depth      int
 	duration   time.Duration
 	bytes      int64
+	cache      func(file *os.File) error // prepares each file of the disk; nil for none
+}
+
+// block returns the size of a request, in bytes.
+func (w *volumeWork) block() int64 {
+	if w.op == opFill || w.op == opScan {
+		return sequentialBlock
+	}
+	return volumeBlock
+}
+
+// intoCache and outOfCache have the system's cache hold a file, or not.
+func intoCache(file *os.File) error {
+	_, err := io.Copy(io.Discard, file)
+	return err
+}
+
+func outOfCache(file *os.File) error { return unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED) }
+
+// eachFile calls f with the files in a folder, or with one file. A gateway may delete some meanwhile.
+func eachFile(root string, f func(*os.File) error) error {
+	return filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		var file *os.File
+		if err == nil && !d.IsDir() {
+			file, err = os.Open(path)
+		}
+		if file != nil {
+			err = errors.Join(f(file), file.Close())
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		return err
+	})
 }
 
 // volumeSubject is a disk, or a part of what a volume does.
@@ -100,12 +139,18 @@ type nbdSubject struct {
 	tools   *volumeTools
 	uri     string
 	size    int64
-	pids    []int // of the processes that serve it
+	pids    []int  // of the processes that serve it
+	files   string // where its data are
 }
 
 func (s *nbdSubject) name() string { return s.subject }
 
 func (s *nbdSubject) measure(ctx context.Context, w volumeWork) (*VolumeFigure, error) {
+	if w.cache != nil {
+		if err := eachFile(s.files, w.cache); err != nil {
+			return nil, err
+		}
+	}
 	before, err := cpuTime(s.pids)
 	if err != nil {
 		return nil, err
@@ -126,15 +171,13 @@ func (s *nbdSubject) measure(ctx context.Context, w volumeWork) (*VolumeFigure, 
 func (s *nbdSubject) fio(ctx context.Context, w volumeWork) (*VolumeFigure, float64, error) {
 	args := []string{
 		"--name=bench", "--ioengine=nbd", "--uri=" + s.uri, "--rw=" + w.op, fmt.Sprintf("--iodepth=%d", w.depth), fmt.Sprintf("--size=%d", s.size),
-		"--norandommap", "--randrepeat=0", "--percentile_list=50:99.9", "--output-format=json",
+		"--norandommap", "--randrepeat=0", "--percentile_list=50:99.9", "--output-format=json", fmt.Sprintf("--bs=%d", w.block()),
 	}
-	if w.op == opFill {
-		args = append(args, "--bs=1m")
-	} else {
-		args = append(args, fmt.Sprintf("--bs=%d", volumeBlock))
+	if w.duration > 0 && w.op != opScan { // a second pass could find the disk in the cache
+		args = append(args, "--time_based")
 	}
 	if w.duration > 0 {
-		args = append(args, "--time_based", fmt.Sprintf("--runtime=%dus", w.duration.Microseconds()))
+		args = append(args, fmt.Sprintf("--runtime=%dus", w.duration.Microseconds()))
 	} else {
 		args = append(args, fmt.Sprintf("--io_size=%d", w.bytes))
 	}
@@ -218,7 +261,7 @@ func parseQEMUImg(text []byte) (float64, error) {
 func nbdURI(socket string) string { return "nbd+unix:///?socket=" + url.QueryEscape(socket) }
 
 // startNBDKit serves a disk of a plugin.
-func (b *volumeBench) startNBDKit(ctx context.Context, name string, plugin ...string) (volumeSubject, error) {
+func (b *volumeBench) startNBDKit(ctx context.Context, name, file string, plugin ...string) (volumeSubject, error) {
 	socket := filepath.Join(b.sockets, strings.ReplaceAll(name, " ", "-"))
 	cmd := exec.Command(b.tools.nbdkit, append([]string{"--foreground", "--unix", socket}, plugin...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C at a terminal reaches this process only
@@ -234,7 +277,7 @@ func (b *volumeBench) startNBDKit(ctx context.Context, name string, plugin ...st
 	for {
 		if conn, err := net.Dial("unix", socket); err == nil {
 			_ = conn.Close() // nothing was written
-			return &nbdSubject{subject: name, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: []int{p.PID()}}, nil
+			return &nbdSubject{subject: name, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: []int{p.PID()}, files: file}, nil
 		}
 		select {
 		case <-again.C:
