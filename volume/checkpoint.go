@@ -45,9 +45,11 @@ func (v *Volume) merge(next *layout.Merge, rest time.Duration) {
 // merger makes a checkpoint: it reads the pages of the map that change, and stores the new ones. Then it merges objects that hold little.
 type merger struct {
 	*layout.Merge
-	v      *Volume
-	rest   time.Duration // see merge
-	moving time.Time     // since when it moves blocks; zero before
+	v    *Volume
+	rest time.Duration // see merge
+	// uncached says that more pages change than the cache holds. They would only displace those that reads need.
+	uncached bool
+	moving   time.Time // since when it moves blocks; zero before
 
 	name    format.Name // of the object of pages that is being made
 	builder *format.Builder
@@ -59,6 +61,7 @@ type merger struct {
 func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	m.Start(time.Now().UnixMilli())
 	m.Revert()
+	m.uncached = m.ChangedPages() > m.v.limits.pages
 	m.puts.SetLimit(m.v.limits.puts / 2)
 	err := m.Changes(mergeStep, func(some []layout.PageChange) error { return m.mergeSome(ctx, some) })
 	if err = m.stored(ctx, err); err == nil {
@@ -85,12 +88,19 @@ func (m *merger) stored(ctx context.Context, err error) error {
 	return errors.Join(err, m.puts.Wait())
 }
 
+// request returns one that reads pages for the checkpoint.
+func (m *merger) request(ctx context.Context) *request {
+	r := inTree(ctx, m.Top)
+	r.uncached = m.uncached
+	return r
+}
+
 func (m *merger) mergeSome(ctx context.Context, some []layout.PageChange) error {
 	refs := make([]format.Ref, len(some))
 	for i := range some {
 		refs[i] = some[i].Old
 	}
-	pages, err := m.oldPages(inTree(ctx, m.Top), refs)
+	pages, err := m.oldPages(m.request(ctx), refs)
 	if err != nil {
 		return err
 	}
@@ -116,7 +126,7 @@ func (m *merger) writeAgain(ctx context.Context) error {
 			refs[i] = m.Top.Pages[n]
 		}
 		one, cancel := context.WithTimeout(ctx, 2*giveUp)
-		pages, err := m.v.manyPages(inTree(one, m.Top), refs)
+		pages, err := m.v.manyPages(m.request(one), refs)
 		cancel()
 		if err != nil {
 			return context.Cause(ctx) // they stay where they are
@@ -185,7 +195,9 @@ func (m *merger) write(ctx context.Context, number uint64, page *format.Page) er
 		return err
 	}
 	m.Place(number, ref)
-	m.v.cache.Add(ref, page)
+	if !m.uncached {
+		m.v.cache.Add(ref, page)
+	}
 	if m.builder.Blocks() == format.MaxBlocks {
 		m.many = true
 		m.putPages(ctx)

@@ -212,7 +212,9 @@ func (v *Volume) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 				}
 				return nil, err
 			}
-			v.cache.Add(refs[i], p)
+			if !r.uncached {
+				v.cache.Add(refs[i], p)
+			}
 			out[i], b = p, b[block:]
 			i++
 		}

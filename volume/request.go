@@ -39,6 +39,7 @@ type request struct {
 	begun           time.Time
 	now             bool // the request must not wait for the store
 	stream          bool // it reads ahead of a long sequence
+	uncached        bool // the pages that it reads are not kept
 
 	from objects.Store // the only copy of the store that is read; nil for any
 

@@ -123,6 +123,24 @@ func TestLittleMemoryAfterAFullLog(t *testing.T) {
 	})
 }
 
+func TestLargeCheckpointLeavesTheCacheAlone(t *testing.T) {
+	t.Parallel()
+	const pages = cachedPages + 100
+	d, _ := newTrueDisk(t, pages*pageBytes, 0)
+	v := d.open()
+	defer kill(v)
+	for i := range uint64(pages) {
+		d.write(v, 1, i*pageBytes, block)
+	}
+	if err := v.pack(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := v.Grow(t.Context(), v.Size()+block); err != nil || v.cache.Len() > 0 { // which makes a checkpoint
+		t.Errorf("%d pages are in the cache: %v", v.cache.Len(), err)
+	}
+	d.want(v, (pages-1)*pageBytes, fill(1, block))
+}
+
 func TestShortCheckpoints(t *testing.T) {
 	t.Parallel()
 	const large = 1<<40 + 1<<30

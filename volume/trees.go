@@ -55,7 +55,7 @@ func (m *merger) pages(ctx context.Context) layout.Pages {
 		}
 		ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
 		defer cancel()
-		return m.v.pagesOrLost(inTree(ctx, m.Top), refs)
+		return m.v.pagesOrLost(m.request(ctx), refs)
 	}
 }
 

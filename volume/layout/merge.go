@@ -230,6 +230,18 @@ type refPiece struct {
 	ref           format.Ref
 }
 
+// ChangedPages is how many pages get new blocks.
+func (m *Merge) ChangedPages() (n int) {
+	next := uint64(0) // the first page that was not counted
+	m.layer.all(func(place, blocks uint64, ref format.Ref) bool {
+		if end := (place+blocks-1)/format.PageRefs + 1; ref != format.Hole {
+			n, next = n+int(end-max(next, place/format.PageRefs)), end
+		}
+		return true
+	})
+	return n
+}
+
 // Changes calls f with all pages that change, up to some at a time.
 func (m *Merge) Changes(most int, f func([]PageChange) error) error {
 	var some []PageChange
