@@ -12,9 +12,9 @@ const (
 	calmBytes = 16 << 20 // a volume is calm if it has moved fewer in that time
 	coldTimes = 4        // after so many of these without a read from the store, the caches shrink
 
-	restPages   = 256      // what stays in the caches then
-	restFronts  = 64       // the same
-	restExtents = 32 << 10 // behind the checkpoint: for more, a calm volume makes the next one
+	restPages   = 256       // what stays in the caches then
+	restFronts  = 64        // the same
+	restExtents = 128 << 10 // behind the checkpoint: for more, a volume that is nearly idle makes the next one
 )
 
 // resting notices what a volume does.
@@ -54,6 +54,9 @@ func (v *Volume) rests() {
 		if moved >= calmBytes {
 			continue
 		}
+		if moved < calmBytes/16 {
+			v.mergeAtRest()
+		}
 		used += v.giveBack(unread)
 		if used >= calmBytes/4 {
 			used = 0
@@ -73,7 +76,6 @@ func (v *Volume) rests() {
 // giveBack drops what a calm volume does not need, whose store was not read for some times. It returns how many bytes that leaves to the garbage collector.
 func (v *Volume) giveBack(unread int) uint64 {
 	v.release()
-	v.mergeAtRest()
 	before := v.memory()
 	if unread >= coldTimes {
 		v.ahead.sequences.forget()

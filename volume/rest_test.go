@@ -28,7 +28,7 @@ func (l *releasing) Held() uint64 { return min(l.capacity(), l.Tail()-l.from.Loa
 func TestMemoryComesBack(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const size = 64 << 30
+		const size = 3 << 40 // a smaller disk gets a checkpoint for these few blocks anyway
 		d, _ := newTrueDisk(t, size, 0)
 		log, edit := &releasing{ringLog: d.log}, d.edit
 		var rested atomic.Int32
@@ -38,8 +38,9 @@ func TestMemoryComesBack(t *testing.T) {
 		}
 		v := d.open()
 		defer kill(v)
+		empty := v.Stats().Memory.Index
 		for i := range uint64(restExtents + 5000) { // trims, which take no room in the store
-			if err := v.Discard(t.Context(), 32<<20+i*64*block, block); err != nil {
+			if err := v.Discard(t.Context(), 32<<20+i*16*block, block); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -54,11 +55,11 @@ func TestMemoryComesBack(t *testing.T) {
 		for off := uint64(0); off < 8<<20; off += 1 << 20 {
 			d.want(v, off, fill(2, 1<<20))
 		}
-		if m := v.Stats().Memory; m.Log < 32<<20 || m.Buffers < 1<<20 || m.Index < 1<<20 {
+		if m := v.Stats().Memory; m.Log < 32<<20 || m.Buffers < 1<<20 || m.Index < empty+1<<20 {
 			t.Errorf("after the burst: %+v", m)
 		}
 		time.Sleep(time.Minute)
-		if m := v.Stats().Memory; m.Log > 1<<20 || m.Buffers > 0 || m.Index > 1<<20 || m.Caches > 2<<20 || rested.Load() == 0 {
+		if m := v.Stats().Memory; m.Log > 1<<20 || m.Buffers > 0 || m.Index > empty+1<<20 || m.Caches > 2<<20 || rested.Load() == 0 {
 			t.Errorf("a minute later: %+v, rested %d times", m, rested.Load())
 		}
 		before, times := log.releases.Load(), rested.Load()
