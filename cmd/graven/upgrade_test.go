@@ -23,6 +23,7 @@ var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 t
 // Releases, by their commits.
 const (
 	lastRelease  = "622b36d" // the one before this one
+	beforeShort  = "622b36d" // the last one without short checkpoints
 	beforeClones = "453564f" // the last one without clones, store disks and lists of hosts
 	firstVolumes = "0bae252" // the last one that makes volumes of format version 1
 )
