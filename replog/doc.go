@@ -28,5 +28,6 @@
 // The formats are those of package rdmaio. Every replica stores the bytes of the mirror
 // unchanged at the same LSN. The mirror is a ring in memory with the log's capacity. It is the
 // send buffer, the resend buffer and the read cache. It lies outside Go's heap, because a
-// network card may read it until [Writer.Close] returns.
+// network card may read it until [Writer.Close] returns. Without a card, [Writer.Release] gives back the
+// memory of trimmed records.
 package replog

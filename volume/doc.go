@@ -26,6 +26,9 @@
 // that no segment has. A writer that another one has fenced can't commit a head, and no name in the store is
 // used twice, so whatever it still stores is ignored.
 //
+// A read asks the store for all its parts at once, and a sequence of reads is read ahead of. When a burst of requests is over, the volume gives back
+// its memory; [Options.Memory] bounds that.
+//
 // Package volume/layout decides all that, without I/O. This package carries it out.
 //
 // # What it assumes
