@@ -2,7 +2,9 @@ package placement
 
 import (
 	"fmt"
+	"math"
 	"sort"
+	"strconv"
 	"strings"
 )
 
@@ -106,6 +108,44 @@ type NoPlacementError struct {
 	// Removed is the number of daemons that each rule excluded, without rules that excluded
 	// none.
 	Removed map[Rule]int
+	// NeededBytes is the space of one replica, and Roomiest has the daemons with the most free space among those that only lack space, the
+	// most first. Both are zero if RuleSpace excluded none.
+	NeededBytes int64
+	Roomiest    []Room
+}
+
+// Room is the free space of a daemon.
+type Room struct {
+	DaemonID  string
+	FreeBytes int64
+}
+
+// maxRoomiest is how many daemons NoPlacementError.Roomiest has at most.
+const maxRoomiest = 3
+
+// Space says how much space is needed and where the most is free; "" if no daemon was excluded for lack of space.
+func (e *NoPlacementError) Space() string {
+	if len(e.Roomiest) == 0 {
+		return ""
+	}
+	var free []string
+	for _, r := range e.Roomiest {
+		free = append(free, fmt.Sprintf("%s has %s", r.DaemonID, mebibytes(r.FreeBytes, math.Floor)))
+	}
+	others := "none has that"
+	if e.Eligible > 0 {
+		others = fmt.Sprintf("that is free on only %d; of the others", e.Eligible)
+	}
+	return fmt.Sprintf("each needs %s, and %s: %s free", mebibytes(e.NeededBytes, math.Ceil), others, strings.Join(free, ", "))
+}
+
+// mebibytes rounds to a tenth, in a direction that keeps what is needed above what is free.
+func mebibytes(n int64, round func(float64) float64) string {
+	unit, name := float64(1<<20), "MiB"
+	if n >= 10<<30 {
+		unit, name = 1<<30, "GiB"
+	}
+	return strconv.FormatFloat(round(float64(n)/unit*10)/10, 'f', -1, 64) + " " + name
 }
 
 func (e *NoPlacementError) Error() string {
@@ -118,6 +158,9 @@ func (e *NoPlacementError) Error() string {
 		e.Replicas, e.Daemons, e.Rule)
 	if len(rules) > 0 {
 		s += " (" + strings.Join(rules, ", ") + ")"
+	}
+	if space := e.Space(); space != "" {
+		s += "; " + space
 	}
 	if e.Rule == RuleFailureDomain {
 		s += fmt.Sprintf("; the others are in only %d failure domains; to test with several replicas on one machine, use the failure domain %s", e.Domains, SingleDaemon)

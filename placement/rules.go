@@ -1,6 +1,9 @@
 package placement
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // domain is one failure domain.
 type domain struct {
@@ -100,6 +103,9 @@ func (x *Index) explain(r *Request) *NoPlacementError {
 		}
 		if rule := removedBy(d, r); rule != "" {
 			e.Removed[rule]++
+			if rule == RuleSpace {
+				e.NeededBytes, e.Roomiest = r.ReplicaBytes, append(e.Roomiest, Room{d.ID, max(0, d.FreeBytes)})
+			}
 			continue
 		}
 		e.Eligible++
@@ -107,7 +113,10 @@ func (x *Index) explain(r *Request) *NoPlacementError {
 			domains[dom] = struct{}{}
 		}
 	}
-	e.Domains = len(domains)
+	slices.SortFunc(e.Roomiest, func(a, b Room) int {
+		return cmp.Or(cmp.Compare(b.FreeBytes, a.FreeBytes), cmp.Compare(a.DaemonID, b.DaemonID))
+	})
+	e.Domains, e.Roomiest = len(domains), e.Roomiest[:min(len(e.Roomiest), maxRoomiest)]
 	e.Rule = e.failedRule()
 	if e.Rule == RuleFailureDomain {
 		e.Removed[RuleFailureDomain] = e.Eligible - e.Domains
