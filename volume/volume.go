@@ -174,10 +174,11 @@ type Volume struct {
 	locked []*lockedRange
 	last   Ticket // of the newest append; nil before the first
 
-	mu     sync.Mutex // never held during I/O
-	closed bool
-	layout *layout.Layout
-	freed  chan struct{} // closed and replaced when the log was trimmed
+	mu       sync.Mutex // never held during I/O
+	closed   bool
+	refusing bool // a write has failed with ErrFull, and the log has had no space since
+	layout   *layout.Layout
+	freed    chan struct{} // closed and replaced when the log was trimmed
 
 	checkpoint []byte // the object of one that is stored and that no head names yet
 

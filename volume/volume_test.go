@@ -623,10 +623,16 @@ func TestStoreHasRoomAgain(t *testing.T) {
 		if !errors.Is(err, ErrFull) {
 			t.Errorf("log and store are full: %v", err)
 		}
+		if f := v.Flow(); !f.Full || !f.Refusing || f.Pending {
+			t.Errorf("while writes fail: %+v", f)
+		}
 		time.Sleep(time.Minute) // the pauses between the attempts are as long as they get
 		d.store.fail(nil)
 		if err := v.Write(context.Background(), fill(2, 1<<20), 0); err != nil {
 			t.Errorf("the store has room: %v", err)
+		}
+		if synctest.Wait(); v.Flow().Refusing {
+			t.Errorf("writes succeed: %+v", v.Flow())
 		}
 		d.want(v, 0, fill(2, 1<<20))
 		kill(v)

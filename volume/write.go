@@ -283,12 +283,19 @@ func (v *Volume) full(size uint64, came time.Time) (<-chan struct{}, error) {
 	switch {
 	case v.closed:
 		return nil, ErrClosed
-	case v.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+headReserve+(v.opts.Ring-v.limits.log):
+	case v.hasSpace(size):
+		v.refusing = false
 		return nil, nil
 	case !came.IsZero() && v.health.fullSince(came.Add(fullTime)) && !v.mayFree(came):
+		v.refusing = true
 		return nil, ErrFull
 	}
 	return v.freed, nil
+}
+
+// hasSpace reports whether a record of this size can be appended. v.mu is held.
+func (v *Volume) hasSpace(size uint64) bool {
+	return v.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+headReserve+(v.opts.Ring-v.limits.log)
 }
 
 // lockedRange is a range of blocks that only one writer may write to.
