@@ -173,7 +173,7 @@ unit-short: ## tests without the long ones
 	go test -short ./...
 
 .PHONY: unit
-unit: $(GOTESTSUM) ## all tests with the race detector, but mutations of what has not changed since yesterday
+unit: $(GOTESTSUM) $(REDOCLY) ## all tests with the race detector, but mutations of what has not changed since yesterday
 	@mkdir -p $(TEST_RESULTS)
 	@unchanged=$$(tools/unchanged | xargs); echo "mutations left out: $${unchanged:-none}"; set -x; \
 	GRAVEN_REQUIRE=all GRAVEN_UNCHANGED="$$unchanged" $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
@@ -181,7 +181,7 @@ unit: $(GOTESTSUM) ## all tests with the race detector, but mutations of what ha
 	go test ./rdmaio/tcp # sockets make other system calls without the race detector
 
 .PHONY: unit-full
-unit-full: $(GOTESTSUM) ## all tests, shuffled, nothing from Go's cache, the programs with the race detector, too
+unit-full: $(GOTESTSUM) $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, the programs with the race detector, too
 	@mkdir -p $(TEST_RESULTS)
 	GRAVEN_REQUIRE=all GRAVEN_FULL=1 $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
 		-race -count=1 -shuffle=on -timeout 50m ./...

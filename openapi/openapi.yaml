@@ -117,6 +117,8 @@ paths:
           x-go-type-skip-optional-pointer: false
           description: Only daemons in this state.
           schema: {$ref: '#/components/schemas/DaemonState'}
+        - $ref: '#/components/parameters/SearchFilter'
+        - $ref: '#/components/parameters/TroubledFilter'
         - $ref: '#/components/parameters/LabelFilter'
         - $ref: '#/components/parameters/MediaFilter'
         - $ref: '#/components/parameters/TransportFilter'
@@ -441,6 +443,8 @@ paths:
           x-go-type-skip-optional-pointer: false
           description: Only logs with a replica on this daemon.
           schema: {$ref: '#/components/schemas/ID'}
+        - $ref: '#/components/parameters/SearchFilter'
+        - $ref: '#/components/parameters/TroubledFilter'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Continue'
       responses:
@@ -844,6 +848,8 @@ paths:
       tags: [volumes]
       summary: List the volumes, ordered by name
       parameters:
+        - $ref: '#/components/parameters/SearchFilter'
+        - $ref: '#/components/parameters/TroubledFilter'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Continue'
       responses:
@@ -1713,6 +1719,44 @@ paths:
               schema: {$ref: '#/components/schemas/Status'}
               examples: {Status: {$ref: '#/components/examples/Status'}}
         default: {$ref: '#/components/responses/Other'}
+  /v1/history:
+    get:
+      operationId: getHistory
+      x-roles: [viewer, client, daemon]
+      tags: [cluster]
+      summary: Show the appends and the stores' lag of the last hour
+      description: |
+        The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
+        logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
+        releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+        before now, because later reports are still under way.
+      parameters:
+        - name: log
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: A log's `log_id` or its name.
+          schema: {$ref: '#/components/schemas/ID'}
+        - name: volume
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: A volume's `volume_id` or its name.
+          schema: {$ref: '#/components/schemas/ID'}
+        - name: daemon
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: A daemon's ID.
+          schema: {$ref: '#/components/schemas/ID'}
+      responses:
+        '200':
+          description: The history.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/History'}
+              examples: {History: {$ref: '#/components/examples/History'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        default: {$ref: '#/components/responses/Other'}
+
   /v1/journal:
     get:
       operationId: listJournal
@@ -1999,6 +2043,20 @@ components:
       x-go-type-skip-optional-pointer: false
       description: The value of `continue` in the previous page.
       schema: {type: string, pattern: '^[A-Za-z0-9_-]{1,256}$'}
+    SearchFilter:
+      name: search
+      in: query
+      x-go-type-skip-optional-pointer: false
+      description: |
+        Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+        daemon by the values of its labels.
+      schema: {type: string, maxLength: 256}
+    TroubledFilter:
+      name: troubled
+      in: query
+      x-go-type-skip-optional-pointer: false
+      description: Only items that have an alarm, or with `false` only those that have none.
+      schema: {type: boolean}
     LabelFilter:
       name: label
       in: query
@@ -2324,9 +2382,33 @@ components:
         bytes: {capacity: 3220414464, free: 2010578944, reserved: 204546048, quarantined: 0, condemned: 0}
         logs: {closed: 1, open: 1, degraded: 0, recovering: 0, unavailable: 0}
         operators: {leader: 'h1:13780', paused: false, braked: false, planned: 0, running: 0, failed: 0}
+        hosts: {total: 3, down: 1}
+        volumes: {served: 0, idle: 0, deleting: 0, troubled: 0, size_bytes: 0, used_bytes: 0}
+        store_bytes: {size: 0, free: 0}
+        summary: 1 of 3 hosts is down since 09:00 UTC (h3)
+        incidents:
+          - kind: daemon-down
+            severity: warning
+            text: 1 of 3 hosts is down since 09:00 UTC (h3)
+            cause: 1 of 3 hosts is down
+            since: '2026-05-04T09:00:00Z'
+            where: h3
+            daemons: {names: [d3], count: 1}
+            volumes: {names: [], count: 0}
+            logs: {names: [], count: 0}
+            steps:
+              - {command: systemctl start graven-agent, purpose: on h3}
+            alarms: {daemon-down: 1}
+        incident_count: 1
         alarms:
-          - {kind: daemon-down, detail: d3 is down, daemon_id: d3}
+          - {kind: daemon-down, severity: warning, detail: daemon d3 is down, daemon_id: d3}
         alarm_count: 1
+    History:
+      value:
+        step_seconds: 15
+        points:
+          - {at: '2026-05-04T09:00:15Z', appends_per_second: 0, bytes_per_second: 0, store_lag_seconds: 0}
+          - {at: '2026-05-04T09:00:30Z', appends_per_second: 1250.5, bytes_per_second: 5202080, append_seconds: 0.00024, store_lag_seconds: 2}
     JournalList:
       value:
         items:
@@ -3776,7 +3858,25 @@ components:
           type: array
           description: The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
           items: {$ref: '#/components/schemas/VolumeHost'}
+        lost_gateway: {$ref: '#/components/schemas/LostGateway'}
         created_at: {type: string, format: date-time}
+    LostGateway:
+      type: object
+      description: |
+        The volume's last gateway, if it has ended without being stopped, or under its clients, or can't reach the API. Absent
+        once another gateway serves the volume, or its host has released it.
+      x-go-type-skip-optional-pointer: false
+      required: [host]
+      properties:
+        host: {type: string}
+        since:
+          type: string
+          format: date-time
+          x-go-type-skip-optional-pointer: false
+          description: Since when it is gone; absent if that is not known.
+        stopped:
+          type: boolean
+          description: It was stopped while clients were connected.
     HostName:
       type: string
       description: The name of a host, as its gateways and commands give it.
@@ -4056,6 +4156,18 @@ components:
           type: string
           description: Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again.
           maxLength: 512
+        waits_for: &waitsFor
+          type: string
+          description: What writes have been waiting for since a few seconds or more; absent if they don't wait.
+          maxLength: 512
+        writes_fail: &writesFail
+          type: boolean
+          description: The store and the log are full, so that writes fail.
+        waiting_since:
+          type: string
+          format: date-time
+          x-go-type-skip-optional-pointer: false
+          description: Since when writes wait or fail; absent if they don't.
     ReportVolumeRequest:
       type: object
       required: [writer_id, epoch, nonce, used_bytes, stored_bytes, unstored_bytes]
@@ -4081,6 +4193,14 @@ components:
         uncopied_bytes: *uncopied
         uncopied_seconds: *uncopiedTime
         copy_error: *copyError
+        waits_for: *waitsFor
+        writes_fail: *writesFail
+        waiting_seconds:
+          type: integer
+          format: int64
+          description: For how long writes have been waiting or failing; 0 if they don't.
+          minimum: 0
+          maximum: 4294967295
     VolumeArrivedRequest:
       type: object
       required: [writer_id, epoch, nonce, store_id]
@@ -4392,6 +4512,28 @@ components:
           description: |
             With `copies`: this writer has committed no records of its own. Replicas that `copies` does not list remain complete
             if they were complete when the previous writer closed the log.
+        activity: {$ref: '#/components/schemas/WriterActivity'}
+    WriterActivity:
+      type: object
+      description: What the writer has committed since its last request of this kind, for `getHistory`. Absent if that is nothing.
+      x-go-type-skip-optional-pointer: false
+      required: [appends, bytes, append_seconds, seconds]
+      additionalProperties: false
+      properties:
+        appends: {type: integer, format: int64, minimum: 0, maximum: 1099511627776}
+        bytes: {$ref: '#/components/schemas/Bytes'}
+        append_seconds:
+          type: number
+          format: double
+          description: The sum of the times that these appends took.
+          minimum: 0
+          maximum: 1000000000
+        seconds:
+          type: number
+          format: double
+          description: The time in which they were committed.
+          minimum: 0
+          maximum: 1000000000
     RenewedLog:
       type: object
       required: [lease_ttl_seconds, renew_every_seconds, set_version, replicas, operators]
@@ -4507,6 +4649,11 @@ components:
         | `data-loss-accepted` | an operator allowed a log to open although records may be missing |
         | `replacement-started`, `replacement-done`, `replacement-abandoned` | a learner was added, promoted, or removed |
         | `daemon-registered` | a daemon registered for the first time |
+        | `daemon-down`, `daemon-up` | daemons were stopped or lost their leases; they are back. These and the next kinds have one entry for all that happened within a few seconds |
+        | `quorum-lost`, `quorum-back` | logs have too few complete replicas to be written; they have enough again |
+        | `gateway-lost`, `gateway-back` | gateways of volumes ended without being stopped; the volumes are served again, or were released |
+        | `store-failing`, `store-back` | gateways report that their requests to the store fail; the requests succeed again |
+        | `daemon-restarted` | a daemon ended without being stopped, and was back before its lease expired |
         | `daemon-refused` | a daemon was refused: its pool is rolled back, wiped, cloned or another daemon's, or a newer process has registered |
         | `daemon-draining`, `daemon-undrained` | an operator started or stopped draining a daemon |
         | `daemon-deleted`, `daemon-lost` | a daemon was deleted, or deleted as lost together with its replicas |
@@ -4514,8 +4661,8 @@ components:
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack]
       example: log-taken-over
     JournalEntry:
       type: object
@@ -4542,6 +4689,18 @@ components:
         daemon_id:
           type: string
           description: The daemon that the entry is about, if any; for a replacement, the learner's daemon.
+        daemons:
+          type: array
+          description: For an entry about several daemons, the IDs of the first 64.
+          items: {type: string}
+        volumes:
+          type: array
+          description: The same for volumes, by name.
+          items: {type: string}
+        logs:
+          type: array
+          description: The same for logs that are no volume's, by name.
+          items: {type: string}
         replica_id:
           type: string
           description: For a replacement, the learner.
@@ -4707,6 +4866,54 @@ components:
               type: integer
               description: Tasks that failed within the last hours.
               minimum: 0
+        hosts:
+          type: object
+          x-go-type-name: HostCounts
+          x-omitzero: false
+          description: A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
+          required: [total, down]
+          properties:
+            total: {type: integer, minimum: 0}
+            down:
+              type: integer
+              description: Hosts whose daemons are all down.
+              minimum: 0
+        volumes:
+          type: object
+          x-go-type-name: VolumeCounts
+          x-omitzero: false
+          required: [served, idle, deleting, troubled, size_bytes, used_bytes]
+          properties:
+            served: {type: integer, minimum: 0}
+            idle: {type: integer, minimum: 0}
+            deleting: {type: integer, minimum: 0}
+            troubled:
+              type: integer
+              description: Volumes in any state that have an alarm.
+              minimum: 0
+            size_bytes: {type: integer, format: int64, minimum: 0}
+            used_bytes: {type: integer, format: int64, minimum: 0}
+        store_bytes:
+          type: object
+          x-go-type-name: StoreByteCounts
+          x-omitzero: false
+          description: Space for copies of volumes, on the daemons' disks that can be used now.
+          required: [size, free]
+          properties:
+            size: {type: integer, format: int64, minimum: 0}
+            free: {type: integer, format: int64, minimum: 0}
+        summary:
+          type: string
+          description: The cluster's state in one sentence; the text of the first incident, unless that is only information.
+        incidents:
+          type: array
+          description: The alarms grouped by their cause, the most serious first; at most 32.
+          maxItems: 32
+          items: {$ref: '#/components/schemas/Incident'}
+        incident_count:
+          type: integer
+          description: Number of all incidents, including those that `incidents` leaves out.
+          minimum: 0
         alarms:
           type: array
           description: Problems that need an operator's attention, the most serious first; at most 256.
@@ -4725,10 +4932,109 @@ components:
         daemon_id: {type: string}
         log_id: {type: string}
         volume_id: {type: string}
+        severity: {x-go-type: Severity, anyOf: [{$ref: '#/components/schemas/Severity'}, {type: string}]}
+        log:
+          type: string
+          description: The name of the log, unless it is a volume's.
+        volume:
+          type: string
+          description: The name of the volume.
+    Severity:
+      type: string
+      description: |
+        `critical`: clients wait or get errors, or the control plane does not work. `warning`: the cluster works, and needs an
+        operator. `info`: nothing has to be done.
+      enum: [critical, warning, info]
+      x-enum-varnames: [SeverityCritical, SeverityWarning, SeverityInfo]
+    Incident:
+      type: object
+      description: A cause, with all alarms that follow from it. Its texts are for people, and may change with any release.
+      required: [kind, severity, text, cause, daemons, volumes, logs, steps, alarms]
+      properties:
+        kind: {x-go-type: AlarmKind, anyOf: [{$ref: '#/components/schemas/AlarmKind'}, {type: string}]}
+        severity: {x-go-type: Severity, anyOf: [{$ref: '#/components/schemas/Severity'}, {type: string}]}
+        text:
+          type: string
+          description: 'One sentence: `CAUSE since TIME (WHERE): EFFECT`, with the time in UTC, and without the parts that are absent.'
+        cause: {type: string}
+        since:
+          type: string
+          format: date-time
+          x-go-type-skip-optional-pointer: false
+          description: When it began; absent if that is not known.
+        where: {type: string}
+        effect: {type: string}
+        detail:
+          type: string
+          description: More about the cause, such as the error that a gateway has reported.
+        daemons: {$ref: '#/components/schemas/IncidentNames'}
+        volumes: {$ref: '#/components/schemas/IncidentNames'}
+        logs: {$ref: '#/components/schemas/IncidentNames'}
+        steps:
+          type: array
+          description: What an operator can do, the most likely first.
+          items: {$ref: '#/components/schemas/IncidentStep'}
+        alarms:
+          type: object
+          description: The number of its alarms, by kind.
+          additionalProperties: {type: integer}
+    IncidentNames:
+      type: object
+      description: What an incident touches.
+      required: [names, count]
+      properties:
+        names:
+          type: array
+          description: The first 20, those that are hit hardest first.
+          maxItems: 20
+          items: {type: string}
+        count: {type: integer, minimum: 0}
+    IncidentStep:
+      type: object
+      required: [command, purpose]
+      properties:
+        command: {type: string}
+        purpose:
+          type: string
+          description: Where or when to run the command, or what it does.
+    History:
+      type: object
+      required: [step_seconds, points]
+      properties:
+        step_seconds: {type: number, format: double, minimum: 0}
+        points:
+          type: array
+          description: One for each step, the oldest first.
+          items: {$ref: '#/components/schemas/HistoryPoint'}
+    HistoryPoint:
+      type: object
+      required: [at, appends_per_second, bytes_per_second]
+      properties:
+        at:
+          type: string
+          format: date-time
+          description: The end of the step.
+        appends_per_second: {type: number, format: double, minimum: 0}
+        bytes_per_second:
+          type: number
+          format: double
+          description: Bytes of the log, with the records' headers.
+          minimum: 0
+        append_seconds:
+          type: number
+          format: double
+          description: Mean time until an append was committed, as its writer measured it; absent without appends.
+          minimum: 0
+        store_lag_seconds:
+          type: number
+          format: double
+          x-go-type-skip-optional-pointer: false
+          description: Age of the oldest write that a volume's store did not have yet; absent without a report about a volume.
+          minimum: 0
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.
@@ -4909,3 +5215,12 @@ components:
           type: object
           description: Number of daemons that each rule excluded.
           additionalProperties: {type: integer, minimum: 1}
+        needed_bytes:
+          type: integer
+          format: int64
+          description: The space of one replica or copy; absent if no daemon was excluded for lack of it.
+          minimum: 0
+        most_free_bytes:
+          type: object
+          description: The free space of the three daemons that have the most, among those that only lack space; by ID.
+          additionalProperties: {type: integer, format: int64, minimum: 0}

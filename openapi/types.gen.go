@@ -11,11 +11,13 @@ import (
 const (
 	AlarmCertificate       AlarmKind = "certificate"
 	AlarmDaemonDown        AlarmKind = "daemon-down"
+	AlarmDaemonFlapping    AlarmKind = "daemon-flapping"
 	AlarmDaemonUnhealthy   AlarmKind = "daemon-unhealthy"
 	AlarmDaemonUnreachable AlarmKind = "daemon-unreachable"
 	AlarmEtcdCorrupt       AlarmKind = "etcd-corrupt"
 	AlarmEtcdNearlyFull    AlarmKind = "etcd-nearly-full"
 	AlarmEtcdNoSpace       AlarmKind = "etcd-no-space"
+	AlarmGatewayLost       AlarmKind = "gateway-lost"
 	AlarmLogDegraded       AlarmKind = "log-degraded"
 	AlarmLogUnavailable    AlarmKind = "log-unavailable"
 	AlarmNotReady          AlarmKind = "not-ready"
@@ -31,6 +33,9 @@ const (
 	AlarmVolumeDamaged     AlarmKind = "volume-damaged"
 	AlarmVolumeStore       AlarmKind = "volume-store"
 	AlarmVolumeUnavailable AlarmKind = "volume-unavailable"
+	AlarmVolumeUnstored    AlarmKind = "volume-unstored"
+	AlarmVolumeWritesFail  AlarmKind = "volume-writes-fail"
+	AlarmVolumeWritesWait  AlarmKind = "volume-writes-wait"
 )
 
 // Valid indicates whether the value is a known member of the AlarmKind enum.
@@ -39,6 +44,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmCertificate:
 		return true
 	case AlarmDaemonDown:
+		return true
+	case AlarmDaemonFlapping:
 		return true
 	case AlarmDaemonUnhealthy:
 		return true
@@ -49,6 +56,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmEtcdNearlyFull:
 		return true
 	case AlarmEtcdNoSpace:
+		return true
+	case AlarmGatewayLost:
 		return true
 	case AlarmLogDegraded:
 		return true
@@ -79,6 +88,12 @@ func (e AlarmKind) Valid() bool {
 	case AlarmVolumeStore:
 		return true
 	case AlarmVolumeUnavailable:
+		return true
+	case AlarmVolumeUnstored:
+		return true
+	case AlarmVolumeWritesFail:
+		return true
+	case AlarmVolumeWritesWait:
 		return true
 	default:
 		return false
@@ -268,13 +283,18 @@ func (e HostAction) Valid() bool {
 // Defines values for JournalKind.
 const (
 	JournalDaemonDeleted         JournalKind = "daemon-deleted"
+	JournalDaemonDown            JournalKind = "daemon-down"
 	JournalDaemonDraining        JournalKind = "daemon-draining"
 	JournalDaemonLost            JournalKind = "daemon-lost"
 	JournalDaemonRefused         JournalKind = "daemon-refused"
 	JournalDaemonRegistered      JournalKind = "daemon-registered"
+	JournalDaemonRestarted       JournalKind = "daemon-restarted"
 	JournalDaemonUndrained       JournalKind = "daemon-undrained"
+	JournalDaemonUp              JournalKind = "daemon-up"
 	JournalDataLossAccepted      JournalKind = "data-loss-accepted"
 	JournalEtcdRestored          JournalKind = "etcd-restored"
+	JournalGatewayBack           JournalKind = "gateway-back"
+	JournalGatewayLost           JournalKind = "gateway-lost"
 	JournalGrantKeyRotated       JournalKind = "grant-key-rotated"
 	JournalLogCreated            JournalKind = "log-created"
 	JournalLogDeleted            JournalKind = "log-deleted"
@@ -287,10 +307,14 @@ const (
 	JournalOperatorLimits        JournalKind = "operator-limits"
 	JournalOperatorsPaused       JournalKind = "operators-paused"
 	JournalOperatorsResumed      JournalKind = "operators-resumed"
+	JournalQuorumBack            JournalKind = "quorum-back"
+	JournalQuorumLost            JournalKind = "quorum-lost"
 	JournalReplacementAbandoned  JournalKind = "replacement-abandoned"
 	JournalReplacementDone       JournalKind = "replacement-done"
 	JournalReplacementStarted    JournalKind = "replacement-started"
 	JournalSetAdopted            JournalKind = "set-adopted"
+	JournalStoreBack             JournalKind = "store-back"
+	JournalStoreFailing          JournalKind = "store-failing"
 	JournalVolumeCopies          JournalKind = "volume-copies-changed"
 	JournalVolumeCreated         JournalKind = "volume-created"
 	JournalVolumeDeleted         JournalKind = "volume-deleted"
@@ -311,6 +335,8 @@ func (e JournalKind) Valid() bool {
 	switch e {
 	case JournalDaemonDeleted:
 		return true
+	case JournalDaemonDown:
+		return true
 	case JournalDaemonDraining:
 		return true
 	case JournalDaemonLost:
@@ -319,11 +345,19 @@ func (e JournalKind) Valid() bool {
 		return true
 	case JournalDaemonRegistered:
 		return true
+	case JournalDaemonRestarted:
+		return true
 	case JournalDaemonUndrained:
+		return true
+	case JournalDaemonUp:
 		return true
 	case JournalDataLossAccepted:
 		return true
 	case JournalEtcdRestored:
+		return true
+	case JournalGatewayBack:
+		return true
+	case JournalGatewayLost:
 		return true
 	case JournalGrantKeyRotated:
 		return true
@@ -349,6 +383,10 @@ func (e JournalKind) Valid() bool {
 		return true
 	case JournalOperatorsResumed:
 		return true
+	case JournalQuorumBack:
+		return true
+	case JournalQuorumLost:
+		return true
 	case JournalReplacementAbandoned:
 		return true
 	case JournalReplacementDone:
@@ -356,6 +394,10 @@ func (e JournalKind) Valid() bool {
 	case JournalReplacementStarted:
 		return true
 	case JournalSetAdopted:
+		return true
+	case JournalStoreBack:
+		return true
+	case JournalStoreFailing:
 		return true
 	case JournalVolumeCopies:
 		return true
@@ -796,6 +838,27 @@ func (e ReplicaVerdictAction) Valid() bool {
 	}
 }
 
+// Defines values for Severity.
+const (
+	SeverityCritical Severity = "critical"
+	SeverityInfo     Severity = "info"
+	SeverityWarning  Severity = "warning"
+)
+
+// Valid indicates whether the value is a known member of the Severity enum.
+func (e Severity) Valid() bool {
+	switch e {
+	case SeverityCritical:
+		return true
+	case SeverityInfo:
+		return true
+	case SeverityWarning:
+		return true
+	default:
+		return false
+	}
+}
+
 // Defines values for SnapshotTaskKind.
 const (
 	SnapshotTaskCreate  SnapshotTaskKind = "create"
@@ -897,8 +960,15 @@ type Alarm struct {
 	DaemonID string    `json:"daemon_id,omitempty,omitzero"`
 	Detail   string    `json:"detail"`
 	Kind     AlarmKind `json:"kind"`
-	LogID    string    `json:"log_id,omitempty,omitzero"`
-	VolumeID string    `json:"volume_id,omitempty,omitzero"`
+
+	// Log The name of the log, unless it is a volume's.
+	Log      string   `json:"log,omitempty,omitzero"`
+	LogID    string   `json:"log_id,omitempty,omitzero"`
+	Severity Severity `json:"severity,omitempty,omitzero"`
+
+	// Volume The name of the volume.
+	Volume   string `json:"volume,omitempty,omitzero"`
+	VolumeID string `json:"volume_id,omitempty,omitzero"`
 }
 
 // AlarmKind defines model for AlarmKind.
@@ -1557,6 +1627,29 @@ type HeartbeatRequest struct {
 	TCPPort Port `json:"tcp_port,omitempty,omitzero"`
 }
 
+// History defines model for History.
+type History struct {
+	// Points One for each step, the oldest first.
+	Points      []HistoryPoint `json:"points"`
+	StepSeconds float64        `json:"step_seconds"`
+}
+
+// HistoryPoint defines model for HistoryPoint.
+type HistoryPoint struct {
+	// AppendSeconds Mean time until an append was committed, as its writer measured it; absent without appends.
+	AppendSeconds    float64 `json:"append_seconds,omitempty,omitzero"`
+	AppendsPerSecond float64 `json:"appends_per_second"`
+
+	// At The end of the step.
+	At time.Time `json:"at"`
+
+	// BytesPerSecond Bytes of the log, with the records' headers.
+	BytesPerSecond float64 `json:"bytes_per_second"`
+
+	// StoreLagSeconds Age of the oldest write that a volume's store did not have yet; absent without a report about a volume.
+	StoreLagSeconds *float64 `json:"store_lag_seconds,omitempty"`
+}
+
 // Host An IP address or host name.
 //
 // Example: 127.0.0.1
@@ -1581,6 +1674,54 @@ type ID = string
 // Example: 1
 type Incarnation = int64
 
+// Incident A cause, with all alarms that follow from it. Its texts are for people, and may change with any release.
+type Incident struct {
+	// Alarms The number of its alarms, by kind.
+	Alarms map[string]int `json:"alarms"`
+	Cause  string         `json:"cause"`
+
+	// Daemons What an incident touches.
+	Daemons IncidentNames `json:"daemons"`
+
+	// Detail More about the cause, such as the error that a gateway has reported.
+	Detail string    `json:"detail,omitempty,omitzero"`
+	Effect string    `json:"effect,omitempty,omitzero"`
+	Kind   AlarmKind `json:"kind"`
+
+	// Logs What an incident touches.
+	Logs     IncidentNames `json:"logs"`
+	Severity Severity      `json:"severity"`
+
+	// Since When it began; absent if that is not known.
+	Since *time.Time `json:"since,omitempty"`
+
+	// Steps What an operator can do, the most likely first.
+	Steps []IncidentStep `json:"steps"`
+
+	// Text One sentence: `CAUSE since TIME (WHERE): EFFECT`, with the time in UTC, and without the parts that are absent.
+	Text string `json:"text"`
+
+	// Volumes What an incident touches.
+	Volumes IncidentNames `json:"volumes"`
+	Where   string        `json:"where,omitempty,omitzero"`
+}
+
+// IncidentNames What an incident touches.
+type IncidentNames struct {
+	Count int `json:"count"`
+
+	// Names The first 20, those that are hit hardest first.
+	Names []string `json:"names"`
+}
+
+// IncidentStep defines model for IncidentStep.
+type IncidentStep struct {
+	Command string `json:"command"`
+
+	// Purpose Where or when to run the command, or what it does.
+	Purpose string `json:"purpose"`
+}
+
 // JournalEntry An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
 // refusals of the same client share one entry, which counts them.
 type JournalEntry struct {
@@ -1591,6 +1732,9 @@ type JournalEntry struct {
 
 	// DaemonID The daemon that the entry is about, if any; for a replacement, the learner's daemon.
 	DaemonID string `json:"daemon_id,omitempty,omitzero"`
+
+	// Daemons For an entry about several daemons, the IDs of the first 64.
+	Daemons []string `json:"daemons,omitempty,omitzero"`
 
 	// Detail What happened, as text.
 	Detail string `json:"detail"`
@@ -1614,6 +1758,9 @@ type JournalEntry struct {
 	LogID   string `json:"log_id,omitempty,omitzero"`
 	LogName string `json:"log_name,omitempty,omitzero"`
 
+	// Logs The same for logs that are no volume's, by name.
+	Logs []string `json:"logs,omitempty,omitzero"`
+
 	// Problem For a refusal, the problem type in the answer.
 	Problem string `json:"problem,omitempty,omitzero"`
 
@@ -1628,6 +1775,9 @@ type JournalEntry struct {
 
 	// Volume Name of the volume that the log belongs to, if any.
 	Volume string `json:"volume,omitempty,omitzero"`
+
+	// Volumes The same for volumes, by name.
+	Volumes []string `json:"volumes,omitempty,omitzero"`
 
 	// Who Authenticated name of the client whose request caused it; absent if there was no request or no authentication.
 	Who string `json:"who,omitempty,omitzero"`
@@ -1656,6 +1806,11 @@ type JournalEntry struct {
 // | `data-loss-accepted` | an operator allowed a log to open although records may be missing |
 // | `replacement-started`, `replacement-done`, `replacement-abandoned` | a learner was added, promoted, or removed |
 // | `daemon-registered` | a daemon registered for the first time |
+// | `daemon-down`, `daemon-up` | daemons were stopped or lost their leases; they are back. These and the next kinds have one entry for all that happened within a few seconds |
+// | `quorum-lost`, `quorum-back` | logs have too few complete replicas to be written; they have enough again |
+// | `gateway-lost`, `gateway-back` | gateways of volumes ended without being stopped; the volumes are served again, or were released |
+// | `store-failing`, `store-back` | gateways report that their requests to the store fail; the requests succeed again |
+// | `daemon-restarted` | a daemon ended without being stopped, and was back before its lease expired |
 // | `daemon-refused` | a daemon was refused: its pool is rolled back, wiped, cloned or another daemon's, or a newer process has registered |
 // | `daemon-draining`, `daemon-undrained` | an operator started or stopped draining a daemon |
 // | `daemon-deleted`, `daemon-lost` | a daemon was deleted, or deleted as lost together with its replicas |
@@ -1803,6 +1958,18 @@ type LogList struct {
 // says why. `unavailable`: fewer replicas than the ack quorum are complete, so losing one more may lose records, or the
 // log can't be opened.
 type LogState string
+
+// LostGateway The volume's last gateway, if it has ended without being stopped, or under its clients, or can't reach the API. Absent
+// once another gateway serves the volume, or its host has released it.
+type LostGateway struct {
+	Host string `json:"host"`
+
+	// Since Since when it is gone; absent if that is not known.
+	Since *time.Time `json:"since,omitempty"`
+
+	// Stopped It was stopped while clients were connected.
+	Stopped bool `json:"stopped,omitempty,omitzero"`
+}
 
 // Media The storage medium of a pool. Data survives a power cut on `pmem` once the CPU has flushed it, on `file` once
 // fdatasync has returned, and never on `volatile` (for tests and demos). A pool in a file on tmpfs, or on another file
@@ -2161,6 +2328,12 @@ type PlacementProblem struct {
 
 	// Eligible Number of daemons that meet all rules except the failure domain.
 	Eligible int `json:"eligible"`
+
+	// MostFreeBytes The free space of the three daemons that have the most, among those that only lack space; by ID.
+	MostFreeBytes map[string]int64 `json:"most_free_bytes,omitempty,omitzero"`
+
+	// NeededBytes The space of one replica or copy; absent if no daemon was excluded for lack of it.
+	NeededBytes int64 `json:"needed_bytes,omitempty,omitzero"`
 
 	// Removed Number of daemons that each rule excluded.
 	Removed map[string]int `json:"removed"`
@@ -2695,10 +2868,19 @@ type ReportVolumeRequest struct {
 	// UsedBytes How much of the disk holds data. Until the next checkpoint, blocks that were overwritten may count twice.
 	UsedBytes int64 `json:"used_bytes"`
 
+	// WaitingSeconds For how long writes have been waiting or failing; 0 if they don't.
+	WaitingSeconds int64 `json:"waiting_seconds,omitempty,omitzero"`
+
+	// WaitsFor What writes have been waiting for since a few seconds or more; absent if they don't wait.
+	WaitsFor string `json:"waits_for,omitempty,omitzero"`
+
 	// WriterID ID that the server gives a writer when it opens the log.
 	//
 	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
 	WriterID WriterID `json:"writer_id"`
+
+	// WritesFail The store and the log are full, so that writes fail.
+	WritesFail bool `json:"writes_fail,omitempty,omitzero"`
 }
 
 // ReportedEtcdMark An `EtcdMark` in a request, which takes no other members.
@@ -2765,6 +2947,10 @@ type SetLogOwnerRequest struct {
 	// Owner Name in the certificate or token of the new owner.
 	Owner string `json:"owner,omitempty,omitzero"`
 }
+
+// Severity `critical`: clients wait or get errors, or the control plane does not work. `warning`: the cluster works, and needs an
+// operator. `info`: nothing has to be done.
+type Severity string
 
 // Snapshot What a volume's disk was at one moment.
 type Snapshot struct {
@@ -2885,7 +3071,16 @@ type Status struct {
 	// ClusterID ID of the cluster; empty until the server has read it from etcd.
 	ClusterID string       `json:"cluster_id"`
 	Daemons   DaemonCounts `json:"daemons"`
-	Logs      LogCounts    `json:"logs"`
+
+	// Hosts A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
+	Hosts *HostCounts `json:"hosts,omitempty"`
+
+	// IncidentCount Number of all incidents, including those that `incidents` leaves out.
+	IncidentCount int `json:"incident_count,omitempty,omitzero"`
+
+	// Incidents The alarms grouped by their cause, the most serious first; at most 32.
+	Incidents []Incident `json:"incidents,omitempty,omitzero"`
+	Logs      LogCounts  `json:"logs"`
 
 	// OlderServers API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: one from
 	// before volumes lets commands for logs destroy them, and one from before clones keeps volumes from being cloned.
@@ -2895,11 +3090,18 @@ type Status struct {
 	// Ready Whether `/readyz` answers 200.
 	Ready bool `json:"ready"`
 
+	// StoreBytes Space for copies of volumes, on the daemons' disks that can be used now.
+	StoreBytes *StoreByteCounts `json:"store_bytes,omitempty"`
+
+	// Summary The cluster's state in one sentence; the text of the first incident, unless that is only information.
+	Summary string `json:"summary,omitempty,omitzero"`
+
 	// Version Version of the server's program.
 	Version string `json:"version"`
 
 	// View The server's copy of etcd's data, from which it answers reads.
-	View ViewStatus `json:"view"`
+	View    ViewStatus    `json:"view"`
+	Volumes *VolumeCounts `json:"volumes,omitempty"`
 }
 
 // ByteCounts Sums over all daemons.
@@ -2920,6 +3122,13 @@ type DaemonCounts struct {
 	Down     int `json:"down"`
 	Draining int `json:"draining"`
 	Up       int `json:"up"`
+}
+
+// HostCounts A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
+type HostCounts struct {
+	// Down Hosts whose daemons are all down.
+	Down  int `json:"down"`
+	Total int `json:"total"`
 }
 
 // LogCounts defines model for Status.logs.
@@ -2946,11 +3155,29 @@ type OperatorCounts struct {
 	Running int    `json:"running"`
 }
 
+// StoreByteCounts Space for copies of volumes, on the daemons' disks that can be used now.
+type StoreByteCounts struct {
+	Free int64 `json:"free"`
+	Size int64 `json:"size"`
+}
+
 // ViewStatus The server's copy of etcd's data, from which it answers reads.
 type ViewStatus struct {
 	// LagSeconds Maximum age of the view, in seconds.
 	LagSeconds float64 `json:"lag_seconds"`
 	Revision   int64   `json:"revision"`
+}
+
+// VolumeCounts defines model for Status.volumes.
+type VolumeCounts struct {
+	Deleting  int   `json:"deleting"`
+	Idle      int   `json:"idle"`
+	Served    int   `json:"served"`
+	SizeBytes int64 `json:"size_bytes"`
+
+	// Troubled Volumes in any state that have an alarm.
+	Troubled  int   `json:"troubled"`
+	UsedBytes int64 `json:"used_bytes"`
 }
 
 // StoreAddress Where a daemon's disk can be reached.
@@ -3089,6 +3316,10 @@ type Volume struct {
 
 	// Log The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's.
 	Log Log `json:"log"`
+
+	// LostGateway The volume's last gateway, if it has ended without being stopped, or under its clients, or can't reach the API. Absent
+	// once another gateway serves the volume, or its host has released it.
+	LostGateway *LostGateway `json:"lost_gateway,omitempty"`
 
 	// Name An ID or name.
 	//
@@ -3291,6 +3522,15 @@ type VolumeReport struct {
 
 	// UsedBytes How much of the disk holds data. Until the next checkpoint, blocks that were overwritten may count twice.
 	UsedBytes int64 `json:"used_bytes"`
+
+	// WaitingSince Since when writes wait or fail; absent if they don't.
+	WaitingSince *time.Time `json:"waiting_since,omitempty"`
+
+	// WaitsFor What writes have been waiting for since a few seconds or more; absent if they don't wait.
+	WaitsFor string `json:"waits_for,omitempty,omitzero"`
+
+	// WritesFail The store and the log are full, so that writes fail.
+	WritesFail bool `json:"writes_fail,omitempty,omitzero"`
 }
 
 // VolumeSize Size of the disk in bytes.
@@ -3335,6 +3575,21 @@ type Writer struct {
 	WriterID WriterID `json:"writer_id"`
 }
 
+// WriterActivity What the writer has committed since its last request of this kind, for `getHistory`. Absent if that is nothing.
+type WriterActivity struct {
+	// AppendSeconds The sum of the times that these appends took.
+	AppendSeconds float64 `json:"append_seconds"`
+	Appends       int64   `json:"appends"`
+
+	// Bytes A size in bytes, at most 1 PiB.
+	//
+	// Example: 4294967296
+	Bytes Bytes `json:"bytes"`
+
+	// Seconds The time in which they were committed.
+	Seconds float64 `json:"seconds"`
+}
+
 // WriterID ID that the server gives a writer when it opens the log.
 //
 // Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
@@ -3354,6 +3609,9 @@ type WriterInfo struct {
 
 // WriterRequest defines model for WriterRequest.
 type WriterRequest struct {
+	// Activity What the writer has committed since its last request of this kind, for `getHistory`. Absent if that is nothing.
+	Activity *WriterActivity `json:"activity,omitempty"`
+
 	// ClientKey In a renewal: the key that the new grant names, as in the request to open. If absent, the grant names the key that
 	// the log was opened with.
 	ClientKey string `json:"client_key,omitempty,omitzero"`
@@ -3418,6 +3676,9 @@ type LogRef = ID
 // system in memory, is `volatile`, too.
 type MediaFilter = Media
 
+// SearchFilter defines model for SearchFilter.
+type SearchFilter = string
+
 // SnapshotRef Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
 //
 // Example: monday
@@ -3425,6 +3686,9 @@ type SnapshotRef = SnapshotName
 
 // TransportFilter The network protocol by which writers and readers reach a daemon's pool.
 type TransportFilter = Transport
+
+// TroubledFilter defines model for TroubledFilter.
+type TroubledFilter = bool
 
 // VolumeRef An ID or name.
 //
@@ -3465,6 +3729,13 @@ type Unavailable = Problem
 type ListDaemonsParams struct {
 	// State Only daemons in this state.
 	State *DaemonState `form:"state,omitempty" json:"state,omitempty"`
+
+	// Search Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+	// daemon by the values of its labels.
+	Search *SearchFilter `form:"search,omitempty" json:"search,omitempty"`
+
+	// Troubled Only items that have an alarm, or with `false` only those that have none.
+	Troubled *TroubledFilter `form:"troubled,omitempty" json:"troubled,omitempty"`
 
 	// Label Only daemons with this label, as `key=value`; may be repeated, all must match.
 	Label LabelFilter `form:"label,omitempty" json:"label,omitempty,omitzero"`
@@ -3519,6 +3790,18 @@ type GetEventsParams struct {
 	LastEventID *EventID `json:"Last-Event-ID,omitempty"`
 }
 
+// GetHistoryParams defines parameters for GetHistory.
+type GetHistoryParams struct {
+	// Log A log's `log_id` or its name.
+	Log *ID `form:"log,omitempty" json:"log,omitempty"`
+
+	// Volume A volume's `volume_id` or its name.
+	Volume *ID `form:"volume,omitempty" json:"volume,omitempty"`
+
+	// Daemon A daemon's ID.
+	Daemon *ID `form:"daemon,omitempty" json:"daemon,omitempty"`
+}
+
 // ListJournalParams defines parameters for ListJournal.
 type ListJournalParams struct {
 	// Kind Only entries of this kind; may be repeated.
@@ -3550,6 +3833,13 @@ type ListLogsParams struct {
 
 	// Daemon Only logs with a replica on this daemon.
 	Daemon *ID `form:"daemon,omitempty" json:"daemon,omitempty"`
+
+	// Search Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+	// daemon by the values of its labels.
+	Search *SearchFilter `form:"search,omitempty" json:"search,omitempty"`
+
+	// Troubled Only items that have an alarm, or with `false` only those that have none.
+	Troubled *TroubledFilter `form:"troubled,omitempty" json:"troubled,omitempty"`
 
 	// Limit Maximum number of items in the answer.
 	Limit *Limit `form:"limit,omitempty" json:"limit,omitempty"`
@@ -3662,6 +3952,13 @@ type GetPlacementParams struct {
 
 // ListVolumesParams defines parameters for ListVolumes.
 type ListVolumesParams struct {
+	// Search Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+	// daemon by the values of its labels.
+	Search *SearchFilter `form:"search,omitempty" json:"search,omitempty"`
+
+	// Troubled Only items that have an alarm, or with `false` only those that have none.
+	Troubled *TroubledFilter `form:"troubled,omitempty" json:"troubled,omitempty"`
+
 	// Limit Maximum number of items in the answer.
 	Limit *Limit `form:"limit,omitempty" json:"limit,omitempty"`
 

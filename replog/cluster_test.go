@@ -55,6 +55,7 @@ type cluster struct {
 	lose       int // answers to MakePresent and Renew that get lost
 	opens      int
 	copies     []format.ID // the writer's last word
+	activity   []Activity
 	renewEvery time.Duration
 	onOpen     func(r OpenRequest) error // what an open is refused with, if that is not nil; the cluster is locked
 	renews     int
@@ -223,7 +224,7 @@ func (c *cluster) Renew(_ context.Context, g Grant) (Renewed, error) {
 	if err := c.current(g); err != nil {
 		return Renewed{}, err
 	}
-	c.copies = g.Copies
+	c.copies, c.activity = g.Copies, append(c.activity, g.Activity)
 	return Renewed{SetVersion: c.state.version, Replicas: c.replicas()}, nil
 }
 
@@ -235,6 +236,7 @@ func (c *cluster) Close(_ context.Context, g Grant) error {
 		return err
 	}
 	c.state.leased, c.state.closed, c.copies = false, true, g.Copies
+	c.activity = append(c.activity, g.Activity)
 	return nil
 }
 

@@ -110,6 +110,8 @@ type Grant struct {
 	// log is as the writer found it, so the replicas that held everything before still do.
 	Copies    []format.ID
 	Untouched bool
+	// Activity is set like Copies: what the writer has committed since the last call that succeeded.
+	Activity Activity
 }
 
 // Replica is one member of a log's replica set, or a learner, with its address.

@@ -66,6 +66,7 @@ func (w *Writer) signalOpened() {
 	select {
 	case <-w.opened:
 	default:
+		w.reported = w.tally()
 		close(w.opened)
 	}
 }

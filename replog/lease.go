@@ -29,6 +29,7 @@ func (w *Writer) renew(ctx context.Context) {
 			return
 		}
 		w.reportCopies(&g)
+		reported := w.reportActivity(&g)
 		call, cancel := context.WithTimeout(ctx, every)
 		now, err := w.control.Renew(call, g)
 		cancel()
@@ -39,6 +40,7 @@ func (w *Writer) renew(ctx context.Context) {
 		case err != nil:
 			w.opts.Log.Debug("renew the writer's lease", "log", g.Name, "err", err)
 		default:
+			reported()
 			w.follow(&now)
 			w.reportHealth(ctx, min(every, w.opts.DialTimeout))
 		}

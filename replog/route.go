@@ -1,11 +1,14 @@
 package replog
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
+	"github.com/gravenio/graven/rdmaio/card"
 	"github.com/gravenio/graven/replog/core"
 )
 
@@ -51,7 +54,11 @@ func (p *peer) noteRoute(conn rdmaio.Session) {
 	if route.Why != nil {
 		args = append(args, "why_not_verbs", route.Why)
 	}
-	p.log.Info("session established", args...)
+	level := slog.LevelInfo
+	if route.Card == "" && (route.Why == nil || errors.Is(route.Why, card.ErrNoCard) || errors.Is(route.Why, card.ErrNoLibrary)) {
+		level = slog.LevelDebug // on a host without RDMA, TCP is no news
+	}
+	p.log.Log(context.Background(), level, "session established", args...)
 }
 
 // noteMissingRDMA notes that a session was refused because RDMA is required and not available. Another

@@ -46,6 +46,7 @@ type Writer struct {
 
 	commitThen uint64      // the commit LSN at the last renewal
 	copiesThen []format.ID // the replicas that held everything up to the last commit LSN at the last renewal
+	reported   tally       // at the last renewal that succeeded
 
 	quorum   quorumWatch
 	guard    *guard
@@ -273,6 +274,7 @@ func (w *Writer) stop() bool {
 	w.keepUnrecordedRecovery()
 	if first {
 		w.reportFinalCopies()
+		w.grant.Activity = w.tally().since(w.reported)
 	}
 	w.core.Close()
 	w.dispatch()

@@ -10,27 +10,41 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
+// alarm is an alarm with what is needed to find its cause.
+type alarm struct {
+	openapi.Alarm
+	causes []string // the daemons from whose failure it may follow
+	inUse  bool     // its log has a writer
+	since  time.Time
+	place  string // the host or the store that it is about; alarms of one kind and place are one incident
+	reason string // what a gateway or a daemon has reported
+}
+
+func newAlarm(kind openapi.AlarmKind, detail string) alarm {
+	return alarm{Alarm: openapi.Alarm{Kind: kind, Severity: rulesOf(kind).severity, Detail: detail}}
+}
+
 // etcdAlarms returns the reasons why etcd refuses writes, or will do so soon.
-func etcdAlarms(h store.EtcdHealth) []openapi.Alarm {
-	var out []openapi.Alarm
+func etcdAlarms(h store.EtcdHealth) []alarm {
+	var out []alarm
 	size := fmt.Sprintf("its database uses %d of %d bytes", h.DBBytes, h.QuotaBytes)
 	switch {
 	case h.NoSpace:
-		out = append(out, openapi.Alarm{Kind: openapi.AlarmEtcdNoSpace, Detail: "etcd has reached its quota and refuses writes: " + size})
+		out = append(out, newAlarm(openapi.AlarmEtcdNoSpace, "etcd has reached its quota and refuses writes: "+size))
 	case h.NearlyFull():
-		out = append(out, openapi.Alarm{Kind: openapi.AlarmEtcdNearlyFull, Detail: "etcd will soon reach its quota: " + size})
+		out = append(out, newAlarm(openapi.AlarmEtcdNearlyFull, "etcd will soon reach its quota: "+size))
 	}
 	if h.Corrupt {
-		out = append(out, openapi.Alarm{Kind: openapi.AlarmEtcdCorrupt, Detail: "etcd reports that its members' databases differ, and refuses writes"})
+		out = append(out, newAlarm(openapi.AlarmEtcdCorrupt, "etcd reports that its members' databases differ, and refuses writes"))
 	}
 	return out
 }
 
 // logAlarms returns an alarm in unavailable if the log has too few complete replicas to be
 // written or opened, and all less serious ones in other.
-func logAlarms(l *store.Log) (unavailable, other []openapi.Alarm) {
+func logAlarms(l *store.Log) (unavailable, other []alarm) {
 	promised := false
-	var lacks []string
+	var lacks, causes []string
 	for _, r := range l.Replicas {
 		promised = promised || r.State == store.ReplicaPresent
 		if r.State == store.ReplicaLearner {
@@ -39,9 +53,12 @@ func logAlarms(l *store.Log) (unavailable, other []openapi.Alarm) {
 		if r.Lacks != "" {
 			lacks = append(lacks, lackText(&r))
 		}
+		if r.Lacks == store.LackDaemon || r.Lacks == store.LackReach {
+			causes = append(causes, r.DaemonID)
+		}
 		if r.Missing {
 			other = append(other, logAlarm(openapi.AlarmReplicaMissing, l, r.DaemonID,
-				fmt.Sprintf("daemon %s is up, but can't find its replica of log %s", r.DaemonID, titleOf(l))))
+				fmt.Sprintf("daemon %s is up, but can't find its replica of %s", r.DaemonID, titleOf(l))))
 		}
 		if r.Reported != nil && r.Reported.Suspect {
 			other = append(other, logAlarm(openapi.AlarmReplicaSuspect, l, r.DaemonID,
@@ -49,12 +66,12 @@ func logAlarms(l *store.Log) (unavailable, other []openapi.Alarm) {
 		}
 	}
 	copies, members := l.Copies()
-	text := fmt.Sprintf("log %s has %d of %d complete replicas and needs %d: %s", titleOf(l), copies, members, l.AckQuorum, strings.Join(lacks, "; "))
+	text := fmt.Sprintf("%s has %d of %d complete replicas and needs %d: %s", titleOf(l), copies, members, l.AckQuorum, strings.Join(lacks, "; "))
 	switch {
 	case l.State == store.LogUnavailable:
-		unavailable = append(unavailable, logAlarm(openapi.AlarmLogUnavailable, l, "", text))
+		unavailable = append(unavailable, logAlarm(openapi.AlarmLogUnavailable, l, "", text, causes...))
 	case copies < members && promised:
-		other = append(other, logAlarm(openapi.AlarmLogDegraded, l, "", text))
+		other = append(other, logAlarm(openapi.AlarmLogDegraded, l, "", text, causes...))
 	}
 	return unavailable, other
 }
@@ -88,12 +105,12 @@ func suspicion(l *store.Log, r *store.Replica) string {
 	if l.Writer != nil {
 		repair = "the log's writer repairs it when it reconnects"
 	}
-	return fmt.Sprintf("the replica of log %s on daemon %s %s; %s", titleOf(l), r.DaemonID, what, repair)
+	return fmt.Sprintf("the replica of %s on daemon %s %s; %s", titleOf(l), r.DaemonID, what, repair)
 }
 
 // replacementAlarm returns an alarm while a replica of the log is being replaced. It is
 // information and needs no action.
-func replacementAlarm(l *store.Log) []openapi.Alarm {
+func replacementAlarm(l *store.Log) []alarm {
 	i := slices.IndexFunc(l.Replicas, func(r store.Replica) bool { return r.State == store.ReplicaLearner })
 	if i < 0 {
 		return nil
@@ -105,26 +122,47 @@ func replacementAlarm(l *store.Log) []openapi.Alarm {
 			from = r.DaemonID
 		}
 	}
-	return []openapi.Alarm{logAlarm(openapi.AlarmReplacement, l, learner.DaemonID,
-		fmt.Sprintf("the replica of log %s on daemon %s is being replaced by one on daemon %s", titleOf(l), from, learner.DaemonID))}
+	return []alarm{logAlarm(openapi.AlarmReplacement, l, learner.DaemonID,
+		fmt.Sprintf("the replica of %s on daemon %s is being replaced by one on daemon %s", titleOf(l), from, learner.DaemonID))}
 }
 
-// titleOf returns the log's name, with that of the volume that it belongs to.
+// titleOf names a log as its user knows it.
 func titleOf(l *store.Log) string {
 	if l.Volume != "" {
-		return l.Name + " of volume " + l.Volume
+		return "the log of volume " + l.Volume
 	}
-	return l.Name
+	return "log " + l.Name
 }
 
-func logAlarm(kind openapi.AlarmKind, l *store.Log, daemonID, detail string) openapi.Alarm {
-	return openapi.Alarm{Kind: kind, LogID: l.LogID, DaemonID: daemonID, Detail: detail}
+func logAlarm(kind openapi.AlarmKind, l *store.Log, daemonID, detail string, causes ...string) alarm {
+	a := newAlarm(kind, detail)
+	a.LogID, a.VolumeID, a.Volume, a.DaemonID = l.LogID, l.VolumeID, l.Volume, daemonID
+	if l.Volume == "" {
+		a.Log = l.Name
+	}
+	a.causes, a.inUse = causes, l.Writer != nil && !l.Writer.Recovering
+	return a
 }
 
-func daemonAlarms(d *store.Daemon) []openapi.Alarm {
-	var out []openapi.Alarm
+func daemonAlarm(kind openapi.AlarmKind, d *store.Daemon, detail string) alarm {
+	a := newAlarm(kind, detail)
+	a.DaemonID = d.DaemonID
+	return a
+}
+
+// flappingAlarm returns an alarm while a daemon comes and goes.
+func flappingAlarm(d *store.Daemon, now time.Time) []alarm {
+	if !d.Flapping(now) {
+		return nil
+	}
+	return []alarm{daemonAlarm(openapi.AlarmDaemonFlapping, d, fmt.Sprintf("daemon %s comes and goes: it has come back %d times or more within %.0f minutes, without having been stopped",
+		d.DaemonID, store.FlapReturns, store.FlapWindow.Minutes()))}
+}
+
+func daemonAlarms(d *store.Daemon) []alarm {
+	var out []alarm
 	add := func(kind openapi.AlarmKind, format string, args ...any) {
-		out = append(out, openapi.Alarm{Kind: kind, DaemonID: d.DaemonID, Detail: fmt.Sprintf(format, args...)})
+		out = append(out, daemonAlarm(kind, d, fmt.Sprintf(format, args...)))
 	}
 	if d.State == store.DaemonDown {
 		add(openapi.AlarmDaemonDown, "daemon %s is down%s", d.DaemonID, since(d.DownSince))
@@ -133,6 +171,7 @@ func daemonAlarms(d *store.Daemon) []openapi.Alarm {
 	case d.State == store.DaemonDown, h.State == openapi.HealthOK:
 	case h.State == openapi.HealthUnreachable:
 		add(openapi.AlarmDaemonUnreachable, "writers can't connect to daemon %s: %s", d.DaemonID, h.Reason)
+		out[len(out)-1].reason = h.Reason
 	default:
 		add(openapi.AlarmDaemonUnhealthy, "daemon %s reports that it is %s: %s", d.DaemonID, h.State, h.Reason)
 	}
@@ -152,7 +191,7 @@ func since(t time.Time) string {
 // certificateAlarm returns an alarm if this server's certificate expires soon. Once it has
 // expired, only clients with an open connection, or clients that don't verify the
 // certificate, can still read this alarm.
-func (s *Server) certificateAlarm() []openapi.Alarm {
+func (s *Server) certificateAlarm() []alarm {
 	if s.o.Identities == nil || s.o.Identities.TLS == nil {
 		return nil
 	}
@@ -164,11 +203,11 @@ func (s *Server) certificateAlarm() []openapi.Alarm {
 	if e.Past {
 		state = "has expired"
 	}
-	return []openapi.Alarm{{Kind: openapi.AlarmCertificate, Detail: fmt.Sprintf("this server's certificate %s (%s): replace its files; no restart is needed", state, e.At.UTC().Format(time.RFC3339))}}
+	return []alarm{newAlarm(openapi.AlarmCertificate, fmt.Sprintf("this server's certificate %s (%s): replace its files; no restart is needed", state, e.At.UTC().Format(time.RFC3339)))}
 }
 
 // volatileAlarm returns one alarm for all daemons whose pools do not survive a restart, by ID.
-func volatileAlarm(ids []string) []openapi.Alarm {
+func volatileAlarm(ids []string) []alarm {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -177,5 +216,5 @@ func volatileAlarm(ids []string) []openapi.Alarm {
 	if n := len(ids) - len(shown); n > 0 {
 		text += fmt.Sprintf(" and %d more", n)
 	}
-	return []openapi.Alarm{{Kind: openapi.AlarmVolatileMedia, Detail: text}}
+	return []alarm{newAlarm(openapi.AlarmVolatileMedia, text)}
 }

@@ -264,6 +264,7 @@ func TestNoPlacementHasCounts(t *testing.T) {
 		},
 		"/v1/placements?replicas=1&replica_size=1099511627776": {
 			Rule: "space", Replicas: 1, Daemons: 4, Removed: map[string]int{"media": 1, "space": 3},
+			NeededBytes: 1099511640064, MostFreeBytes: map[string]int64{"d1": 4 << 30, "d2": 4 << 30, "d3": 4 << 30},
 		},
 	} {
 		a := c.do(http.MethodGet, path, "")

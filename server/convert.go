@@ -127,7 +127,7 @@ func journal(e *store.JournalEntry) *openapi.JournalEntry {
 	out := &openapi.JournalEntry{
 		EntryID: e.EntryID, At: e.At.UTC(), Kind: openapi.JournalKind(e.Kind), LogID: e.LogID, LogName: e.LogName, Volume: e.Volume,
 		DaemonID: e.DaemonID, ReplicaID: e.ReplicaID, Epoch: int64(e.Epoch), Detail: e.Detail, Count: e.Count,
-		Who: e.Who, Via: e.Via, From: e.From, RequestID: e.RequestID,
+		Daemons: e.Daemons, Volumes: e.Volumes, Logs: e.Logs, Who: e.Who, Via: e.Via, From: e.From, RequestID: e.RequestID,
 	}
 	if e.Problem != "" {
 		out.Problem = openapi.ProblemPrefix + e.Problem

@@ -18,7 +18,7 @@ func (s *Server) ListDaemons(_ context.Context, r openapi.ListDaemonsRequestObje
 	if err != nil {
 		return nil, err
 	}
-	items, rev := s.snapshots.daemonsAfter(s.store.View(), last, n+1, daemonFilters(&r.Params, want))
+	items, rev := s.snapshots.daemonsAfter(s.store.View(), last, n+1, daemonFilters(&r.Params, want), s.narrowing(r.Params.Search, r.Params.Troubled))
 	items, next := cut(items, n, func(d *store.Daemon) string { return d.DaemonID })
 	body := openapi.DaemonList{Items: make([]openapi.Daemon, len(items)), Continue: next}
 	for i := range items {

@@ -9,9 +9,9 @@ import (
 )
 
 // copyAlarms returns the alarms about volumes with fewer than two complete copies on the cluster's own disks: unavailable has those without any.
-func copyAlarms(view *store.View) (unavailable, weak []openapi.Alarm) {
+func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 	for _, w := range view.WeakCopies() {
-		var at, others []string
+		var at, others, causes []string
 		filling := false
 		for i := range w.Copies {
 			c := &w.Copies[i]
@@ -21,21 +21,28 @@ func copyAlarms(view *store.View) (unavailable, weak []openapi.Alarm) {
 			} else {
 				others = append(others, copyText(c))
 			}
+			if !c.AtHand() {
+				causes = append(causes, c.DaemonID)
+			}
 		}
-		alarm := openapi.Alarm{Kind: openapi.AlarmVolumeCopies, VolumeID: w.VolumeID, LogID: w.LogID}
+		kind, detail := openapi.AlarmVolumeCopies, ""
 		why := strings.Join(others, "; ")
 		switch {
 		case !w.Known:
-			alarm.Detail = fmt.Sprintf("%s: none of its copies is known to be complete (%s): a gateway, or an agent with a copy, checks them as soon as it serves the volume", w.Title, why)
+			detail = fmt.Sprintf("%s: none of its copies is known to be complete (%s): a gateway, or an agent with a copy, checks them as soon as it serves the volume", w.Title, why)
 		case len(at) == 0:
-			alarm.Kind = openapi.AlarmVolumeUnavailable
-			alarm.Detail = fmt.Sprintf("%s: no complete copy can be read (%s): start these agents again, or let others have their disks (`graven store release`)", w.Title, why)
-			unavailable = append(unavailable, alarm)
-			continue
+			kind = openapi.AlarmVolumeUnavailable
+			detail = fmt.Sprintf("%s: no complete copy can be read (%s): start these agents again, or let others have their disks (`graven store release`)", w.Title, why)
 		default:
-			alarm.Detail = fmt.Sprintf("%s has only one complete copy, on %s%s: %s", w.Title, at[0], prefixed(" (", why, ")"), copyRemedy(&w, filling))
+			detail = fmt.Sprintf("%s has only one complete copy, on %s%s: %s", w.Title, at[0], prefixed(" (", why, ")"), copyRemedy(&w, filling))
 		}
-		weak = append(weak, alarm)
+		a := newAlarm(kind, detail)
+		a.VolumeID, a.Volume, a.LogID, a.causes, a.inUse = w.VolumeID, w.Name, w.LogID, causes, w.Served
+		if kind == openapi.AlarmVolumeUnavailable {
+			unavailable = append(unavailable, a)
+		} else {
+			weak = append(weak, a)
+		}
 	}
 	return unavailable, weak
 }
@@ -76,23 +83,26 @@ func copyText(c *store.VolumeCopy) string {
 	return "the copy on " + c.DaemonID + " is incomplete"
 }
 
+// failedDisk is the place of the alarms about disks that can't be used at all.
+const failedDisk = "failed"
+
 // nearlyFull is the part of a disk that is free when an alarm is due, as a divisor.
 const nearlyFull = 20
 
 // diskAlarms returns the alarms about the disk that a daemon offers for volumes.
-func diskAlarms(d *store.Daemon) []openapi.Alarm {
+func diskAlarms(d *store.Daemon) []alarm {
 	if d.Disk == nil || d.State == store.DaemonDown {
 		return nil
 	}
-	var out []openapi.Alarm
+	var out []alarm
 	add := func(format string, args ...any) {
-		out = append(out, openapi.Alarm{
-			Kind: openapi.AlarmStoreDisk, DaemonID: d.DaemonID, Detail: fmt.Sprintf("the disk for volumes of daemon %s%s ", d.DaemonID, prefixed(" (", d.Disk.Dir, ")")) + fmt.Sprintf(format, args...),
-		})
+		out = append(out, daemonAlarm(openapi.AlarmStoreDisk, d,
+			fmt.Sprintf("the disk for volumes of daemon %s%s ", d.DaemonID, prefixed(" (", d.Disk.Dir, ")"))+fmt.Sprintf(format, args...)))
 	}
 	switch free := d.Disk.FreeBytes; {
 	case d.Disk.Error != "":
 		add("can't be used: %s; volumes get other copies if that lasts and other disks have room", d.Disk.Error)
+		out[0].place, out[0].reason = failedDisk, d.Disk.Error
 	case free < d.Disk.SizeBytes/nearlyFull:
 		add("is nearly full: %d of %d bytes are free; raise --store-size if its file system has room, start agents with other disks, or delete snapshots and volumes", free, d.Disk.SizeBytes)
 	}

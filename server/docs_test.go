@@ -7,6 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/gravenio/graven/internal/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )
@@ -36,10 +37,10 @@ func TestContractAsJSON(t *testing.T) {
 
 // The page draws every operation and every type, and opens those that links lead to.
 func TestDocsPage(t *testing.T) {
-	ctx := browser(t)
+	ctx := browser.Start(t)
 	c := bare(t, server.Options{})
-	look(ctx, t, "docs", chromedp.Navigate(c.url+"/docs#createLog"),
-		shows("#createLog[open] td.id", "capacity_bytes"), shows("#createLog pre", "268435456"),
-		shows("#type-VolumeList summary", "VolumeList"), holds("document.querySelector('#setOperatorLimits')"))
-	look(ctx, t, "docs-type", dark, chromedp.Navigate(c.url+"/docs#type-Log"), shows("#type-Log[open] td", "replica_bytes"))
+	browser.Look(ctx, t, "docs", chromedp.Navigate(c.url+"/docs#createLog"),
+		browser.Shows("#createLog[open] td.id", "capacity_bytes"), browser.Shows("#createLog pre", "268435456"),
+		browser.Shows("#type-VolumeList summary", "VolumeList"), browser.Holds("document.querySelector('#setOperatorLimits')"))
+	browser.Look(ctx, t, "docs-type", browser.Dark, chromedp.Navigate(c.url+"/docs#type-Log"), browser.Shows("#type-Log[open] td", "replica_bytes"))
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -82,6 +83,11 @@ func ruleOf(e *openapi3.SchemaError) string {
 	case e.SchemaField == "required":
 		return "is required"
 	case e.SchemaField == "pattern":
+		text, _ := e.Value.(string)
+		lower := strings.ToLower(text)
+		if ok, _ := regexp.MatchString(s.Pattern, lower); ok && lower != text {
+			return fmt.Sprintf("must be in lower case: %q, not %q", clip(lower), clip(text))
+		}
 		return "must match " + s.Pattern
 	case e.SchemaField == "enum":
 		return "must be one of " + strings.Trim(fmt.Sprint(s.Enum), "[]")

@@ -13,7 +13,7 @@ func (s *Server) ListLogs(_ context.Context, r openapi.ListLogsRequestObject) (o
 	if err != nil {
 		return nil, err
 	}
-	items, rev := s.snapshots.logsAfter(s.store.View(), last, n+1, logFilters(&r.Params))
+	items, rev := s.snapshots.logsAfter(s.store.View(), last, n+1, logFilters(&r.Params), s.narrowing(r.Params.Search, r.Params.Troubled))
 	items, next := cut(items, n, func(l *store.Log) string { return l.Name })
 	body := openapi.LogList{Items: make([]openapi.Log, len(items)), Continue: next}
 	for i := range items {

@@ -24,7 +24,7 @@ type metrics struct {
 	unaudited prometheus.Counter
 }
 
-func newMetrics(reg *prometheus.Registry, st *store.Store, p *snapshots) (*metrics, error) {
+func newMetrics(reg *prometheus.Registry, cluster ...prometheus.Collector) (*metrics, error) {
 	m := &metrics{
 		registry: reg,
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -49,7 +49,7 @@ func newMetrics(reg *prometheus.Registry, st *store.Store, p *snapshots) (*metri
 			Help: "Refused requests without an audit record, because their host had too many refusals.",
 		}),
 	}
-	for _, c := range []prometheus.Collector{m.requests, m.seconds, m.streams, m.audits, m.unaudited, newViewCollector(st, p), collectors.NewGoCollector()} {
+	for _, c := range append(cluster, m.requests, m.seconds, m.streams, m.audits, m.unaudited, collectors.NewGoCollector()) {
 		if err := reg.Register(c); err != nil && !is[prometheus.AlreadyRegisteredError](err) {
 			return nil, fmt.Errorf("server: register metrics: %w", err)
 		}

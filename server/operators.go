@@ -138,13 +138,13 @@ func countOperators(view *store.View, n openapi.OperatorCounts) openapi.Operator
 }
 
 // operatorAlarms returns an alarm for each reason why no new task starts.
-func operatorAlarms(view *store.View) []openapi.Alarm {
-	var out []openapi.Alarm
+func operatorAlarms(view *store.View) []alarm {
+	var out []alarm
 	if brake := view.Brake(); brake != "" {
-		out = append(out, openapi.Alarm{Kind: openapi.AlarmOperatorsBraked, Detail: "no new task starts: " + brake})
+		out = append(out, newAlarm(openapi.AlarmOperatorsBraked, "no new task starts: "+brake))
 	}
 	if set, _ := view.OperatorSettings(); set.Paused {
-		out = append(out, openapi.Alarm{Kind: openapi.AlarmOperatorsPaused, Detail: "no new task starts: an operator has paused the scheduling of tasks; resume it with `graven operator resume`"})
+		out = append(out, newAlarm(openapi.AlarmOperatorsPaused, "no new task starts: an operator has paused the scheduling of tasks; resume it with `graven operator resume`"))
 	}
 	return out
 }

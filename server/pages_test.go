@@ -13,6 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/browser"
 	"github.com/gravenio/graven/server"
 )
 
@@ -21,7 +22,7 @@ const links = `[...document.querySelectorAll('[href],[src]')].map(n => n.href ||
 
 // Below a proxy's path, the page and all that it names and asks for is found there.
 func TestPageBelowAPath(t *testing.T) {
-	ctx := browser(t)
+	ctx := browser.Start(t)
 	c := start(t, setup{})
 	c.three()
 	to, err := url.Parse(c.url)
@@ -34,7 +35,7 @@ func TestPageBelowAPath(t *testing.T) {
 	defer proxy.Close()
 	defer proxy.CloseClientConnections() // the event stream
 	own := proxy.URL + "/ops/graven/"
-	look(ctx, t, "below-a-path", chromedp.Navigate(own), shows("#link", "live"), shows(`[data-daemon=d3]`, "up"))
+	browser.Look(ctx, t, "below-a-path", chromedp.Navigate(own), browser.Shows("#link", "live"), browser.Shows(`[data-daemon=d3]`, "up"))
 	named, err := chromedp.Run(ctx, chromedp.Evaluate[[]string](links))
 	if err != nil || len(named) < 5 {
 		t.Fatalf("links %v, %v", named, err)
@@ -67,15 +68,15 @@ func windows(ctx context.Context, t *testing.T, n int) []context.Context {
 // A browser makes six connections to a server without HTTP/2: more pages than that all
 // follow what happens.
 func TestPagesShareAStream(t *testing.T) {
-	ctx := browser(t)
+	ctx := browser.Start(t)
 	c := start(t, setup{})
 	all := windows(ctx, t, 8)
 	for _, w := range all {
-		look(w, t, "one-of-many", chromedp.Navigate(c.url+"/"), shows("#link", "live"))
+		browser.Look(w, t, "one-of-many", chromedp.Navigate(c.url+"/"), browser.Shows("#link", "live"))
 	}
 	c.register(daemonSpec{id: "d1", n: 1})
 	for _, w := range all {
-		look(w, t, "one-of-many", shows(`[data-daemon=d1]`, "up"))
+		browser.Look(w, t, "one-of-many", browser.Shows(`[data-daemon=d1]`, "up"))
 	}
 	if text := string(c.do(http.MethodGet, "/metrics", "").body); !strings.Contains(text, "graven_event_streams 1\n") {
 		t.Error("the pages do not share one event stream")
@@ -84,35 +85,35 @@ func TestPagesShareAStream(t *testing.T) {
 
 // Some browsers on phones share nothing between pages: the page follows by itself.
 func TestPageWithoutSharedWorkers(t *testing.T) {
-	ctx := browser(t, chromedp.Flag("disable-shared-workers", true))
+	ctx := browser.Start(t, chromedp.Flag("disable-shared-workers", true))
 	c := start(t, setup{})
-	look(ctx, t, "alone", chromedp.Navigate(c.url+"/"), holds("!self.SharedWorker"), shows("#link", "live"))
+	browser.Look(ctx, t, "alone", chromedp.Navigate(c.url+"/"), browser.Holds("!self.SharedWorker"), browser.Shows("#link", "live"))
 	c.register(daemonSpec{id: "d1", n: 1})
-	look(ctx, t, "alone", shows(`[data-daemon=d1]`, "up"))
+	browser.Look(ctx, t, "alone", browser.Shows(`[data-daemon=d1]`, "up"))
 }
 
 // The page asks a browser without a certificate for a token, says what is wrong with one, and
 // keeps it over a reload and for other pages.
 func TestPageTakesAToken(t *testing.T) {
 	p := newPassport(t)
-	ctx := browser(t, chromedp.IgnoreCertErrors)
+	ctx := browser.Start(t, chromedp.IgnoreCertErrors)
 	c := start(t, setup{server: server.Options{Identities: p.who, TLS: p.config(), KeepAlive: 10 * time.Millisecond}})
 	own := strings.Replace(c.url, "http://", "https://", 1) + "/"
 	token := strings.TrimPrefix(p.give("eve", time.Time{}, identity.RoleViewer), "Bearer ")
 	old := strings.TrimPrefix(p.give("old", time.Now().Add(-time.Second), identity.RoleViewer), "Bearer ")
 
 	all := windows(ctx, t, 2)
-	look(ctx, t, "not-signed-in", chromedp.Navigate(own),
-		shows("#link", "not signed in"), shows("#who", "authentication required"), holds(`document.getElementById('lost').hidden`))
+	browser.Look(ctx, t, "not-signed-in", chromedp.Navigate(own),
+		browser.Shows("#link", "not signed in"), browser.Shows("#who", "authentication required"), browser.Holds(`document.getElementById('lost').hidden`))
 	sign := func(typed string) []chromedp.Action[chromedp.Void] {
 		return []chromedp.Action[chromedp.Void]{chromedp.SendKeys("#token", typed), chromedp.Click("#sign-in button")}
 	}
-	look(ctx, t, "expired-token", append(sign(old), shows("#who", "expired on"))...)
-	look(ctx, t, "signed-in", append(sign(" Bearer "+token+" "),
-		shows("#link", "live"), shows("#daemon-body", "No daemon"), holds(`document.getElementById('sign-in').hidden`))...)
-	look(all[1], t, "another-page", chromedp.Navigate(own), shows("#link", "live"))
-	look(ctx, t, "reloaded", chromedp.Reload(), shows("#link", "live"), shows("#daemon-body", "No daemon"))
+	browser.Look(ctx, t, "expired-token", append(sign(old), browser.Shows("#who", "expired on"))...)
+	browser.Look(ctx, t, "signed-in", append(sign(" Bearer "+token+" "),
+		browser.Shows("#link", "live"), browser.Shows("#daemon-body", "No daemon"), browser.Holds(`document.getElementById('sign-in').hidden`))...)
+	browser.Look(all[1], t, "another-page", chromedp.Navigate(own), browser.Shows("#link", "live"))
+	browser.Look(ctx, t, "reloaded", chromedp.Reload(), browser.Shows("#link", "live"), browser.Shows("#daemon-body", "No daemon"))
 
 	p.write(p.tokens, nil)
-	look(ctx, t, "token-taken-back", shows("#link", "not signed in"), shows("#who", "is invalid"))
+	browser.Look(ctx, t, "token-taken-back", browser.Shows("#link", "not signed in"), browser.Shows("#who", "is invalid"))
 }

@@ -299,6 +299,12 @@ func placementProblem(e *placement.NoPlacementError) *openapi.PlacementProblem {
 			p.Removed[string(rule)] = n
 		}
 	}
+	if len(e.Roomiest) > 0 {
+		p.NeededBytes, p.MostFreeBytes = e.NeededBytes, map[string]int64{}
+		for _, r := range e.Roomiest {
+			p.MostFreeBytes[r.DaemonID] = r.FreeBytes
+		}
+	}
 	return p
 }
 

@@ -97,7 +97,7 @@ func TestUnforeseenIsHidden(t *testing.T) {
 	s := &Server{o: Options{Logger: slog.New(slog.NewTextHandler(&lines, nil))}}
 	reg := prometheus.NewRegistry()
 	var err error
-	if s.metrics, err = newMetrics(reg, nil, nil); err != nil {
+	if s.metrics, err = newMetrics(reg); err != nil {
 		t.Fatal(err)
 	}
 	for name, handler := range map[string]http.HandlerFunc{
@@ -124,7 +124,7 @@ func TestNoSecondAnswer(t *testing.T) {
 	t.Parallel()
 	s := &Server{o: Options{Logger: slog.New(slog.DiscardHandler)}}
 	var err error
-	if s.metrics, err = newMetrics(prometheus.NewRegistry(), nil, nil); err != nil {
+	if s.metrics, err = newMetrics(prometheus.NewRegistry()); err != nil {
 		t.Fatal(err)
 	}
 	half := func(w http.ResponseWriter, _ *http.Request) {

@@ -77,6 +77,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/keys/{key_id}/retire", api.RetireKey)
 
 	r.Get("/v1/status", api.GetStatus)
+	r.Get("/v1/history", api.GetHistory)
 	r.Get("/v1/journal", api.ListJournal)
 	r.Get("/v1/events", api.GetEvents)
 

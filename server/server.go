@@ -171,7 +171,7 @@ func New(st *store.Store, o Options) (*Server, error) {
 	if s.crossOrigin, err = newCrossOrigin(o.Hosts); err != nil {
 		return nil, err
 	}
-	if s.metrics, err = newMetrics(o.Registry, st, &s.snapshots); err != nil {
+	if s.metrics, err = newMetrics(o.Registry, newViewCollector(st, &s.snapshots), newAlarmCollector(s), newVolumeCollector(st)); err != nil {
 		return nil, err
 	}
 	if err := s.watchCertificate(o.Registry); err != nil {

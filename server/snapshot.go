@@ -33,7 +33,10 @@ type snapshot struct {
 	logs     map[store.LogState]int
 	bytes    openapi.ByteCounts
 	removals openapi.OperatorCounts // of condemned replicas
-	alarms   []openapi.Alarm        // about daemons and logs, the most serious first
+	alarms   []alarm                // about daemons and logs, the most serious first
+	members  []*store.Daemon        // all daemons, by ID
+	returned []*store.Daemon        // those that have come back often enough to be flapping
+	hosts    openapi.HostCounts
 
 	revision   int64
 	generation generation
@@ -45,14 +48,14 @@ type daemonPart struct {
 	tags     []string
 	bytes    openapi.ByteCounts
 	removals openapi.OperatorCounts
-	alarms   []openapi.Alarm
+	alarms   []alarm
 }
 
 // logPart is what one log contributes to the snapshot.
 type logPart struct {
 	log                              *store.Log
 	tags                             []string
-	unavailable, degraded, replacing []openapi.Alarm
+	unavailable, degraded, replacing []alarm
 }
 
 // updateInterval is how often the snapshot is updated without a request, so that a request
@@ -75,17 +78,17 @@ func (p *snapshots) run(ctx context.Context, v *store.View) {
 
 // logsAfter returns up to n logs after the one with this name ("" for the first page) that have all
 // of these tags, sorted by name, and the revision. See logTags.
-func (p *snapshots) logsAfter(v *store.View, last string, n int, tags []string) ([]store.Log, int64) {
+func (p *snapshots) logsAfter(v *store.View, last string, n int, tags []string, only narrowing) ([]store.Log, int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.update(v)
-	return p.logPage(last, n, tags), p.sum.revision
+	return p.logPage(last, n, tags, only), p.sum.revision
 }
 
-func (p *snapshots) logPage(last string, n int, tags []string) []store.Log {
+func (p *snapshots) logPage(last string, n int, tags []string, only narrowing) []store.Log {
 	out := make([]store.Log, 0, n)
 	p.logIndex.page(last, tags, func(id string) bool {
-		if l := p.logs[id]; hasAll(l.tags, tags) {
+		if l := p.logs[id]; hasAll(l.tags, tags) && only.log(l.log) {
 			out = append(out, *l.log)
 		}
 		return len(out) < n
@@ -94,11 +97,11 @@ func (p *snapshots) logPage(last string, n int, tags []string) []store.Log {
 }
 
 // daemonsAfter is logsAfter for daemons, by ID. See daemonTags.
-func (p *snapshots) daemonsAfter(v *store.View, last string, n int, tags []string) ([]store.Daemon, int64) {
+func (p *snapshots) daemonsAfter(v *store.View, last string, n int, tags []string, only narrowing) ([]store.Daemon, int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.update(v)
-	out := p.daemonPage(last, n, tags)
+	out := p.daemonPage(last, n, tags, only)
 	for i := range out {
 		if now, ok := v.Daemon(out[i].DaemonID); ok {
 			out[i].LastSeen = now.LastSeen // which alone is no change
@@ -107,10 +110,10 @@ func (p *snapshots) daemonsAfter(v *store.View, last string, n int, tags []strin
 	return out, p.sum.revision
 }
 
-func (p *snapshots) daemonPage(last string, n int, tags []string) []store.Daemon {
+func (p *snapshots) daemonPage(last string, n int, tags []string, only narrowing) []store.Daemon {
 	out := make([]store.Daemon, 0, n)
 	p.daemonIndex.page(last, tags, func(id string) bool {
-		if d := p.daemons[id]; hasAll(d.tags, tags) {
+		if d := p.daemons[id]; hasAll(d.tags, tags) && only.daemon(d.daemon) {
 			out = append(out, *d.daemon)
 		}
 		return len(out) < n
@@ -152,6 +155,21 @@ func (p *snapshots) apply(now store.Changed) {
 		}
 		p.sum.alarms = p.alarms()
 	}
+	if len(now.Daemons) > 0 {
+		p.listMembers()
+	}
+}
+
+func (p *snapshots) listMembers() {
+	p.sum.members, p.sum.returned = make([]*store.Daemon, 0, len(p.daemons)), nil
+	p.daemonIndex.page("", nil, func(id string) bool {
+		d := p.daemons[id].daemon
+		if p.sum.members = append(p.sum.members, d); len(d.Returns) >= store.FlapReturns {
+			p.sum.returned = append(p.sum.returned, d)
+		}
+		return true
+	})
+	p.sum.hosts = hostsOf(p.sum.members).count()
 }
 
 // copy returns the snapshot, which later changes leave as it is.
@@ -247,13 +265,13 @@ func (p *snapshots) countDaemon(d *daemonPart, times int) {
 
 // alarms returns the alarms in this order: unavailable logs, daemons, other logs,
 // replacements, volatile media. Each group is sorted by name.
-func (p *snapshots) alarms() []openapi.Alarm {
+func (p *snapshots) alarms() []alarm {
 	logs := make([]*logPart, 0, len(p.troubledLogs))
 	for id := range p.troubledLogs {
 		logs = append(logs, p.logs[id])
 	}
 	slices.SortFunc(logs, func(a, b *logPart) int { return strings.Compare(a.log.Name, b.log.Name) })
-	var out, degraded, replacing []openapi.Alarm
+	var out, degraded, replacing []alarm
 	for _, l := range logs {
 		out = append(out, l.unavailable...)
 		degraded = append(degraded, l.degraded...)

@@ -74,7 +74,7 @@ func comparePages(t *testing.T, r *rand.Rand, kept *snapshots, all *store.Change
 		daemons = append(daemons, *d)
 	}
 	daemons = daemons[:min(n, len(daemons))]
-	if got := kept.daemonPage(last, n, daemonFilters(&p, labels)); !slices.EqualFunc(got, daemons, same) {
+	if got := kept.daemonPage(last, n, daemonFilters(&p, labels), narrowing{}); !slices.EqualFunc(got, daemons, same) {
 		t.Fatalf("%d daemons after %s with %+v, %v:\n%+v\nnot\n%+v", n, last, p, labels, got, daemons)
 	}
 
@@ -98,7 +98,7 @@ func comparePages(t *testing.T, r *rand.Rand, kept *snapshots, all *store.Change
 	}
 	slices.SortFunc(logs, func(a, b store.Log) int { return strings.Compare(a.Name, b.Name) })
 	logs = logs[:min(n, len(logs))]
-	if got := kept.logPage(last, n, logFilters(&q)); !slices.EqualFunc(got, logs, same) {
+	if got := kept.logPage(last, n, logFilters(&q), narrowing{}); !slices.EqualFunc(got, logs, same) {
 		t.Fatalf("%d logs after %s with %+v:\n%+v\nnot\n%+v", n, last, q, got, logs)
 	}
 }

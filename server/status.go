@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
@@ -27,11 +28,10 @@ func (s *Server) GetReady(context.Context, openapi.GetReadyRequestObject) (opena
 
 // GetStatus implements openapi.StrictServerInterface.
 func (s *Server) GetStatus(context.Context, openapi.GetStatusRequestObject) (openapi.GetStatusResponseObject, error) {
-	view := s.store.View()
-	all := s.snapshots.of(view)
-	ready := s.store.Ready()
+	view, now := s.store.View(), time.Now()
+	all := s.survey(now)
 	body := openapi.Status{
-		ClusterID: s.store.ClusterID(), Version: s.o.Version, OlderServers: view.OlderServers(), Ready: ready == nil,
+		ClusterID: s.store.ClusterID(), Version: s.o.Version, OlderServers: view.OlderServers(), Ready: all.ready,
 		View: openapi.ViewStatus{Revision: all.generation.encode(all.revision), LagSeconds: lagSeconds(view.Lag())},
 		Daemons: openapi.DaemonCounts{
 			Up: all.daemons[store.DaemonUp], Down: all.daemons[store.DaemonDown], Draining: all.daemons[store.DaemonDraining],
@@ -41,29 +41,98 @@ func (s *Server) GetStatus(context.Context, openapi.GetStatusRequestObject) (ope
 			Recovering: all.logs[store.LogRecovering], Unavailable: all.logs[store.LogUnavailable],
 		},
 		Bytes: all.bytes, Operators: countOperators(view, all.removals),
+		Hosts: &all.hosts, Volumes: all.countVolumes(),
+		Alarms: make([]openapi.Alarm, min(len(all.found), maxAlarms)), AlarmCount: len(all.found),
 	}
-	own := append(serverAlarms(ready, s.store.Health()), s.certificateAlarm()...)
-	unavailable, weak := copyAlarms(view)
-	operators := slices.Concat(unavailable, volumeAlarms(view), weak, operatorAlarms(view))
-	body.AlarmCount = len(own) + len(all.alarms) + len(operators)
-	found := append(append(own, all.alarms[:min(len(all.alarms), maxAlarms)]...), operators...)
-	body.Alarms = found[:min(len(found), maxAlarms)]
+	disks := view.CountDisks()
+	body.StoreBytes = &openapi.StoreByteCounts{Size: disks.SizeBytes, Free: disks.FreeBytes}
+	for i := range body.Alarms {
+		body.Alarms[i] = all.found[i].Alarm
+	}
+	incidents := all.incidents(now)
+	body.Incidents, body.IncidentCount = incidents[:min(len(incidents), maxIncidents)], len(incidents)
+	body.Summary = summaryOf(&body)
 	return openapi.GetStatus200JSONResponse{
 		Body:    body,
 		Headers: openapi.GetStatus200ResponseHeaders{GravenRevision: body.View.Revision},
 	}, nil
 }
 
-// maxAlarms is the maximum number of alarms in a status; alarm_count counts all of them.
-const maxAlarms = 256
+// The limits of a status; alarm_count and incident_count count all.
+const (
+	maxAlarms    = 256
+	maxIncidents = 32
+)
+
+// survey is the cluster at one moment, with all alarms.
+type survey struct {
+	snapshot
+	ready   bool
+	volumes store.VolumeSummary
+	found   []alarm
+}
+
+func (s *Server) survey(now time.Time) *survey {
+	view, ready := s.store.View(), s.store.Ready()
+	all := &survey{snapshot: s.snapshots.of(view), ready: ready == nil, volumes: view.SumVolumes()}
+	unavailable, weak := copyAlarms(view)
+	var flapping []alarm
+	for _, d := range all.returned {
+		flapping = append(flapping, flappingAlarm(d, now)...)
+	}
+	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificateAlarm(), all.alarms,
+		unavailable, volumeAlarms(view, all.volumes.Notable), weak, flapping, operatorAlarms(view))
+	for i := range all.found {
+		if a := &all.found[i]; a.Kind == openapi.AlarmLogUnavailable {
+			a.since = view.UnavailableSince(a.LogID)
+		}
+	}
+	return all
+}
+
+func (s *survey) incidents(now time.Time) []openapi.Incident {
+	if s.daemons[store.DaemonDown] == 0 {
+		return incidentsOf(s.found, nil, now)
+	}
+	return incidentsOf(s.found, s.members, now)
+}
+
+func (s *survey) countVolumes() *openapi.VolumeCounts {
+	troubled := map[string]bool{}
+	for i := range s.found {
+		if a := &s.found[i]; a.Volume != "" {
+			troubled[a.VolumeID] = true
+		}
+	}
+	v := &s.volumes
+	return &openapi.VolumeCounts{
+		Served: v.States[store.VolumeServed], Idle: v.States[store.VolumeIdle], Deleting: v.States[store.VolumeDeleting],
+		Troubled: len(troubled), SizeBytes: v.SizeBytes, UsedBytes: v.UsedBytes,
+	}
+}
+
+// summaryOf returns the state of a cluster in one sentence.
+func summaryOf(s *openapi.Status) string {
+	if len(s.Incidents) > 0 && s.Incidents[0].Severity != openapi.SeverityInfo {
+		return s.Incidents[0].Text
+	}
+	if s.Hosts.Total == 0 {
+		return "No daemon has registered yet"
+	}
+	text := "All is well: " + counting(s.Hosts.Total, "%d host is up", "%d hosts are up")
+	if n := s.Volumes.Served + s.Volumes.Idle; n > 0 {
+		text += ", " + share(s.Volumes.Served, n, "volume") + " served"
+	}
+	return text
+}
 
 // serverAlarms returns the alarms about the server's readiness and about etcd.
-func serverAlarms(ready error, h store.EtcdHealth) []openapi.Alarm {
-	out := []openapi.Alarm{}
+func serverAlarms(ready error, h store.EtcdHealth) []alarm {
+	var out []alarm
 	if ready != nil {
-		out = append(out, openapi.Alarm{
-			Kind: openapi.AlarmNotReady, Detail: strings.TrimPrefix(ready.Error(), "store: "),
-		})
+		a := newAlarm(openapi.AlarmNotReady, strings.TrimPrefix(ready.Error(), "store: "))
+		a.reason = a.Detail
+		out = append(out, a)
 	}
 	return append(out, etcdAlarms(h)...)
 }

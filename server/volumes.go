@@ -3,8 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
@@ -20,7 +18,7 @@ func (s *Server) ListVolumes(_ context.Context, r openapi.ListVolumesRequestObje
 	if err != nil {
 		return nil, err
 	}
-	items, rev := s.store.View().VolumesAfter(last, n+1)
+	items, rev := s.store.View().VolumesWhere(last, n+1, s.narrowing(r.Params.Search, r.Params.Troubled).volume)
 	items, next := cut(items, n, func(v *store.Volume) string { return v.Name })
 	body := openapi.VolumeList{Items: make([]openapi.Volume, len(items)), Continue: next, DefaultStore: s.defaultStore()}
 	for i := range items {
@@ -171,19 +169,24 @@ func (s *Server) VolumeArrived(ctx context.Context, r openapi.VolumeArrivedReque
 // ReportVolume implements openapi.StrictServerInterface.
 func (s *Server) ReportVolume(ctx context.Context, r openapi.ReportVolumeRequestObject) (openapi.ReportVolumeResponseObject, error) {
 	b := r.Body
-	var since time.Time
-	if b.UnstoredSeconds > 0 {
-		since = time.Now().UTC().Add(-time.Duration(b.UnstoredSeconds) * time.Second)
-	}
 	err := s.store.ReportVolume(ctx, r.Volume, store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}, store.VolumeReport{
-		UsedBytes: b.UsedBytes, StoredBytes: b.StoredBytes, UnstoredBytes: b.UnstoredBytes, UnstoredSince: since,
+		UsedBytes: b.UsedBytes, StoredBytes: b.StoredBytes, UnstoredBytes: b.UnstoredBytes, UnstoredSince: ago(b.UnstoredSeconds),
 		StoreError: b.StoreError, Damage: b.Damage, FreeingBytes: b.FreeingBytes, Checkpoint: b.Checkpoint, FormatVersion: int(b.FormatVersion),
 		UncopiedBytes: b.UncopiedBytes, UncopiedSeconds: b.UncopiedSeconds, CopyError: b.CopyError,
+		WaitsFor: b.WaitsFor, WritesFail: b.WritesFail, WaitingSince: ago(b.WaitingSeconds),
 	})
 	if err != nil {
 		return nil, err
 	}
 	return openapi.ReportVolume204Response{}, nil
+}
+
+// ago returns the time that many seconds before now; zero for 0.
+func ago(seconds int64) time.Time {
+	if seconds == 0 {
+		return time.Time{}
+	}
+	return time.Now().UTC().Add(-time.Duration(seconds) * time.Second)
 }
 
 func volume(v *store.Volume) openapi.Volume {
@@ -210,7 +213,11 @@ func volume(v *store.Volume) openapi.Volume {
 			UnstoredSince: instant(r.UnstoredSince), StoreError: r.StoreError, Damage: r.Damage,
 			FreeingBytes: r.FreeingBytes, Checkpoint: r.Checkpoint, FormatVersion: int32(r.FormatVersion),
 			UncopiedBytes: r.UncopiedBytes, UncopiedSeconds: r.UncopiedSeconds, CopyError: r.CopyError,
+			WaitsFor: r.WaitsFor, WritesFail: r.WritesFail, WaitingSince: instant(r.WaitingSince),
 		}
+	}
+	if g := v.LostGateway; g != nil {
+		out.LostGateway = &openapi.LostGateway{Host: g.Host, Since: instant(g.Since), Stopped: g.Stopped}
 	}
 	return out
 }
@@ -228,30 +235,4 @@ func storeStores(in []openapi.VolumeStore) []store.VolumeStore {
 		out[i] = store.VolumeStore{StoreID: st.StoreID, URL: st.URL}
 	}
 	return out
-}
-
-// volumeAlarms returns the alarms about volumes: damage first, then stores that can't be written. The latter matter
-// only while a gateway serves the volume.
-func volumeAlarms(view *store.View) []openapi.Alarm {
-	troubled := view.TroubledVolumes()
-	slices.SortFunc(troubled, func(a, b store.Volume) int { return cmp.Compare(a.Name, b.Name) })
-	var damaged, unstored []openapi.Alarm
-	for i := range troubled {
-		v := &troubled[i]
-		alarm := func(kind openapi.AlarmKind, format string, args ...any) openapi.Alarm {
-			return openapi.Alarm{Kind: kind, VolumeID: v.VolumeID, LogID: v.Log.LogID, Detail: fmt.Sprintf("volume %s: ", v.Name) + fmt.Sprintf(format, args...)}
-		}
-		if v.Report.Damage != "" {
-			remedy := "repair in the store, or restore from its backup"
-			if v.Stores[0].URL == store.ClusterStore {
-				remedy = "start the daemons that have its other copies, or write the blocks again"
-			}
-			damaged = append(damaged, alarm(openapi.AlarmVolumeDamaged, "blocks can't be read; %s: %s", remedy, v.Report.Damage))
-		}
-		if v.Report.StoreError != "" && v.State == store.VolumeServed {
-			unstored = append(unstored, alarm(openapi.AlarmVolumeStore, "its gateway's requests to the store fail; writes will slow down, and stop when the log is full%s: %s",
-				since(v.Report.UnstoredSince), v.Report.StoreError))
-		}
-	}
-	return append(damaged, unstored...)
 }

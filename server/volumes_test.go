@@ -87,7 +87,7 @@ func TestVolumes(t *testing.T) {
 	}
 	c.do(http.MethodPost, "/v1/logs/"+v.Log.LogID+"/close", `{"writer_id":"`+opened.WriterID+`","epoch":1,"nonce":"`+opened.Nonce+`"}`)
 	// Nobody serves the volume: its blocks still can't be read, and nobody writes to the store.
-	if got := alarms(); strings.Count(got, "\n") != 1 || !strings.HasPrefix(got, "volume-damaged: ") || !strings.Contains(got, "backup") {
+	if got := alarms(); strings.Count(got, "\n") != 2 || !strings.HasPrefix(got, "volume-damaged: ") || !strings.Contains(got, "backup") || !strings.Contains(got, "\nvolume-unstored: ") {
 		t.Errorf("alarms of a volume without a gateway: %s", got)
 	}
 	for _, path := range []string{"/v1/volumes/v1", "/v1/volumes/v1?emptied=true"} {

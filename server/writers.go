@@ -53,7 +53,9 @@ func (s *Server) CloseLog(ctx context.Context, r openapi.CloseLogRequestObject) 
 }
 
 func writerRef(log string, b *openapi.WriterRequest) store.WriterRef {
-	return store.WriterRef{Log: log, WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: b.ClientKey, Copies: b.Copies, Untouched: b.Untouched}
+	return store.WriterRef{
+		Log: log, WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: b.ClientKey, Copies: b.Copies, Untouched: b.Untouched, Activity: activity(b.Activity),
+	}
 }
 
 // endpoints converts the replicas' endpoints and adds the daemons' state and media from the

@@ -101,10 +101,14 @@ func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) 
 		if err != nil {
 			return false, err
 		}
+		stopped, err := s.stoppedOp(ctx, daemonID, incarnation)
+		if err != nil {
+			return false, err
+		}
 		key := prefixLive + daemonID
 		_, ok, err := s.commit(ctx,
 			[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", live.mod)},
-			append(leaving(live.rec.Addresses, nil), clientv3.OpDelete(key)))
+			append(leaving(live.rec.Addresses, nil), stopped, clientv3.OpDelete(key)))
 		if ok {
 			s.revokeLease(ctx, live.lease)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -90,22 +91,19 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 		return nil, err // the next attempt reads again, in the new generation
 	}
 	cmps := []clientv3.Cmp{g.daemon.unchanged(), g.live.unchanged(), g.pool.unchanged(), g.gone.unchanged()}
+	rec := g.newRecord(name, found.verdicts)
+	told, err := s.noteArrival(ctx, g, &rec)
+	if err != nil {
+		return nil, err
+	}
 	ops := []clientv3.Op{
-		put(g.daemon.key, g.newRecord(name, found.verdicts)),
+		put(g.daemon.key, rec),
 		put(g.live.key, g.newLive(found, ttl, ident.life), clientv3.WithLease(lease)),
 		put(g.pool.key, ownerRecord{version: current(), DaemonID: r.DaemonID}),
 		clientv3.OpDelete(prefixGone + r.DaemonID),
 	}
 	claimIf, claimOps := claiming(g.addresses, r.DaemonID, lease)
-	cmps, ops = append(cmps, claimIf...), append(ops, claimOps...)
-	if !g.daemon.exists() {
-		told, err := s.daemonEntry(ctx, JournalDaemonRegistered, r.DaemonID,
-			"for the first time, with pool %s of %d bytes on %s at %s", r.PoolID, r.Capacity, r.Media, hostPort(r.Addresses))
-		if err != nil {
-			return nil, err
-		}
-		ops = append(ops, told)
-	}
+	cmps, ops = append(cmps, claimIf...), slices.Concat(ops, claimOps, told)
 	if !g.space.exists() {
 		cmps = append(cmps, g.space.unchanged())
 		ops = append(ops, put(g.space.key, spaceRecord{version: current()}))

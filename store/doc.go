@@ -51,6 +51,8 @@
 //	/graven/addresses/rdma/<host:port>     the same, in the RDMA network          on the daemon's lease
 //	/graven/gone/<id>                      the daemon was deleted (goneRecord)    IdempotencyTTL or longer;
 //	                                                                              for ever if it was lost
+//	/graven/stopped/<id>                   its last incarnation that was stopped  as a journal entry
+//	                                       (stoppedRecord)
 //	/graven/logs/<log_id>                  sizes, placement rules, replicas, set  until deleted
 //	                                       version, epoch, nonce, last writer, owner
 //	                                       (logRecord)
@@ -85,6 +87,10 @@
 //	/graven/servers/<lease>                what its release protects              on the server's lease
 //	                                       (serverRecord)
 //	/graven/idem/<key>                     a previous answer (idemRecord)         IdempotencyTTL or longer
+//	/graven/outages/<uuid>                 what the journal has called away, and  until all of it is back
+//	                                       since when (outageRecord)
+//	/graven/activity/<server>              appends that writers have reported to  activityTTL or longer
+//	                                       it (activityRecord)
 //	/graven/events/<UUIDv7>                an entry of the journal                JournalTTL to twice that,
 //	                                       (journalRecord)                        unless there are too many
 //
@@ -103,6 +109,7 @@
 //	ReportDisk          live unchanged
 //	Leave               live unchanged, then the lease is revoked
 //	mark down           daemon unchanged, live absent; the leader's term
+//	tell outages        no record newer than the view; for their ends: their records unchanged; the leader's term
 //	SetDraining         daemon unchanged
 //	DeleteDaemon        daemon and space unchanged, live absent, nothing condemned on it; no list of a volume's
 //	                    copies newer than the view
@@ -249,6 +256,9 @@
 // counted and written once per RefusalWindow. All servers trim the journal. Each class of kinds
 // has its own limits for entries and bytes, so no class displaces another. The entries with the
 // lowest revisions are removed first.
+//
+// Daemons, quorums, gateways and stores go away without a transaction, so the leader writes their entries (outage.go). These records, those of
+// stopped daemons and those of activity are only shown to operators. Servers of older releases ignore them.
 //
 // # Grants
 //

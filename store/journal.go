@@ -38,6 +38,10 @@ type JournalEntry struct {
 	Epoch     uint64    `json:"epoch,omitempty"`
 	Detail    string    `json:"detail"`
 	GivenUp   []GivenUp `json:"given_up,omitempty"`
+	// Daemons, Volumes and Logs name the first subjects of an entry that has several.
+	Daemons []string `json:"daemons,omitempty"`
+	Volumes []string `json:"volumes,omitempty"`
+	Logs    []string `json:"logs,omitempty"`
 	// Who requested it, how the caller was authenticated, from where, and in which request; empty
 	// for what the control plane does on its own.
 	Who       string `json:"who,omitempty"`

@@ -50,6 +50,15 @@ const (
 	JournalGrantKeyRotated       JournalKind = "grant-key-rotated"
 	JournalSetAdopted            JournalKind = "set-adopted"
 	JournalEtcdRestored          JournalKind = "etcd-restored"
+	JournalDaemonDown            JournalKind = "daemon-down"
+	JournalDaemonUp              JournalKind = "daemon-up"
+	JournalDaemonRestarted       JournalKind = "daemon-restarted"
+	JournalQuorumLost            JournalKind = "quorum-lost"
+	JournalQuorumBack            JournalKind = "quorum-back"
+	JournalGatewayLost           JournalKind = "gateway-lost"
+	JournalGatewayBack           JournalKind = "gateway-back"
+	JournalStoreFailing          JournalKind = "store-failing"
+	JournalStoreBack             JournalKind = "store-back"
 )
 
 // journalClass is a class of entries with its own limit, so that frequent entries don't displace
@@ -60,6 +69,7 @@ const (
 	classRare    journalClass = iota // operators' decisions, and failures
 	classRoutine                     // normal operation
 	classRefused                     // refused requests, which anyone can cause
+	classOutage                      // what goes away and returns
 	classes
 )
 
@@ -67,6 +77,8 @@ func (k JournalKind) class() journalClass {
 	switch k {
 	case JournalDaemonRefused:
 		return classRefused
+	case JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack:
+		return classOutage
 	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
 		return classRoutine
 	}

@@ -29,7 +29,7 @@ type telling struct {
 }
 
 func tellings() []telling {
-	return slices.Concat(tellingsOfLogs(), tellingsOfReplacements(), tellingsOfDaemons(), tellingsOfTheCluster(), tellingsOfVolumes(), tellingsOfSnapshots(), tellingsOfCopies(), tellingsOfHosts())
+	return slices.Concat(tellingsOfLogs(), tellingsOfReplacements(), tellingsOfDaemons(), tellingsOfTheCluster(), tellingsOfVolumes(), tellingsOfSnapshots(), tellingsOfCopies(), tellingsOfHosts(), tellingsOfOutages())
 }
 
 func tellingsOfLogs() []telling {

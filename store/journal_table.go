@@ -103,8 +103,8 @@ type JournalFilter struct {
 func (f *JournalFilter) wants(e *JournalEntry) bool {
 	switch {
 	case len(f.Kinds) > 0 && !slices.Contains(f.Kinds, e.Kind),
-		f.Log != "" && f.Log != e.LogID && f.Log != e.LogName && f.Log != e.Volume,
-		f.Daemon != "" && f.Daemon != e.DaemonID,
+		f.Log != "" && f.Log != e.LogID && f.Log != e.LogName && f.Log != e.Volume && !slices.Contains(e.Volumes, f.Log) && !slices.Contains(e.Logs, f.Log),
+		f.Daemon != "" && f.Daemon != e.DaemonID && !slices.Contains(e.Daemons, f.Daemon),
 		!f.From.IsZero() && e.At.Before(f.From),
 		!f.To.IsZero() && !e.At.Before(f.To):
 		return false
@@ -129,7 +129,7 @@ func (v *View) JournalAfter(place string, n int, f JournalFilter) ([]JournalEntr
 		}
 		if f.wants(&row.entry) {
 			e := row.entry
-			e.GivenUp = slices.Clone(e.GivenUp)
+			e.GivenUp, e.Daemons, e.Volumes, e.Logs = slices.Clone(e.GivenUp), slices.Clone(e.Daemons), slices.Clone(e.Volumes), slices.Clone(e.Logs)
 			out = append(out, e)
 		}
 	}

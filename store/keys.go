@@ -39,6 +39,9 @@ const (
 	tableElection      = "election"
 	tableServers       = "servers"
 	tableKeys          = "keys"
+	tableStopped       = "stopped"
+	tableOutages       = "outages"
+	tableActivity      = "activity"
 )
 
 const (
@@ -72,6 +75,9 @@ const (
 	prefixIdem          = prefix + tableIdem + "/"
 	prefixEvents        = prefix + tableEvents + "/"
 	prefixOperators     = prefix + tableOperators + "/"
+	prefixStopped       = prefix + tableStopped + "/"
+	prefixOutages       = prefix + tableOutages + "/"
+	prefixActivity      = prefix + tableActivity + "/"
 	keyPlanner          = prefix + tablePlanner
 	prefixServers       = prefix + tableServers + "/"
 	keyElection         = prefix + tableElection // the election library appends a slash and the lease

@@ -29,6 +29,7 @@ func (s *Store) Renew(ctx context.Context, w WriterRef) (*RenewAnswer, error) {
 	if err := s.recordCopies(ctx, w); err != nil { // the next renewal repeats the report
 		s.log.Debug("a writer's report on its replicas was not recorded", "log", w.Log, "error", err)
 	}
+	s.noteActivity(&w)
 	return s.renewed(w, ttl, read)
 }
 
@@ -216,6 +217,7 @@ func (s *Store) CloseLog(ctx context.Context, w WriterRef) error {
 			[]clientv3.Cmp{l.log.unchanged(), l.writer.unchanged()},
 			[]clientv3.Op{put(l.log.key, l.rec), clientv3.OpDelete(l.writer.key)})
 		if ok {
+			s.noteActivity(&w)
 			s.revokeLease(ctx, l.writer.lease)
 		}
 		return ok, err

@@ -249,7 +249,10 @@ func (o *opening) next(l *logEntries) (logRecord, writerRecord, error) {
 		WriterID: uuid.NewString(), Name: o.req.Name, Host: o.req.Host, PID: o.req.PID,
 		Epoch: rec.Epoch, Recovering: o.req.Recovering, Since: time.Now().UTC(),
 	}
-	rec.ClientKey = o.req.ClientKey
+	rec.ClientKey, rec.LostGateway = o.req.ClientKey, nil
+	if o.host == nil {
+		rec.LostGateway = l.rec.unclosedGateway()
+	}
 	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
 	return rec, writerRecord{version: current(), Writer: w, TTLSeconds: rec.TTLSeconds}, nil
 }

@@ -129,6 +129,10 @@ type Daemon struct {
 	LastSeen     time.Time `json:"last_seen"`
 	ReportedAt   time.Time `json:"reported_at"`
 	DownSince    time.Time `json:"down_since,omitzero"`
+	// Stopped says that it is down because it was stopped.
+	Stopped bool `json:"stopped,omitempty"`
+	// Returns are the last times at which it came back without having been stopped; see Flapping.
+	Returns []time.Time `json:"returns,omitempty"`
 	// ModRevision is the highest etcd revision of the daemon's keys.
 	ModRevision int64 `json:"mod_revision"`
 }
@@ -186,6 +190,8 @@ type Log struct {
 	ModRevision int64 `json:"mod_revision"`
 	// Volume is the name of the volume that the log belongs to, or "".
 	Volume string `json:"volume,omitempty"`
+	// VolumeID is the ID of that volume.
+	VolumeID string `json:"volume_id,omitempty"`
 }
 
 // Condemned is a replica that no longer belongs to a log. Its bytes stay reserved until its daemon has

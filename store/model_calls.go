@@ -1,6 +1,10 @@
 package store
 
-import "time"
+import (
+	"time"
+
+	"github.com/gravenio/graven/history"
+)
 
 // RegisterRequest is a daemon's registration.
 type RegisterRequest struct {
@@ -186,6 +190,8 @@ type WriterRef struct {
 	// replicas that were complete when the previous epoch was closed still are.
 	Copies    []string
 	Untouched bool
+	// Activity is, in a renewal or a close, what the writer has committed since the last one.
+	Activity history.Activity
 }
 
 // RenewAnswer is the answer to Renew.

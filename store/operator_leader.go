@@ -70,6 +70,7 @@ func (s *Store) serveTerm(ctx context.Context) error {
 	l := leader{
 		s: s, term: &term{key: e.Key(), rev: e.Rev()}, begun: time.Now(), planner: planner.New(rand.Uint64()),
 	}
+	defer s.outages.pause()
 	return l.run(ctx)
 }
 
@@ -88,10 +89,11 @@ func restAfter(took time.Duration) time.Duration { return min(40*took, 2*time.Se
 
 // leader runs the background tasks of one term.
 type leader struct {
-	s       *Store
-	term    *term
-	begun   time.Time // when the term began
-	planner *planner.Planner
+	s         *Store
+	term      *term
+	begun     time.Time // when the term began
+	planner   *planner.Planner
+	chronicle chronicle
 
 	seen    int64            // the view's revision in the last plan
 	mods    map[string]int64 // the ModRevisions of the tasks in that plan
@@ -125,6 +127,7 @@ func (l *leader) look(ctx context.Context) {
 	if l.s.markOnly {
 		return
 	}
+	l.tellOutages(ctx)
 	begun := time.Now()
 	v.mu.RLock()
 	view, set := l.s.plans.update(v.t), *v.t.planner

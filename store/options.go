@@ -57,7 +57,7 @@ type Options struct {
 	OperatorTTL time.Duration
 	// JournalEntries is the maximum number of journal entries of each class, with 1 KiB for each on
 	// average; 4096 if zero. The classes are: decisions of operators and failures, routine events,
-	// and refusals, which get a quarter as many. The limit may be exceeded for a moment.
+	// outages, and refusals, which get a quarter as many. The limit may be exceeded for a moment.
 	JournalEntries int
 	// RefusalWindow is how long repeated refusals of a host are counted before they get one common
 	// entry; 10 min if zero.
@@ -65,6 +65,11 @@ type Options struct {
 	// RecoverAfter is how long after its writer's lease has expired a log is recovered, if the writer
 	// did not close it: the writer may be alive and continue to write. 1 min if zero.
 	RecoverAfter time.Duration
+	// GatherOutages is how long the leader waits for more that goes away or returns, before it writes one journal entry
+	// about it all; 4 s if zero.
+	GatherOutages time.Duration
+	// HistoryStep is the time between the points of a history, of which there are 240; 15 s if zero.
+	HistoryStep time.Duration
 	// ServerName is this server's name where the leader is shown; host name and process ID if
 	// empty.
 	ServerName string
@@ -100,6 +105,8 @@ func (o Options) withDefaults() Options {
 	def(&o.JournalTTL, 7*24*time.Hour)
 	def(&o.OperatorTTL, 6*time.Hour)
 	def(&o.RecoverAfter, time.Minute)
+	def(&o.GatherOutages, 4*time.Second)
+	def(&o.HistoryStep, 15*time.Second)
 	def(&o.ElectionTTL, 10*time.Second)
 	if o.ServerName == "" {
 		host, _ := os.Hostname() // may be empty
@@ -129,6 +136,8 @@ func (o Options) validate() error {
 		{"OperatorTTL", o.OperatorTTL},
 		{"RecoverAfter", o.RecoverAfter},
 		{"RefusalWindow", o.RefusalWindow},
+		{"GatherOutages", o.GatherOutages},
+		{"HistoryStep", o.HistoryStep},
 		{"GrantPeriod", o.GrantPeriod},
 	} {
 		if f.v < 0 {

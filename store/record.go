@@ -55,6 +55,8 @@ type daemonRecord struct {
 	Identity  string    `json:"identity,omitempty"`
 	LastSeen  time.Time `json:"last_seen,omitzero"`
 	DownSince time.Time `json:"down_since,omitzero"`
+	// Returns are the last times at which it came back without having been stopped.
+	Returns []time.Time `json:"returns,omitempty"`
 }
 
 type liveRecord struct {
@@ -120,6 +122,8 @@ type logRecord struct {
 	Writer      *Writer `json:"writer,omitempty"`
 	TTLSeconds  int64   `json:"ttl_seconds,omitempty"`
 	ClosedEpoch uint64  `json:"closed_epoch,omitempty"`
+	// LostGateway is the host of a gateway that did not close the log, while only others than gateways have opened it since.
+	LostGateway *string `json:"lost_gateway,omitempty"`
 	// ToldEpoch is the last epoch whose writer has reported which replicas are behind.
 	ToldEpoch uint64    `json:"told_epoch,omitempty"`
 	CreatedAt time.Time `json:"created_at"`

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/history"
 	"github.com/gravenio/graven/planner"
 )
 
@@ -26,7 +27,10 @@ type Store struct {
 	keeper *keeper   // renews leases
 	late   *keeper   // renews leases that may have expired
 
-	idem, journalLease, operatorLease, snapshotLease sharedLease
+	idem, journalLease, operatorLease, snapshotLease, activityLease sharedLease
+
+	outages  *Changes // used while this server is the leader
+	activity activity
 
 	markOnly       bool                // for tests that share an etcd: as leader, plan nothing
 	planned        func(*planner.Plan) // for tests: called with each plan
@@ -59,7 +63,8 @@ func New(client *clientv3.Client, o Options) (*Store, error) {
 	s.late.late = true
 	s.view = newView(o.MaxLag)
 	s.view.bounds = s.journalBounds
-	s.plans.changes = s.view.Changes()
+	s.view.t.history = history.NewTable(o.HistoryStep, time.Now())
+	s.plans.changes, s.outages = s.view.Changes(), s.view.Changes()
 	s.refusals = newRefusals(o.RefusalWindow)
 	return s, nil
 }
@@ -79,6 +84,7 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { return s.tendJournal(ctx) })
 	g.Go(func() error { return s.watchHealth(ctx) })
 	g.Go(func() error { return s.keepPeriods(ctx) })
+	g.Go(func() error { return s.shareActivity(ctx) })
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return nil

@@ -52,7 +52,7 @@ func (t *tables) set(e entry, now time.Time) error {
 			t.logChanged(rec.LogID)
 		})
 	case tableVolumeReports:
-		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport) })
+		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case tableSnapshots:
 		return load(e, func(rec *snapshotsRecord) { t.volumeRow(id).snapshots = rec.Snapshots })
 	case tableSnapshotTasks:
@@ -99,8 +99,22 @@ func (t *tables) set(e entry, now time.Time) error {
 		t.journal.set(id, e)
 	case tableKeys:
 		return t.setGranting(e, now)
+	default:
+		t.setShown(table, id, e, now)
 	}
 	return nil
+}
+
+// setShown updates what is only shown to operators. A value that can't be read is left out, so that the view goes on.
+func (t *tables) setShown(table, id string, e entry, now time.Time) {
+	switch table {
+	case tableStopped:
+		_ = load(e, func(rec *stoppedRecord) { t.stopped[id] = rec.Incarnation })
+	case tableOutages:
+		_ = load(e, func(rec *outageRecord) { t.outages.set(e.key, rec, e.mod) })
+	case tableActivity:
+		_ = load(e, func(rec *activityRecord) { t.addActivity(rec, now) })
+	}
 }
 
 // setGranting updates the keys and the period with which grants are made.
@@ -185,6 +199,11 @@ func (t *tables) remove(key string, now time.Time) {
 		t.refresh(daemonID)
 	case tableEvents:
 		t.journal.remove(id)
+	case tableStopped:
+		delete(t.stopped, id)
+		t.daemonChanged(id)
+	case tableOutages:
+		t.outages.remove(key)
 	}
 }
 
@@ -298,6 +317,7 @@ func (t *tables) unlist(id string, rec *logRecord) {
 // inherit copies what only this server knows about the daemons into rebuilt tables.
 func (t *tables) inherit(old *tables) {
 	t.changes = old.changes
+	t.inheritHistory(old.history)
 	for id := range old.snapshotWaits {
 		old.snapshotsChanged(id)
 	}

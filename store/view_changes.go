@@ -72,6 +72,13 @@ func (c *Changes) take(t *tables) (anew bool, daemons, logs map[string]struct{})
 	return anew, daemons, logs
 }
 
+// pause collects nothing until the next take, which returns all daemons and logs.
+func (c *Changes) pause() {
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	c.forget(true)
+}
+
 func (c *Changes) forget(anew bool) {
 	c.anew, c.daemons, c.logs = anew, make(map[string]struct{}), make(map[string]struct{})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/btree"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/history"
 	"github.com/gravenio/graven/placement"
 	"github.com/gravenio/graven/planner"
 )
@@ -27,6 +28,9 @@ type tables struct {
 	// unreachable holds the daemons that can't dial their own address.
 	unreachable map[string]struct{}
 	journal     journalTable
+	stopped     map[string]uint64 // by daemon ID: the last incarnation that was stopped
+	outages     outageTable
+	history     *history.Table // nil until the view has these tables
 
 	volumes         map[string]*volumeRow
 	volumeNames     btree.Map[string, string] // volume name to ID
@@ -114,6 +118,8 @@ func newTables() *tables {
 		unreachable: make(map[string]struct{}),
 		journal:     journalTable{rows: make(map[string]*journalRow)},
 		made:        time.Now(),
+		stopped:     make(map[string]uint64),
+		outages:     newOutageTable(),
 
 		volumes:         make(map[string]*volumeRow),
 		troubledVolumes: make(map[string]struct{}),
@@ -185,6 +191,7 @@ func (t *tables) daemon(id string, d *daemonRow) Daemon {
 		Quarantined: slices.Clone(d.rec.Quarantined), RegisteredAt: d.rec.RegisteredAt,
 		LastSeen:    d.rec.LastSeen,
 		Identity:    d.rec.Identity,
+		Returns:     slices.Clone(d.rec.Returns),
 		Placed:      len(d.replicas),
 		Condemned:   len(d.condemned),
 		Disk:        t.disk(id),
@@ -201,7 +208,7 @@ func (t *tables) daemon(id string, d *daemonRow) Daemon {
 		out.ModRevision = max(out.ModRevision, l.mod)
 		return out
 	}
-	out.DownSince = d.rec.DownSince
+	out.DownSince, out.Stopped = d.rec.DownSince, t.wasStopped(id, d.rec)
 	if out.DownSince.IsZero() {
 		out.DownSince = d.downAt.UTC()
 		out.LastSeen = latest(out.LastSeen, d.heard.UTC())
@@ -222,6 +229,9 @@ func (t *tables) log(id string, l *logRow) Log {
 		Replicas:  make([]Replica, len(l.rec.Replicas)),
 		CreatedAt: l.rec.CreatedAt, ModRevision: l.mod, State: LogClosed,
 		Owner: l.rec.Owner, Groups: slices.Clone(l.rec.Groups), Volume: t.volumeNameOf(id, l.rec.Name),
+	}
+	if out.Volume != "" {
+		out.VolumeID = volumeOfLogName(l.rec.Name)
 	}
 	for i, lack := range t.lacks(l) {
 		out.Replicas[i] = t.replica(l.rec.Replicas[i])

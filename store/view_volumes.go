@@ -1,6 +1,9 @@
 package store
 
-import "maps"
+import (
+	"maps"
+	"time"
+)
 
 // volumeRow holds what etcd has about a volume. Either record may be missing for a moment.
 type volumeRow struct {
@@ -21,8 +24,10 @@ func (t *tables) setVolume(id string, rec *volumeRecord, mod int64) {
 	t.snapshotsChanged(id)
 }
 
-func (t *tables) setVolumeReport(id string, r *VolumeReport) {
-	t.volumeRow(id).report = r
+func (t *tables) setVolumeReport(id string, r *VolumeReport, now time.Time) {
+	v := t.volumeRow(id)
+	v.report = r
+	t.addLag(v, now)
 	if r.troubled() {
 		t.troubledVolumes[id] = struct{}{}
 	} else {
@@ -71,6 +76,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
 	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.in(t.life).Entries
+	out.LostGateway = t.lostGateway(id, v)
 	if v.report != nil {
 		r := *v.report
 		out.Report = &r
@@ -99,11 +105,16 @@ func (v *View) Volume(idOrName string) (Volume, bool) {
 // VolumesAfter returns up to n volumes after the one with this name ("" for the first page), sorted by name, and the
 // revision.
 func (v *View) VolumesAfter(last string, n int) ([]Volume, int64) {
+	return v.VolumesWhere(last, n, func(_, _ string) bool { return true })
+}
+
+// VolumesWhere is VolumesAfter for the volumes that are wanted by their ID and name. wanted must not use the view.
+func (v *View) VolumesWhere(last string, n int, wanted func(id, name string) bool) ([]Volume, int64) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	out := make([]Volume, 0, min(n, v.t.volumeNames.Len()))
 	v.t.volumeNames.Ascend(last, func(name, id string) bool {
-		if name == last {
+		if name == last || !wanted(id, name) {
 			return true
 		}
 		if vol, ok := v.t.volume(id); ok {

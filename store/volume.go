@@ -62,8 +62,10 @@ type Volume struct {
 	// Copies are on the cluster's own disks; nil if the volume's store is elsewhere.
 	Copies []VolumeCopy
 	// Hosts are where it is: one, or two during a live migration.
-	Hosts     []hostlist.Entry
-	CreatedAt time.Time
+	Hosts []hostlist.Entry
+	// LostGateway is nil unless the volume should have a gateway, and has none.
+	LostGateway *LostGateway
+	CreatedAt   time.Time
 	// ModRevision is the etcd revision of the volume's record.
 	ModRevision int64
 }
@@ -93,6 +95,10 @@ type VolumeReport struct {
 	UncopiedSeconds int64 `json:"uncopied_seconds,omitempty"`
 	// CopyError says why the move of the volume, or the filling of a copy, does not go on; "" if it does.
 	CopyError string `json:"copy_error,omitempty"`
+	// WaitsFor says what writes wait for, or is "". WritesFail says that they fail, because store and log are full. WaitingSince is when either began.
+	WaitsFor     string    `json:"waits_for,omitempty"`
+	WritesFail   bool      `json:"writes_fail,omitempty"`
+	WaitingSince time.Time `json:"waiting_since,omitzero"`
 }
 
 // volumeRecord is a volume. What it shares with its log is in the log's record.

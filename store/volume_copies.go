@@ -198,7 +198,7 @@ func describeCopies(cs []copyRecord) string {
 		if i > 0 {
 			text += ", "
 		}
-		text += fmt.Sprintf("%s on %s", c.CopyID, c.DaemonID)
+		text += fmt.Sprintf("on %s (copy %.8s)", c.DaemonID, c.CopyID)
 	}
 	return text
 }

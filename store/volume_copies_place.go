@@ -36,6 +36,9 @@ func (e *NoDiskError) Error() string {
 	for _, rule := range slices.Sorted(maps.Keys(e.Err.Removed)) {
 		why = append(why, fmt.Sprintf("%s excludes %d", rule, e.Err.Removed[rule]))
 	}
+	if space := e.Err.Space(); space != "" {
+		why[len(why)-1] += " (" + space + ")"
+	}
 	text := fmt.Sprintf("%s, and too few of the agents with a disk (%s) can take one: %s; see `graven daemon ls`", wanted, named(e.Disks), strings.Join(why, ", "))
 	if len(e.CutOff) > 0 {
 		text += fmt.Sprintf("; others can't connect to the disk of %s, see `graven daemon show %s`", named(e.CutOff), e.CutOff[0])

@@ -10,9 +10,10 @@ type WeakCopies struct {
 	VolumeID string
 	// Title names the volume, which may have been deleted before its clones.
 	Title string
-	// LogID is that of the volume's log, or "".
-	LogID  string
-	Copies []VolumeCopy
+	// Name and LogID are those of the volume and its log, or "".
+	Name, LogID string
+	Served      bool
+	Copies      []VolumeCopy
 	// Known says whether any copy is known to be complete. After a restore of etcd, a gateway has to find out.
 	Known bool
 	// NoDisk says why there is no place for another copy; "" if there is one, or a copy is being filled.
@@ -39,6 +40,7 @@ func (v *View) WeakCopies() []WeakCopies {
 			if l == nil || l.rec.Epoch == 0 || !vol.rec.DeletingSince.IsZero() || vol.rec.Stores[0].URL != ClusterStore { // it is only on its way there
 				continue
 			}
+			weak.Name, weak.Served = vol.rec.Name, l.writer != nil && !l.writer.rec.Recovering
 		}
 		weak.Copies = v.t.shownCopies(id, &set)
 		if !slices.ContainsFunc(weak.Copies, func(c VolumeCopy) bool { return c.AtHand() && !c.Complete }) {

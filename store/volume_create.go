@@ -145,19 +145,24 @@ func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
 // publicVolume returns the public form of a volume.
 func publicVolume(id string, rec *volumeRecord, log Log) Volume {
 	out := Volume{
-		VolumeID: id, Name: rec.Name, State: VolumeIdle, SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
+		VolumeID: id, Name: rec.Name, State: rec.state(log.Writer), SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
 		InitialFormat: max(1, rec.InitialFormat),
 	}
 	if rec.Origin != nil {
 		out.ClonedFrom = &ClonedFrom{VolumeOrigin: *rec.Origin}
 	}
-	switch {
-	case !rec.DeletingSince.IsZero():
-		out.State = VolumeDeleting
-	case log.Writer != nil && !log.Writer.Recovering:
-		out.State = VolumeServed
-	}
 	return out
+}
+
+// state returns the volume's state while its log has this writer, or none.
+func (v *volumeRecord) state(w *Writer) VolumeState {
+	switch {
+	case !v.DeletingSince.IsZero():
+		return VolumeDeleting
+	case w != nil && !w.Recovering:
+		return VolumeServed
+	}
+	return VolumeIdle
 }
 
 // volumeEntries holds a volume's record, as read from etcd.

@@ -59,7 +59,7 @@ func (r *VolumeReport) check() error {
 			return invalid(f.name, "must not be negative")
 		}
 	}
-	for _, f := range []struct{ name, text string }{{"store_error", r.StoreError}, {"damage", r.Damage}, {"copy_error", r.CopyError}} {
+	for _, f := range []struct{ name, text string }{{"store_error", r.StoreError}, {"damage", r.Damage}, {"copy_error", r.CopyError}, {"waits_for", r.WaitsFor}} {
 		if len(f.text) > maxVolumeDetail {
 			return invalid(f.name, "must have at most %d bytes, not %d", maxVolumeDetail, len(f.text))
 		}

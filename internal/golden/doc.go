@@ -9,7 +9,9 @@
 // version that may exist on a user's disk: add new files for a new version, and keep the
 // old ones as long as the program reads that version.
 //
-// The files have the format of hexdump -C: the offset, 16 bytes in hexadecimal and as
+// [Text] does the same for a text that people read, in a file of its own format.
+//
+// The files of Check have the format of hexdump -C: the offset, 16 bytes in hexadecimal and as
 // text; a line "*" for repeated lines; and the length at the end.
 //
 // # What it assumes

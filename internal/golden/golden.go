@@ -3,6 +3,7 @@ package golden
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -40,6 +41,20 @@ func Check(tb testing.TB, name string, got []byte) []byte {
 			path, len(got), len(want), at, dump(around(got, at)), dump(around(want, at)))
 	}
 	return want
+}
+
+// Text compares a text with the file at a path.
+func Text(tb testing.TB, path, got string) {
+	tb.Helper()
+	if *update {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(got), 0o600)); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	if want, err := os.ReadFile(path); err != nil || string(want) != got {
+		at := max(0, differ([]byte(got), want))
+		tb.Errorf("%s (%v) differs from line %d on; if that is intended, run the test with -update. Now it would be:\n%s", path, err, 1+strings.Count(got[:at], "\n"), got)
+	}
 }
 
 func write(tb testing.TB, path string, b []byte) {

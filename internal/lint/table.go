@@ -59,13 +59,14 @@ func Table() []Package {
 		{Path: "volume/rbddiff", Pure: true},
 		{Path: "replog/control", Imports: []string{"apiclient", "openapi", "replog", "replog/core", "pmemlog/format"}},
 		{
-			Path: "replog", Imports: []string{"rdmaio", "rdmaio/tcp", "rdmaio/verbs", "pmemlog/format", "replog/core"},
+			Path: "replog", Imports: []string{"rdmaio/card", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "pmemlog/format", "replog/core"},
 			Tests: []string{"pmemlog"},
 		},
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
 		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
-		{Path: "server", Imports: []string{"openapi", "store", "hostlist", "placement", "identity", "web", "textfile", "httplog"}, Tests: []string{"grant"}},
-		{Path: "store", Imports: []string{"hostlist", "placement", "planner", "grant", "identity"}},
+		{Path: "server", Imports: []string{"openapi", "store", "history", "hostlist", "placement", "identity", "web", "textfile", "httplog"}, Tests: []string{"grant"}},
+		{Path: "store", Imports: []string{"history", "hostlist", "placement", "planner", "grant", "identity"}},
+		{Path: "history"},
 		{Path: "hostlist", Pure: true},
 		{Path: "planner", Imports: []string{"placement"}, Pure: true},
 		{Path: "placement", Pure: true},
@@ -99,6 +100,7 @@ func Table() []Package {
 		{Path: "internal/disk", Harness: true},
 		{Path: "internal/faultproxy", Harness: true},
 		{Path: "internal/golden", Harness: true},
+		{Path: "internal/browser", Harness: true},
 		{Path: "internal/unchanged", Harness: true},
 	}
 }

@@ -297,13 +297,24 @@ func writerOf(g replog.Grant) openapi.WriterRequest {
 
 // asWriter returns the context for a request with a statusOf. Servers of commit 22aa354 don't know which replicas are complete.
 func asWriter(ctx context.Context) context.Context {
-	return apiclient.Optional(apiclient.Repeatable(ctx), "copies", "untouched")
+	return apiclient.Optional(apiclient.Repeatable(ctx), "copies", "untouched", "activity")
 }
 
-// statusOf is writerOf with the writer's report on which replicas are complete.
+// The contract's limits on a writer's activity. A renewal must not fail because of them, however long the control plane was away.
+const (
+	maxCount   = 1 << 40
+	maxSeconds = 1e9
+)
+
+// statusOf is writerOf with the writer's reports on which replicas are complete, and on its appends.
 func statusOf(g replog.Grant) openapi.WriterRequest {
 	w := writerOf(g)
 	w.Untouched = g.Untouched
+	if a := g.Activity; a.Appends > 0 {
+		w.Activity = &openapi.WriterActivity{
+			Appends: int64(min(a.Appends, maxCount)), Bytes: int64(min(a.Bytes, maxCount)), AppendSeconds: min(a.Took.Seconds(), maxSeconds), Seconds: min(a.During.Seconds(), maxSeconds),
+		}
+	}
 	for _, id := range g.Copies {
 		w.Copies = append(w.Copies, id.String())
 	}

@@ -17,11 +17,13 @@ import (
 	"github.com/gravenio/graven/volume/mirror"
 )
 
-// Times between reports.
+// NumbersEvery is the time between reports that have only other numbers.
+const NumbersEvery = 30 * time.Second
+
+// Other times between reports.
 const (
 	troubleEvery    = 2 * time.Second  // how often the volume is asked whether something has gone wrong
 	checkpointEvery = 10 * time.Second // between reports that have only another checkpoint, progress of a copy, or a store that has grown or shrunk much
-	numbersEvery    = 30 * time.Second // between reports that have only other numbers
 	answerTime      = 10 * time.Second
 	recordPause     = 5 * time.Millisecond
 	muchBytes       = 16 << 20
@@ -52,6 +54,7 @@ type Reporter struct {
 	failed bool
 
 	copying func() mirror.Progress // nil without Copying
+	waits   *Waits                 // nil without Waiting
 
 	find  func(context.Context) (*openapi.Volume, error) // nil without Recorded
 	tell  func(checkpoint string)
@@ -74,9 +77,12 @@ func (r *Reporter) Recorded(find func(context.Context) (*openapi.Volume, error),
 // Copying has reports say what is being copied, to an incomplete copy or to another store, and how that goes.
 func (r *Reporter) Copying(progress func() mirror.Progress) { r.copying = progress }
 
+// Waiting has reports say whether writes wait or fail.
+func (r *Reporter) Waiting(w *Waits) { r.waits = w }
+
 // confirm looks for the newest checkpoint that was reported on record, a while after the report.
 func (r *Reporter) confirm(ctx context.Context) {
-	if r.find == nil || r.last.Checkpoint == r.told || time.Since(r.sent) < troubleEvery/2 || r.asked.After(r.sent) && time.Since(r.asked) < numbersEvery {
+	if r.find == nil || r.last.Checkpoint == r.told || time.Since(r.sent) < troubleEvery/2 || r.asked.After(r.sent) && time.Since(r.asked) < NumbersEvery {
 		return
 	}
 	r.asked = time.Now()
@@ -95,10 +101,11 @@ func (r *Reporter) confirm(ctx context.Context) {
 
 // isNews reports whether a report should not wait for the next turn of the numbers.
 func (r *Reporter) isNews(now *openapi.ReportVolumeRequest) bool {
-	if now.StoreError != r.last.StoreError || now.Damage != r.last.Damage || now.CopyError != r.last.CopyError {
+	if now.StoreError != r.last.StoreError || now.Damage != r.last.Damage || now.CopyError != r.last.CopyError ||
+		now.WaitsFor != r.last.WaitsFor || now.WritesFail != r.last.WritesFail {
 		return true
 	}
-	other := now.Checkpoint != r.last.Checkpoint && time.Since(r.old) >= numbersEvery
+	other := now.Checkpoint != r.last.Checkpoint && time.Since(r.old) >= NumbersEvery
 	if other && now.StoreError != "" { // the store may be full, and what the last checkpoint needed can go
 		return true
 	}
@@ -127,7 +134,7 @@ func (r *Reporter) turn(ctx context.Context) {
 	defer r.mu.Unlock()
 	now := r.report()
 	r.confirm(ctx)
-	if r.isNews(&now) || time.Since(r.sent) >= numbersEvery && now != r.last {
+	if r.isNews(&now) || time.Since(r.sent) >= NumbersEvery && now != r.last {
 		if err := r.send(ctx, now); err != nil && ctx.Err() == nil && !r.failed {
 			r.log.Warn("the control plane did not take a report on the volume; retrying", "err", err)
 		}
@@ -188,7 +195,8 @@ func (g *Gateway) request() openapi.ReportVolumeRequest {
 func (g *Gateway) send(ctx context.Context, api API, now openapi.ReportVolumeRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "freeing_bytes", "checkpoint", "format_version", "uncopied_bytes", "uncopied_seconds", "copy_error")
+	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "freeing_bytes", "checkpoint", "format_version", "uncopied_bytes", "uncopied_seconds", "copy_error",
+		"waits_for", "writes_fail", "waiting_seconds")
 	rsp, err := api.ReportVolumeWithResponse(ctx, g.Volume, now)
 	if err == nil {
 		err = openapi.Check(rsp)
@@ -228,6 +236,11 @@ func (r *Reporter) report() openapi.ReportVolumeRequest {
 		out.UncopiedBytes, out.UncopiedSeconds = p.Bytes, int64(math.Ceil(p.Left.Seconds()))
 		if p.Err != nil {
 			out.CopyError = clip(p.Err.Error())
+		}
+	}
+	if r.waits != nil {
+		if w := r.waits.now(); !w.since.IsZero() {
+			out.WaitsFor, out.WritesFail, out.WaitingSeconds = clip(w.what), w.fail, seconds(w.since)
 		}
 	}
 	if s.StoreError != nil {

@@ -113,7 +113,7 @@ func (s *Snapshots) Report(ctx context.Context, rolledBackTo string) error {
 // another gateway has the volume.
 func retryAfter(err error) time.Duration {
 	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Status < http.StatusInternalServerError {
-		return numbersEvery
+		return NumbersEvery
 	}
 	return troubleEvery
 }
@@ -160,7 +160,7 @@ func (s *Snapshots) next(ctx context.Context, wait time.Duration, rolledBackTo s
 func (s *Snapshots) due(now []volume.SnapshotInfo) bool {
 	since := time.Since(s.taken)
 	ids := func(a, b volume.SnapshotInfo) bool { return a.ID == b.ID }
-	return since >= listEvery || since >= numbersEvery && !same(now, s.list) || s.disk.Size() != s.size || !slices.EqualFunc(now, s.list, ids)
+	return since >= listEvery || since >= NumbersEvery && !same(now, s.list) || s.disk.Size() != s.size || !slices.EqualFunc(now, s.list, ids)
 }
 
 func same(a, b []volume.SnapshotInfo) bool {

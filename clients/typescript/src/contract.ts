@@ -1119,6 +1119,29 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/history": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Show the appends and the stores' lag of the last hour
+         * @description The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
+         *     logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
+         *     releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+         *     before now, because later reports are still under way.
+         */
+        get: operations["getHistory"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/journal": {
         parameters: {
             query?: never;
@@ -2527,8 +2550,23 @@ export interface components {
             copies?: components["schemas"]["VolumeCopy"][];
             /** @description The host that has the volume, and during a live migration the one to which it moves. Absent if there is none. */
             hosts?: components["schemas"]["VolumeHost"][];
+            lost_gateway?: components["schemas"]["LostGateway"];
             /** Format: date-time */
             created_at: string;
+        };
+        /**
+         * @description The volume's last gateway, if it has ended without being stopped, or under its clients, or can't reach the API. Absent
+         *     once another gateway serves the volume, or its host has released it.
+         */
+        LostGateway: {
+            host: string;
+            /**
+             * Format: date-time
+             * @description Since when it is gone; absent if that is not known.
+             */
+            since?: string;
+            /** @description It was stopped while clients were connected. */
+            stopped?: boolean;
         };
         /**
          * @description The name of a host, as its gateways and commands give it.
@@ -2755,6 +2793,15 @@ export interface components {
             uncopied_seconds?: number;
             /** @description Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again. */
             copy_error?: string;
+            /** @description What writes have been waiting for since a few seconds or more; absent if they don't wait. */
+            waits_for?: string;
+            /** @description The store and the log are full, so that writes fail. */
+            writes_fail?: boolean;
+            /**
+             * Format: date-time
+             * @description Since when writes wait or fail; absent if they don't.
+             */
+            waiting_since?: string;
         };
         ReportVolumeRequest: {
             writer_id: components["schemas"]["WriterID"];
@@ -2816,6 +2863,15 @@ export interface components {
             uncopied_seconds?: number;
             /** @description Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again. */
             copy_error?: string;
+            /** @description What writes have been waiting for since a few seconds or more; absent if they don't wait. */
+            waits_for?: string;
+            /** @description The store and the log are full, so that writes fail. */
+            writes_fail?: boolean;
+            /**
+             * Format: int64
+             * @description For how long writes have been waiting or failing; 0 if they don't.
+             */
+            waiting_seconds?: number;
         };
         VolumeArrivedRequest: {
             writer_id: components["schemas"]["WriterID"];
@@ -3056,6 +3112,23 @@ export interface components {
              *     if they were complete when the previous writer closed the log.
              */
             untouched?: boolean;
+            activity?: components["schemas"]["WriterActivity"];
+        };
+        /** @description What the writer has committed since its last request of this kind, for `getHistory`. Absent if that is nothing. */
+        WriterActivity: {
+            /** Format: int64 */
+            appends: number;
+            bytes: components["schemas"]["Bytes"];
+            /**
+             * Format: double
+             * @description The sum of the times that these appends took.
+             */
+            append_seconds: number;
+            /**
+             * Format: double
+             * @description The time in which they were committed.
+             */
+            seconds: number;
         };
         RenewedLog: {
             /** Format: int64 */
@@ -3160,6 +3233,11 @@ export interface components {
          *     | `data-loss-accepted` | an operator allowed a log to open although records may be missing |
          *     | `replacement-started`, `replacement-done`, `replacement-abandoned` | a learner was added, promoted, or removed |
          *     | `daemon-registered` | a daemon registered for the first time |
+         *     | `daemon-down`, `daemon-up` | daemons were stopped or lost their leases; they are back. These and the next kinds have one entry for all that happened within a few seconds |
+         *     | `quorum-lost`, `quorum-back` | logs have too few complete replicas to be written; they have enough again |
+         *     | `gateway-lost`, `gateway-back` | gateways of volumes ended without being stopped; the volumes are served again, or were released |
+         *     | `store-failing`, `store-back` | gateways report that their requests to the store fail; the requests succeed again |
+         *     | `daemon-restarted` | a daemon ended without being stopped, and was back before its lease expired |
          *     | `daemon-refused` | a daemon was refused: its pool is rolled back, wiped, cloned or another daemon's, or a newer process has registered |
          *     | `daemon-draining`, `daemon-undrained` | an operator started or stopped draining a daemon |
          *     | `daemon-deleted`, `daemon-lost` | a daemon was deleted, or deleted as lost together with its replicas |
@@ -3170,7 +3248,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.
@@ -3192,6 +3270,12 @@ export interface components {
             volume?: string;
             /** @description The daemon that the entry is about, if any; for a replacement, the learner's daemon. */
             daemon_id?: string;
+            /** @description For an entry about several daemons, the IDs of the first 64. */
+            daemons?: string[];
+            /** @description The same for volumes, by name. */
+            volumes?: string[];
+            /** @description The same for logs that are no volume's, by name. */
+            logs?: string[];
             /** @description For a replacement, the learner. */
             replica_id?: string;
             /**
@@ -3307,6 +3391,36 @@ export interface components {
                 /** @description Tasks that failed within the last hours. */
                 failed: number;
             };
+            /** @description A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases. */
+            hosts?: {
+                total: number;
+                /** @description Hosts whose daemons are all down. */
+                down: number;
+            };
+            volumes?: {
+                served: number;
+                idle: number;
+                deleting: number;
+                /** @description Volumes in any state that have an alarm. */
+                troubled: number;
+                /** Format: int64 */
+                size_bytes: number;
+                /** Format: int64 */
+                used_bytes: number;
+            };
+            /** @description Space for copies of volumes, on the daemons' disks that can be used now. */
+            store_bytes?: {
+                /** Format: int64 */
+                size: number;
+                /** Format: int64 */
+                free: number;
+            };
+            /** @description The cluster's state in one sentence; the text of the first incident, unless that is only information. */
+            summary?: string;
+            /** @description The alarms grouped by their cause, the most serious first; at most 32. */
+            incidents?: components["schemas"]["Incident"][];
+            /** @description Number of all incidents, including those that `incidents` leaves out. */
+            incident_count?: number;
             /** @description Problems that need an operator's attention, the most serious first; at most 256. */
             alarms: components["schemas"]["Alarm"][];
             /** @description Number of all alarms, including those that `alarms` leaves out. */
@@ -3318,9 +3432,87 @@ export interface components {
             daemon_id?: string;
             log_id?: string;
             volume_id?: string;
+            severity?: components["schemas"]["Severity"] | string;
+            /** @description The name of the log, unless it is a volume's. */
+            log?: string;
+            /** @description The name of the volume. */
+            volume?: string;
+        };
+        /**
+         * @description `critical`: clients wait or get errors, or the control plane does not work. `warning`: the cluster works, and needs an
+         *     operator. `info`: nothing has to be done.
+         * @enum {string}
+         */
+        Severity: "critical" | "warning" | "info";
+        /** @description A cause, with all alarms that follow from it. Its texts are for people, and may change with any release. */
+        Incident: {
+            kind: components["schemas"]["AlarmKind"] | string;
+            severity: components["schemas"]["Severity"] | string;
+            /** @description One sentence: `CAUSE since TIME (WHERE): EFFECT`, with the time in UTC, and without the parts that are absent. */
+            text: string;
+            cause: string;
+            /**
+             * Format: date-time
+             * @description When it began; absent if that is not known.
+             */
+            since?: string;
+            where?: string;
+            effect?: string;
+            /** @description More about the cause, such as the error that a gateway has reported. */
+            detail?: string;
+            daemons: components["schemas"]["IncidentNames"];
+            volumes: components["schemas"]["IncidentNames"];
+            logs: components["schemas"]["IncidentNames"];
+            /** @description What an operator can do, the most likely first. */
+            steps: components["schemas"]["IncidentStep"][];
+            /** @description The number of its alarms, by kind. */
+            alarms: {
+                [key: string]: number;
+            };
+        };
+        /** @description What an incident touches. */
+        IncidentNames: {
+            /** @description The first 20, those that are hit hardest first. */
+            names: string[];
+            count: number;
+        };
+        IncidentStep: {
+            command: string;
+            /** @description Where or when to run the command, or what it does. */
+            purpose: string;
+        };
+        History: {
+            /** Format: double */
+            step_seconds: number;
+            /** @description One for each step, the oldest first. */
+            points: components["schemas"]["HistoryPoint"][];
+        };
+        HistoryPoint: {
+            /**
+             * Format: date-time
+             * @description The end of the step.
+             */
+            at: string;
+            /** Format: double */
+            appends_per_second: number;
+            /**
+             * Format: double
+             * @description Bytes of the log, with the records' headers.
+             */
+            bytes_per_second: number;
+            /**
+             * Format: double
+             * @description Mean time until an append was committed, as its writer measured it; absent without appends.
+             */
+            append_seconds?: number;
+            /**
+             * Format: double
+             * @description Age of the oldest write that a volume's store did not have yet; absent without a report about a volume.
+             */
+            store_lag_seconds?: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -3407,6 +3599,15 @@ export interface components {
             domains: number;
             /** @description Number of daemons that each rule excluded. */
             removed: {
+                [key: string]: number;
+            };
+            /**
+             * Format: int64
+             * @description The space of one replica or copy; absent if no daemon was excluded for lack of it.
+             */
+            needed_bytes?: number;
+            /** @description The free space of the three daemons that have the most, among those that only lack space; by ID. */
+            most_free_bytes?: {
                 [key: string]: number;
             };
         };
@@ -3503,6 +3704,13 @@ export interface components {
         /** @description The value of `continue` in the previous page. */
         Continue: string;
         /**
+         * @description Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+         *     daemon by the values of its labels.
+         */
+        SearchFilter: string;
+        /** @description Only items that have an alarm, or with `false` only those that have none. */
+        TroubledFilter: boolean;
+        /**
          * @description Only daemons with this label, as `key=value`; may be repeated, all must match.
          * @example [
          *       "zone=z1"
@@ -3544,6 +3752,13 @@ export interface operations {
             query?: {
                 /** @description Only daemons in this state. */
                 state?: components["schemas"]["DaemonState"];
+                /**
+                 * @description Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+                 *     daemon by the values of its labels.
+                 */
+                search?: components["parameters"]["SearchFilter"];
+                /** @description Only items that have an alarm, or with `false` only those that have none. */
+                troubled?: components["parameters"]["TroubledFilter"];
                 /**
                  * @description Only daemons with this label, as `key=value`; may be repeated, all must match.
                  * @example [
@@ -4051,6 +4266,13 @@ export interface operations {
                 state?: components["schemas"]["LogState"];
                 /** @description Only logs with a replica on this daemon. */
                 daemon?: components["schemas"]["ID"];
+                /**
+                 * @description Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+                 *     daemon by the values of its labels.
+                 */
+                search?: components["parameters"]["SearchFilter"];
+                /** @description Only items that have an alarm, or with `false` only those that have none. */
+                troubled?: components["parameters"]["TroubledFilter"];
                 /** @description Maximum number of items in the answer. */
                 limit?: components["parameters"]["Limit"];
                 /** @description The value of `continue` in the previous page. */
@@ -4669,6 +4891,13 @@ export interface operations {
     listVolumes: {
         parameters: {
             query?: {
+                /**
+                 * @description Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
+                 *     daemon by the values of its labels.
+                 */
+                search?: components["parameters"]["SearchFilter"];
+                /** @description Only items that have an alarm, or with `false` only those that have none. */
+                troubled?: components["parameters"]["TroubledFilter"];
                 /** @description Maximum number of items in the answer. */
                 limit?: components["parameters"]["Limit"];
                 /** @description The value of `continue` in the previous page. */
@@ -5963,6 +6192,36 @@ export interface operations {
                     "application/json": components["schemas"]["Status"];
                 };
             };
+            default: components["responses"]["Other"];
+        };
+    };
+    getHistory: {
+        parameters: {
+            query?: {
+                /** @description A log's `log_id` or its name. */
+                log?: components["schemas"]["ID"];
+                /** @description A volume's `volume_id` or its name. */
+                volume?: components["schemas"]["ID"];
+                /** @description A daemon's ID. */
+                daemon?: components["schemas"]["ID"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The history. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["History"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
             default: components["responses"]["Other"];
         };
     };

@@ -1,0 +1,195 @@
+package history
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// Steps is how many points a series has at most.
+	Steps = 240
+	// MaxLogs is of how many logs a table keeps samples. Those of further ones are dropped.
+	MaxLogs = 1 << 15
+
+	// maxSamples is enough for one report a step, and some more.
+	maxSamples = Steps + Steps/4
+	// lateSteps is after how many steps the reports about a step have arrived.
+	lateSteps = 2
+	// freshSteps is for how many steps a report on a lag holds. After that, its gateway is gone or cut off, and the lag grows.
+	freshSteps = 3
+)
+
+// Activity is what a writer has committed in some time.
+type Activity struct {
+	Appends, Bytes uint64
+	Took           time.Duration // the sum over the appends
+	During         time.Duration
+}
+
+// Point is one step of a series.
+type Point struct {
+	At             time.Time // its end
+	Appends, Bytes float64   // in a second
+	Latency        time.Duration
+	// Lag is the age of the oldest write that a store did not have, if HasLag.
+	Lag    time.Duration
+	HasLag bool
+}
+
+// Table has the samples of logs, by their IDs. Make it with NewTable.
+type Table struct {
+	step  time.Duration
+	begun time.Time
+
+	mu   sync.Mutex
+	logs map[string]*samples
+}
+
+// samples are those of one log, the oldest first. Times count from the table's beginning.
+type samples struct {
+	spans []span
+	lags  []lag
+}
+
+type span struct {
+	from, to                time.Duration
+	appends, bytes, seconds float32
+}
+
+type lag struct{ at, age time.Duration }
+
+// NewTable returns an empty table that begins at a time.
+func NewTable(step time.Duration, begun time.Time) *Table {
+	return &Table{step: step, begun: begun, logs: map[string]*samples{}}
+}
+
+// Step is the time between two points.
+func (t *Table) Step() time.Duration { return t.step }
+
+// of returns the samples of a log, or nil if the table is full.
+func (t *Table) of(log string) *samples {
+	s := t.logs[log]
+	if s == nil && len(t.logs) < MaxLogs {
+		s = &samples{}
+		t.logs[log] = s
+	}
+	return s
+}
+
+// Add notes what a log has committed in the time up to end.
+func (t *Table) Add(log string, end time.Time, a Activity) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if s := t.of(log); s != nil {
+		to := end.Sub(t.begun)
+		s.spans = push(s.spans, span{to - max(a.During, time.Millisecond), to, float32(a.Appends), float32(a.Bytes), float32(a.Took.Seconds())})
+	}
+}
+
+// AddLag notes how old the oldest write was that the store of a volume's log did not have.
+func (t *Table) AddLag(log string, at time.Time, age time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s, now := t.of(log), lag{at.Sub(t.begun), age}
+	if s == nil {
+		return
+	}
+	if n := len(s.lags); n > 0 {
+		switch last := &s.lags[n-1]; {
+		case now.at < last.at, last.age == 0 && age == 0:
+			return
+		case now.at/t.step == last.at/t.step:
+			*last = now
+			return
+		}
+	}
+	s.lags = push(s.lags, now)
+}
+
+func push[T any](all []T, one T) []T {
+	if len(all) == maxSamples {
+		all = slices.Delete(all, 0, 1)
+	}
+	return append(all, one)
+}
+
+// Expire drops the samples that no series shows any more, and the logs that don't exist.
+func (t *Table) Expire(now time.Time, exists func(log string) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	oldest := now.Sub(t.begun) - (Steps+lateSteps+1)*t.step
+	for id, s := range t.logs {
+		for len(s.spans) > 0 && s.spans[0].to < oldest {
+			s.spans = s.spans[1:]
+		}
+		for len(s.lags) > 1 && s.lags[1].at < oldest { // a lag holds until the next one
+			s.lags = s.lags[1:]
+		}
+		if len(s.spans)+len(s.lags) == 0 || !exists(id) {
+			delete(t.logs, id)
+		}
+	}
+}
+
+// Series returns the last steps of some logs together, up to Steps, the oldest point first: the sum of their rates, their mean latency and their highest lag.
+func (t *Table) Series(logs []string, now time.Time, steps int) []Point {
+	end := max(0, int(now.Sub(t.begun)/t.step)-lateSteps)
+	first := max(0, end-min(steps, Steps))
+	sums := make([]sum, end-first)
+	t.mu.Lock()
+	for _, id := range logs {
+		if s := t.logs[id]; s != nil {
+			s.addTo(sums, time.Duration(first)*t.step, t.step)
+		}
+	}
+	t.mu.Unlock()
+	points := make([]Point, len(sums))
+	for i, s := range sums {
+		points[i] = Point{
+			At: t.begun.Add(time.Duration(first+i+1) * t.step), Appends: s.appends / t.step.Seconds(), Bytes: s.bytes / t.step.Seconds(), Lag: s.lag, HasLag: s.hasLag,
+		}
+		if s.appends > 0 {
+			points[i].Latency = time.Duration(s.seconds / s.appends * float64(time.Second))
+		}
+	}
+	return points
+}
+
+// sum is what logs have done in one step.
+type sum struct {
+	appends, bytes, seconds float64
+	lag                     time.Duration
+	hasLag                  bool
+}
+
+// addTo adds the samples to steps, of which the first begins at a time.
+func (s *samples) addTo(sums []sum, begin, step time.Duration) {
+	for _, p := range s.spans {
+		from, to := p.from-begin, p.to-begin
+		for i := max(0, from/step); int(i) < len(sums) && i*step < to; i++ {
+			share := float64(min(to, (i+1)*step)-max(from, i*step)) / float64(to-from)
+			sums[i].appends += share * float64(p.appends)
+			sums[i].bytes += share * float64(p.bytes)
+			sums[i].seconds += share * float64(p.seconds)
+		}
+	}
+	next := 0
+	for i := 0; i < len(sums) && len(s.lags) > 0; i++ {
+		end := begin + time.Duration(i+1)*step
+		for next < len(s.lags) && s.lags[next].at <= end {
+			next++
+		}
+		if next > 0 {
+			sums[i].lag, sums[i].hasLag = max(sums[i].lag, s.lags[next-1].ageAt(end, step)), true
+		}
+	}
+}
+
+// ageAt returns the lag at a later time, before the next report.
+func (l lag) ageAt(at, step time.Duration) time.Duration {
+	if l.age > 0 && at-l.at > freshSteps*step {
+		return l.age + at - l.at
+	}
+	return l.age
+}

@@ -1,0 +1,151 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// alarmRules says how serious a kind of alarm is, what it follows from, and how its incidents are told. In the texts, {daemon}, {volume} and {log} stand
+// for the name of the first alarm's subject, {n} for the number of alarms, and {place} for their store or host.
+type alarmRules struct {
+	kind     openapi.AlarmKind
+	severity openapi.Severity
+	effect   effect
+	// follows has the kinds of alarms about the same log or volume that explain this one.
+	follows []openapi.AlarmKind
+	// one and many are the cause of an incident with one alarm, and with more. Without one, that is the alarm's own text.
+	one, many string
+	steps     []openapi.IncidentStep
+}
+
+const (
+	critical = openapi.SeverityCritical
+	warning  = openapi.SeverityWarning
+)
+
+// rank orders severities, the highest first.
+func rank(s openapi.Severity) int {
+	return slices.Index([]openapi.Severity{critical, warning, openapi.SeverityInfo}, s)
+}
+
+func do(command, purpose string) openapi.IncidentStep {
+	return openapi.IncidentStep{Command: command, Purpose: purpose}
+}
+
+type (
+	alarmKindList = []openapi.AlarmKind
+	steps         = []openapi.IncidentStep
+)
+
+// alarmKinds is read-only. A kind comes after those that it follows from.
+var alarmKinds = []alarmRules{
+	{
+		kind: openapi.AlarmNotReady, severity: critical, one: "this API server has no current data from etcd: all else here may be out of date, and open logs go on",
+		steps: steps{do("graven doctor server", "on its host: checks the way to etcd"), do("etcdctl endpoint health --cluster", "etcd needs a majority of its members")},
+	},
+	{kind: openapi.AlarmEtcdNoSpace, severity: critical, steps: steps{do("etcdctl endpoint status -w table", "then compact, defragment and disarm the alarm")}},
+	{kind: openapi.AlarmEtcdCorrupt, severity: critical, steps: steps{do("etcdctl endpoint hashkv --cluster", "shows the member that differs: remove it, and add it again")}},
+	{kind: openapi.AlarmDaemonDown, severity: warning}, // see outage
+	{
+		kind: openapi.AlarmDaemonUnreachable, severity: warning, one: "writers can't connect to daemon {daemon}", many: "writers can't connect to {n} daemons",
+		steps: steps{do("graven daemon show {daemon}", "shows its address: correct --advertise, or the network")},
+	},
+	{
+		kind: openapi.AlarmStoreDisk, severity: warning, many: "the daemons' disks for volumes have {n} alarms",
+		steps: steps{do("graven daemon show {daemon}", "shows the disk and the copies on it")},
+	},
+	{
+		kind: openapi.AlarmGatewayLost, severity: critical, effect: lostGateway,
+		one: "volume {volume} has had no gateway", many: "{n} volumes have had no gateway",
+		steps: steps{
+			do("graven volume serve {volume}", "on {place}; or systemctl start graven-volume@{volume}"),
+			do("graven volume release {volume}", "on {place}, if no guest needs the volume"),
+		},
+	},
+	{
+		kind: openapi.AlarmVolumeWritesFail, severity: critical, effect: failing,
+		one: "the store is full", many: "the store is full",
+		steps: steps{do("graven volume snapshot ls {volume}", "shows what deleting snapshots frees; or add space to the store")},
+	},
+	{
+		kind: openapi.AlarmLogUnavailable, severity: critical, effect: stalled, many: "{n} logs have too few complete replicas",
+		steps: steps{do("graven log show {log}", "shows what each replica lacks"), do("graven volume show {volume}", "shows what each replica lacks")},
+	},
+	{
+		kind: openapi.AlarmVolumeUnavailable, severity: critical, effect: stalled, many: "{n} volumes have no complete copy that can be read",
+		steps: steps{do("graven volume show {volume}", "shows where its copies are")},
+	},
+	{
+		kind: openapi.AlarmVolumeDamaged, severity: critical, one: "volume {volume} has blocks that can't be read", many: "{n} volumes have blocks that can't be read",
+		steps: steps{do("graven volume check {volume}", "lists the damage: put these objects back, or write the blocks again")},
+	},
+	{
+		kind: openapi.AlarmVolumeStore, severity: warning, effect: unstored, follows: alarmKindList{openapi.AlarmVolumeWritesFail, openapi.AlarmVolumeUnavailable},
+		one: "requests to the store have been failing", many: "requests to the store have been failing",
+		steps: steps{do("graven volume show {volume}", "shows how much only its log has; make the store reachable, or free space there")},
+	},
+	{
+		kind: openapi.AlarmVolumeWritesWait, severity: critical, effect: stalled,
+		follows: alarmKindList{openapi.AlarmLogUnavailable, openapi.AlarmVolumeUnavailable, openapi.AlarmVolumeStore},
+		one:     "writes to volume {volume} have been waiting", many: "writes to {n} volumes have been waiting",
+		steps: steps{do("graven doctor", "on the host of volume {volume}: checks the way to each daemon")},
+	},
+	{
+		kind: openapi.AlarmReplicaMissing, severity: warning, effect: degraded, follows: alarmKindList{openapi.AlarmLogUnavailable}, many: "daemons can't find {n} of their replicas",
+		steps: steps{do("graven operator ls --daemon {daemon}", "shows the replacements")},
+	},
+	{
+		kind: openapi.AlarmReplicaSuspect, severity: warning, effect: degraded, follows: alarmKindList{openapi.AlarmLogUnavailable}, many: "{n} replicas are damaged",
+		steps: steps{do("graven daemon show {daemon}", "if this happens again, replace its medium")},
+	},
+	{
+		kind: openapi.AlarmLogDegraded, severity: warning, effect: degraded, follows: alarmKindList{openapi.AlarmReplicaMissing, openapi.AlarmReplicaSuspect},
+		many: "{n} logs have replicas that are not complete", steps: steps{do("graven operator ls", "shows the repairs, and what they wait for")},
+	},
+	{
+		kind: openapi.AlarmVolumeCopies, severity: warning, effect: degraded, many: "{n} volumes have fewer than two complete copies",
+		steps: steps{do("graven volume show {volume}", "shows its copies, and how long it takes to fill one")},
+	},
+	{
+		kind: openapi.AlarmVolumeUnstored, severity: warning,
+		one: "volume {volume} has had no gateway to store its newest writes", many: "{n} volumes have had no gateway to store their newest writes",
+		steps: steps{do("graven volume serve {volume}", "stores what only the log has; stop it afterwards if no guest needs the volume")},
+	},
+	{
+		kind: openapi.AlarmDaemonFlapping, severity: warning, many: "{n} daemons come and go",
+		steps: steps{do("graven events ls --daemon {daemon}", "shows when"), do("journalctl -u graven-agent", "on its host: shows why")},
+	},
+	{
+		kind: openapi.AlarmDaemonUnhealthy, severity: warning, many: "{n} daemons report that their media are slow, full or broken",
+		steps: steps{do("journalctl -u graven-agent", "on its host: shows why"), do("graven daemon drain {daemon}", "moves its replicas elsewhere")},
+	},
+	{
+		kind: openapi.AlarmOperatorsBraked, severity: warning,
+		steps: steps{do("graven operator limits", "shows --max-down: raise it if these daemons are gone for good")},
+	},
+	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{do("etcdctl endpoint status -w table", "then compact and defragment")}},
+	{kind: openapi.AlarmCertificate, severity: warning, steps: steps{do("graven doctor server", "on its host: names the files")}},
+	{
+		kind: openapi.AlarmQuarantine, severity: warning, many: "{n} daemons have quarantined replicas, which match no log's record",
+		steps: steps{do("graven daemon show {daemon}", "lists them")},
+	},
+	{kind: openapi.AlarmOperatorsPaused, severity: warning, steps: steps{do("graven events ls --kind operators-paused", "shows who paused them")}},
+	{kind: openapi.AlarmVolatileMedia, severity: warning, steps: steps{do("graven daemon ls", "shows the media; move these pools to disks, unless this is intended")}},
+	{
+		kind: openapi.AlarmReplacement, severity: openapi.SeverityInfo, effect: replacing, many: "{n} replicas are being replaced",
+		follows: alarmKindList{openapi.AlarmLogUnavailable, openapi.AlarmLogDegraded}, steps: steps{do("graven operator ls", "shows the progress")},
+	},
+}
+
+// placeOf returns the index of a kind in alarmKinds.
+func placeOf(kind openapi.AlarmKind) int {
+	for i := range alarmKinds {
+		if alarmKinds[i].kind == kind {
+			return i
+		}
+	}
+	panic("server: alarms of kind " + string(kind) + " have no rules")
+}
+
+func rulesOf(kind openapi.AlarmKind) *alarmRules { return &alarmKinds[placeOf(kind)] }

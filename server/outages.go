@@ -1,0 +1,139 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+const (
+	// outageGap is the time between two daemons' going down from which they are taken to have different causes.
+	outageGap = 10 * time.Minute
+	// mostOutages is how many are told apart. The oldest one has all that went down before.
+	mostOutages = 4
+)
+
+// hosts counts the daemons of each host.
+type hosts map[string]struct{ all, down int }
+
+func hostLabel(d *store.Daemon) string { return cmp.Or(d.Labels["host"], d.DaemonID) }
+
+func hostsOf(daemons []*store.Daemon) hosts {
+	out := make(hosts, len(daemons))
+	for _, d := range daemons {
+		n := out[hostLabel(d)]
+		if n.all++; d.State == store.DaemonDown {
+			n.down++
+		}
+		out[hostLabel(d)] = n
+	}
+	return out
+}
+
+func (h hosts) isDown(host string) bool { return h[host].down == h[host].all }
+
+func (h hosts) count() openapi.HostCounts {
+	out := openapi.HostCounts{Total: len(h)}
+	for host := range h {
+		if h.isDown(host) {
+			out.Down++
+		}
+	}
+	return out
+}
+
+// outage is daemons that went down at about the same time.
+type outage struct {
+	daemons      []*store.Daemon // by ID
+	hosts        []string        // of these, that have no daemon left
+	since        time.Time
+	cause, where string
+}
+
+// outagesOf returns the newest outage first. all is sorted by ID.
+func outagesOf(all []*store.Daemon) (out []*outage) {
+	down := slices.DeleteFunc(slices.Clone(all), func(d *store.Daemon) bool { return d.State != store.DaemonDown })
+	if len(down) == 0 {
+		return nil
+	}
+	wentDown := func(d *store.Daemon) time.Time { return cmp.Or(d.DownSince, d.LastSeen) }
+	slices.SortFunc(down, func(a, b *store.Daemon) int { return wentDown(b).Compare(wentDown(a)) })
+	for _, d := range down {
+		if n := len(out); n == 0 || n < mostOutages && out[n-1].since.Sub(wentDown(d)) >= outageGap {
+			out = append(out, &outage{})
+		}
+		o := out[len(out)-1]
+		o.daemons, o.since = append(o.daemons, d), wentDown(d)
+	}
+	for _, o := range out {
+		slices.SortFunc(o.daemons, func(a, b *store.Daemon) int { return cmp.Compare(a.DaemonID, b.DaemonID) })
+		o.describe(all)
+	}
+	return out
+}
+
+// describe says what is down: hosts, unless one of them has a daemon left.
+func (o *outage) describe(all []*store.Daemon) {
+	of, whole, state := hostsOf(all), true, "stopped"
+	var names []string
+	for _, d := range o.daemons {
+		host := hostLabel(d)
+		if !of.isDown(host) {
+			whole = false
+		} else if !slices.Contains(o.hosts, host) {
+			o.hosts = append(o.hosts, host)
+		}
+		if !d.Stopped {
+			state = "down"
+		}
+		names = append(names, d.DaemonID+prefixed(" on ", hostUnlessID(d), ""))
+	}
+	if !whole || state == "stopped" { // a host whose agent was stopped may well be running
+		o.cause, o.where = share(len(names), len(all), "daemon")+" "+state, some(names)
+		return
+	}
+	slices.Sort(o.hosts)
+	o.cause, o.where = share(len(o.hosts), len(of), "host")+" down", some(o.hosts)
+	if domain := o.domain(all); domain != "" && len(o.hosts) > 1 {
+		o.where = "all of " + domain + ": " + o.where
+	}
+}
+
+func hostUnlessID(d *store.Daemon) string {
+	if hostLabel(d) == d.DaemonID {
+		return ""
+	}
+	return hostLabel(d)
+}
+
+// domain names the rack or the zone that has exactly these daemons, if there is one.
+func (o *outage) domain(all []*store.Daemon) string {
+	for _, label := range []string{"rack", "zone"} {
+		value := o.daemons[0].Labels[label]
+		if value != "" && slices.Equal(o.daemons, slices.DeleteFunc(slices.Clone(all), func(d *store.Daemon) bool { return d.Labels[label] != value })) {
+			return fmt.Sprintf("%s %s", label, value)
+		}
+	}
+	return ""
+}
+
+// steps says what to do about the outage. lost is a volume whose gateway went with it, or "".
+func (o *outage) steps(severity openapi.Severity, lost string) steps {
+	var on []string
+	for _, d := range o.daemons {
+		on = append(on, hostLabel(d))
+	}
+	slices.Sort(on)
+	out := steps{do("systemctl start graven-agent", "on "+some(slices.Compact(on)))}
+	if lost != "" {
+		out = append(out, do("graven volume takeover "+lost, "on another host, to start its guest there"))
+	}
+	if severity != critical { // else it is refused
+		out = append(out, do("graven daemon rm "+o.daemons[0].DaemonID+" --lost", "only if it will never return"))
+	}
+	return out
+}

@@ -1,0 +1,80 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
+)
+
+// volumeAlarms returns the alarms that follow from gateways and their reports, the most serious first.
+func volumeAlarms(view *store.View, volumes []store.Volume) []alarm {
+	slices.SortFunc(volumes, func(a, b store.Volume) int { return cmp.Compare(a.Name, b.Name) })
+	var out []alarm
+	for i := range volumes {
+		v := &volumes[i]
+		out = append(out, gatewayAlarm(v)...)
+		if v.Report != nil {
+			out = append(out, reportAlarms(v, view.StoreFailingSince(v.VolumeID))...)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b alarm) int { return cmp.Compare(rank(a.Severity), rank(b.Severity)) })
+	return out
+}
+
+func volumeAlarm(kind openapi.AlarmKind, v *store.Volume, format string, args ...any) alarm {
+	return logAlarm(kind, &v.Log, "", "volume "+v.Name+": "+fmt.Sprintf(format, args...))
+}
+
+// gatewayAlarm returns an alarm if the volume should have a gateway, and has none.
+func gatewayAlarm(v *store.Volume) []alarm {
+	var a alarm
+	switch g, r := v.LostGateway, v.Report; {
+	case g != nil:
+		how := "has ended without being stopped, or can't reach the API"
+		if g.Stopped {
+			how = "was stopped while clients were connected"
+		}
+		a = volumeAlarm(openapi.AlarmGatewayLost, v, "its gateway on host %s %s", g.Host, how)
+		a.since, a.place, a.reason = g.Since, g.Host, "the gateway "+how
+	case r != nil && r.UnstoredBytes > 0 && v.Log.Writer == nil && v.State != store.VolumeDeleting:
+		a = volumeAlarm(openapi.AlarmVolumeUnstored, v, "it has no gateway, and %d bytes of its writes are only in its log; the next gateway stores them", r.UnstoredBytes)
+		a.since, a.reason = r.At, r.StoreError
+	default:
+		return nil
+	}
+	return []alarm{a}
+}
+
+// reportAlarms returns the alarms about a volume's last report. Except for damage, that holds only while its gateway serves the volume.
+func reportAlarms(v *store.Volume, storeFailing time.Time) (out []alarm) {
+	r, place := v.Report, v.Stores[0].URL
+	add := func(a alarm, since time.Time, place, reason string) {
+		a.since, a.place, a.reason = since, place, reason
+		out = append(out, a)
+	}
+	if r.Damage != "" {
+		remedy := "repair in the store, or restore from its backup"
+		if place == store.ClusterStore {
+			remedy = "start the daemons that have its other copies, or write the blocks again"
+		}
+		add(volumeAlarm(openapi.AlarmVolumeDamaged, v, "blocks can't be read; %s: %s", remedy, r.Damage), time.Time{}, "", r.Damage)
+	}
+	if v.State != store.VolumeServed {
+		return out
+	}
+	switch {
+	case r.WritesFail:
+		add(volumeAlarm(openapi.AlarmVolumeWritesFail, v, "writes fail%s, because its store and its log are full: %s", since(r.WaitingSince), r.StoreError), r.WaitingSince, place, r.StoreError)
+	case r.WaitsFor != "":
+		add(volumeAlarm(openapi.AlarmVolumeWritesWait, v, "writes wait%s for %s", since(r.WaitingSince), r.WaitsFor), r.WaitingSince, "", "the gateway waits for "+r.WaitsFor)
+	}
+	if r.StoreError != "" {
+		add(volumeAlarm(openapi.AlarmVolumeStore, v, "its gateway's requests to the store fail; writes will slow down, and stop when the log is full%s: %s", since(r.UnstoredSince), r.StoreError),
+			cmp.Or(storeFailing, r.At), place, r.StoreError)
+	}
+	return out
+}

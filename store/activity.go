@@ -1,0 +1,171 @@
+package store
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/history"
+)
+
+// A writer reports its appends to the one server that renews its lease. Each server sums up these reports and writes them to etcd once a step,
+// and every server's view adds them to its history.
+
+// maxShared is how many logs one write has. The others keep adding up, and go first next time.
+const maxShared = 2048
+
+// activity has the reports that this server has not written yet, by log ID.
+type activity struct {
+	mu   sync.Mutex
+	logs map[string]*heardActivity
+}
+
+type heardActivity struct {
+	history.Activity
+	from, to time.Time
+}
+
+type activityRecord struct {
+	version
+	// Logs has, by log ID: appends, bytes, the microseconds that they took, and how many milliseconds ago they began and ended.
+	Logs map[string][5]int64 `json:"logs"`
+}
+
+func (s *Store) noteActivity(w *WriterRef) {
+	if w.Activity.Appends == 0 {
+		return
+	}
+	s.view.mu.RLock()
+	id := s.view.t.idOf(w.Log)
+	s.view.mu.RUnlock()
+	s.activity.add(id, w.Activity, time.Now())
+}
+
+func (a *activity) add(logID string, more history.Activity, now time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	h := a.logs[logID]
+	if h == nil {
+		if len(a.logs) >= history.MaxLogs {
+			return
+		}
+		if a.logs == nil {
+			a.logs = make(map[string]*heardActivity)
+		}
+		h = &heardActivity{from: now.Add(-more.During)}
+		a.logs[logID] = h
+	}
+	h.Appends, h.Bytes, h.Took, h.to = h.Appends+more.Appends, h.Bytes+more.Bytes, h.Took+more.Took, now
+}
+
+// take removes the oldest reports, and returns them as a record.
+func (a *activity) take(now time.Time) activityRecord {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	ids := slices.SortedFunc(maps.Keys(a.logs), func(x, y string) int { return a.logs[x].from.Compare(a.logs[y].from) })
+	rec := activityRecord{current(), make(map[string][5]int64)}
+	for _, id := range ids[:min(len(ids), maxShared)] {
+		h := a.logs[id]
+		rec.Logs[id] = [5]int64{int64(h.Appends), int64(h.Bytes), h.Took.Microseconds(), now.Sub(h.from).Milliseconds(), now.Sub(h.to).Milliseconds()}
+		delete(a.logs, id)
+	}
+	return rec
+}
+
+// shareActivity writes the reports once a step, if there are any, until ctx ends.
+func (s *Store) shareActivity(ctx context.Context) error {
+	t := time.NewTicker(s.opts.HistoryStep)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-t.C:
+		}
+		if rec := s.activity.take(time.Now()); len(rec.Logs) > 0 {
+			if err := s.writeActivity(ctx, rec); err != nil {
+				s.log.Debug("the writers' activity was not recorded; the history has a gap", "error", err)
+			}
+		}
+		s.view.mu.RLock()
+		s.view.t.history.Expire(time.Now(), func(id string) bool { return s.view.t.logs[id] != nil })
+		s.view.mu.RUnlock()
+	}
+}
+
+// activityTTL is how long the last record of a server stays in etcd at least.
+const activityTTL = 10 * time.Minute
+
+func (s *Store) writeActivity(ctx context.Context, rec activityRecord) error {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	lease, err := s.shared(ctx, &s.activityLease, activityTTL)
+	if err != nil {
+		return err
+	}
+	_, _, err = s.commit(ctx, nil, []clientv3.Op{put(prefixActivity+s.opts.ServerName, rec, clientv3.WithLease(lease))})
+	return err
+}
+
+// addActivity adds a record that a watch has brought. One that is read with a snapshot of etcd is old, and may have been added before.
+func (t *tables) addActivity(rec *activityRecord, now time.Time) {
+	if t.history == nil {
+		return
+	}
+	for id, n := range rec.Logs {
+		t.history.Add(id, now.Add(-time.Duration(n[4])*time.Millisecond), history.Activity{
+			Appends: uint64(n[0]), Bytes: uint64(n[1]), Took: time.Duration(n[2]) * time.Microsecond, During: time.Duration(n[3]-n[4]) * time.Millisecond,
+		})
+	}
+}
+
+// addLag adds a volume's last report to the history.
+func (t *tables) addLag(v *volumeRow, at time.Time) {
+	if t.history != nil && v.rec != nil && v.report != nil {
+		t.history.AddLag(v.rec.LogID, at, v.report.Lag())
+	}
+}
+
+// Lag returns how old the oldest write was that the store did not have.
+func (r *VolumeReport) Lag() time.Duration {
+	if r.UnstoredSince.IsZero() {
+		return 0
+	}
+	return max(0, r.At.Sub(r.UnstoredSince))
+}
+
+// inheritHistory continues the history with rebuilt tables.
+func (t *tables) inheritHistory(h *history.Table) {
+	t.history = h
+	now := time.Now()
+	for _, v := range t.volumes {
+		if v.report != nil {
+			t.addLag(v, now.Add(-max(0, now.Sub(v.report.At))))
+		}
+	}
+}
+
+// History returns the last steps of some logs together, by their IDs, and the time between two points.
+func (v *View) History(logIDs []string, steps int) ([]history.Point, time.Duration) {
+	v.mu.RLock()
+	h := v.t.history
+	v.mu.RUnlock()
+	return h.Series(logIDs, time.Now(), steps), h.Step()
+}
+
+// LogIDs returns the IDs of the logs that have a replica on a daemon, or of all logs for "".
+func (v *View) LogIDs(daemonID string) []string {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if daemonID == "" {
+		return slices.Collect(maps.Keys(v.t.logs))
+	}
+	if d := v.t.daemons[daemonID]; d != nil {
+		return slices.Collect(maps.Values(d.replicas))
+	}
+	return nil
+}

@@ -1,0 +1,186 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// maxSubjects is how many daemons, volumes and logs an entry lists, each.
+const maxSubjects = 64
+
+// about describes a subject at one moment.
+type about struct {
+	name    string // "" if it was deleted
+	volume  bool   // it is a volume, or a volume's log
+	logID   string
+	logName string
+	why     string // why it is away, or how it has returned
+}
+
+// about describes a subject as the tables have it.
+func (t *tables) about(s absentee) about {
+	if s.kind == outageDaemon {
+		return t.aboutDaemon(s.id)
+	}
+	logID := s.id
+	v := t.volumes[s.id]
+	if s.kind != outageQuorum && v != nil && v.rec != nil {
+		logID = v.rec.LogID
+	}
+	l := t.logs[logID]
+	if l == nil {
+		return about{}
+	}
+	volume := t.volumeNameOf(logID, l.rec.Name)
+	a := about{name: cmp.Or(volume, l.rec.Name), volume: volume != "", logID: logID, logName: l.rec.Name}
+	switch {
+	case s.kind == outageQuorum:
+		a.why = fmt.Sprintf("%d of %d replicas are complete", t.copies(l, ""), l.rec.members())
+	case s.kind == outageGateway:
+		a.why = gatewayText(t.lostGateway(s.id, v), l)
+	case v.report != nil:
+		a.why = v.report.StoreError
+	}
+	return a
+}
+
+func (t *tables) aboutDaemon(id string) about {
+	switch d := t.daemons[id]; {
+	case d == nil || !d.known():
+		return about{}
+	case d.live != nil:
+		return about{name: id}
+	case t.wasStopped(id, d.rec):
+		return about{name: id, why: "stopped"}
+	}
+	return about{name: id, why: "no heartbeat"}
+}
+
+func gatewayText(lost *LostGateway, l *logRow) string {
+	switch {
+	case lost != nil && lost.Stopped:
+		return "stopped under its clients on host " + lost.Host
+	case lost != nil:
+		return "no renewal from host " + lost.Host
+	case l.writer != nil && l.writer.rec.Name == gatewayName:
+		return "served on host " + l.writer.rec.Host
+	}
+	return "stopped or released"
+}
+
+// outageText has the words for a kind of outage. Each text is for one subject, and for several.
+type outageText struct {
+	kind               outageKind
+	gone, back         JournalKind
+	goneText, backText [2]string
+}
+
+// outageTexts is read-only. Causes come before what follows from them.
+var outageTexts = []outageText{
+	{outageDaemon, JournalDaemonDown, JournalDaemonUp, [2]string{"is down", "are down"}, [2]string{"is back", "are back"}},
+	{outageStore, JournalStoreFailing, JournalStoreBack, [2]string{"can't use its store", "can't use their stores"}, [2]string{"can use its store again", "can use their stores again"}},
+	{outageGateway, JournalGatewayLost, JournalGatewayBack, [2]string{"has lost its gateway", "have lost their gateways"}, [2]string{"no longer lacks a gateway", "no longer lack gateways"}},
+	{outageQuorum, JournalQuorumLost, JournalQuorumBack, [2]string{"can't be written", "can't be written"}, [2]string{"can be written again", "can be written again"}},
+}
+
+func (k outageKind) rank() int {
+	return slices.IndexFunc(outageTexts, func(t outageText) bool { return t.kind == k })
+}
+
+func compareAbsences(a, b *absence) int {
+	return cmp.Or(cmp.Compare(a.kind.rank(), b.kind.rank()), cmp.Compare(a.name, b.name))
+}
+
+// byKind splits sorted absences. It leaves out kinds of a later release.
+func byKind(all []*absence) (groups [][]*absence) {
+	for _, t := range outageTexts {
+		if same := slices.DeleteFunc(slices.Clone(all), func(a *absence) bool { return a.kind != t.kind }); len(same) > 0 {
+			groups = append(groups, same)
+		}
+	}
+	return groups
+}
+
+// goneEntry returns the entry about absences of one kind that have begun.
+func goneEntry(same []*absence) JournalEntry {
+	text := outageTexts[same[0].kind.rank()]
+	e, who := entryAbout(text.gone, same, func(a *absence) about { return a.about })
+	for _, a := range same {
+		e.At = latest(e.At, a.since.UTC())
+	}
+	e.Detail = clipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *absence) string { return a.why }))
+	return e
+}
+
+// backEntry returns the entry about absences of one kind that have ended.
+func backEntry(same []*absence) JournalEntry {
+	text := outageTexts[same[0].kind.rank()]
+	e, who := entryAbout(text.back, same, func(a *absence) about { return a.after })
+	var took []time.Duration
+	for _, a := range same {
+		e.At, took = latest(e.At, a.until.UTC()), append(took, max(time.Second, a.until.Sub(a.since).Round(time.Second)))
+	}
+	after := slices.Min(took).String()
+	if longest := slices.Max(took).String(); longest != after {
+		after += " to " + longest
+	}
+	e.Detail = clipDetail(who + " " + text.backText[min(len(same), 2)-1] + " after " + after + reasons(same, func(a *absence) string { return a.after.why }))
+	return e
+}
+
+// entryAbout returns an entry with its subjects, and their names as the subject of a sentence.
+func entryAbout(kind JournalKind, same []*absence, of func(*absence) about) (e JournalEntry, who string) {
+	var daemons, volumes, logs []string
+	for _, a := range same {
+		switch is := of(a); {
+		case a.kind == outageDaemon:
+			daemons = append(daemons, is.name)
+		case is.volume:
+			volumes = append(volumes, is.name)
+		default:
+			logs = append(logs, is.name)
+		}
+	}
+	who = strings.Join(slices.Concat(counted("daemon", daemons), counted("volume", volumes), counted("log", logs)), " and ")
+	e.Kind = kind
+	if len(same) == 1 {
+		is := of(same[0])
+		e.DaemonID, e.Volume, e.LogID, e.LogName = strings.Join(daemons, ""), strings.Join(volumes, ""), is.logID, is.logName
+		return e, who
+	}
+	e.Daemons, e.Volumes, e.Logs = daemons[:min(len(daemons), maxSubjects)], volumes[:min(len(volumes), maxSubjects)], logs[:min(len(logs), maxSubjects)]
+	return e, who
+}
+
+// counted returns "daemon d1" or "2 daemons (d1, d2)"; nothing without names.
+func counted(noun string, names []string) []string {
+	switch len(names) {
+	case 0:
+		return nil
+	case 1:
+		return []string{noun + " " + names[0]}
+	}
+	return []string{fmt.Sprintf("%d %ss (%s)", len(names), noun, named(names))}
+}
+
+// reasons returns the first different reasons, for the end of a sentence.
+func reasons(same []*absence, of func(*absence) string) string {
+	const most = 2
+	var all []string
+	for _, a := range same {
+		if why := of(a); why != "" && !slices.Contains(all, why) {
+			if len(all) == most {
+				all = append(all, "…")
+				break
+			}
+			all = append(all, why)
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return ": " + strings.Join(all, "; ")
+}

@@ -1,0 +1,74 @@
+package store
+
+import "time"
+
+// LostGateway is the last gateway of a volume that should have one.
+type LostGateway struct {
+	Host    string
+	Since   time.Time // zero if it is not known
+	Stopped bool      // it was stopped under its clients; else its lease has expired
+}
+
+// unclosedGateway returns the host of the last gateway, if that has not closed the log.
+func (l *logRecord) unclosedGateway() *string {
+	if w := l.Writer; w != nil && w.Name == gatewayName && !w.Recovering && l.ClosedEpoch != l.Epoch {
+		return &w.Host
+	}
+	return l.LostGateway
+}
+
+// lostGateway returns nil while a gateway has the volume, and for a volume that is on no host.
+func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
+	l, hosts := t.logs[v.rec.LogID], v.hosts.in(t.life).Entries
+	if l == nil || len(hosts) == 0 || !v.rec.DeletingSince.IsZero() || l.writer != nil && l.writer.rec.Name == gatewayName {
+		return nil
+	}
+	var lost LostGateway
+	switch host := l.rec.unclosedGateway(); {
+	case host != nil:
+		lost.Host = *host
+	case hosts[0].Kept:
+		lost.Host, lost.Stopped = hosts[0].Host, true
+	default:
+		return nil
+	}
+	if lost.Since = t.outages.since[absentee{outageGateway, id}]; lost.Since.IsZero() {
+		lost.Since = l.lost.UTC()
+	}
+	return &lost
+}
+
+// VolumeSummary sums up all volumes.
+type VolumeSummary struct {
+	States               map[VolumeState]int
+	SizeBytes, UsedBytes int64
+	// Notable are the volumes, in no order, that have lost their gateway, whose last report names a problem, or whose store lacks data while no process has them open.
+	Notable []Volume
+}
+
+// SumVolumes looks at all volumes.
+func (v *View) SumVolumes() VolumeSummary {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	out := VolumeSummary{States: map[VolumeState]int{VolumeIdle: 0, VolumeServed: 0, VolumeDeleting: 0}}
+	for id, row := range v.t.volumes {
+		if row.rec == nil || v.t.logs[row.rec.LogID] == nil {
+			continue
+		}
+		var writer *Writer
+		if w := v.t.logs[row.rec.LogID].writer; w != nil {
+			writer = &w.rec.Writer
+		}
+		out.States[row.rec.state(writer)]++
+		out.SizeBytes += row.rec.SizeBytes
+		r := row.report
+		if r != nil {
+			out.UsedBytes += r.UsedBytes
+		}
+		if r != nil && (r.troubled() || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil {
+			vol, _ := v.t.volume(id)
+			out.Notable = append(out.Notable, vol)
+		}
+	}
+	return out
+}
