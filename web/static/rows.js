@@ -1,0 +1,172 @@
+// The columns of daemons, volumes, logs and events: each has a title, and a function that returns an item's cell.
+// A list shows columns; the page of one item shows these and its facts.
+
+import { el } from "./dom.js";
+import { ago, clock, count, dim, duration, link, own, size, tag } from "./format.js";
+
+const spaced = (...parts) => parts.filter(Boolean).flatMap((p, i) => (i ? [" ", p] : [p]));
+const none = () => el("span", { class: "dim" }, "none");
+const note = (state, text) => el("div", {}, tag(state), " ", own(text));
+
+// ---- daemons ----
+
+// disk shows what a daemon offers for copies of volumes.
+function disk(s) {
+  if (!s) return "";
+  return el("div", { title: s.dir ?? "" }, `volumes: ${size(s.free_bytes)} of ${size(s.size_bytes)} free, ${s.copy_count} ${s.copy_count === 1 ? "copy" : "copies"}`,
+    s.volatile ? note("volatile", "") : "", s.error ? note("failed", s.error) : "", s.damaged_count ? note("damaged", count(s.damaged_count, "object")) : "");
+}
+
+const daemons = {
+  title: "Daemons", one: "daemon", name: (d) => d.daemon_id,
+  empty: ["No daemon has registered yet. To start three on this machine, run ", "graven dev"],
+  columns: {
+    Daemon: (d) => link("daemons", d.daemon_id),
+    State: (d) => [tag(d.state), d.state !== "down" && d.health.state !== "ok" ? note(d.health.state, d.health.reason ?? "") : ""],
+    Media: (d) => (d.media === "volatile" ? tag("volatile") : d.media),
+    Space: (d) => [`logs: ${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`, disk(d.store)],
+    Replicas: (d) => [String(d.replica_count), d.missing.length ? note("missing", String(d.missing.length)) : ""],
+    Labels: (d) => own(Object.entries(d.labels).sort().map(([k, v]) => `${k}=${v}`).join(", ") || none()),
+    "Last seen": (d) => (d.down_since ? ["went down ", ago(d.down_since)] : ago(d.last_seen)),
+  },
+  facts: {
+    Address: (d) => own(`${d.tcp_addr}:${d.tcp_port}`),
+    Transports: (d) => d.transports.join(", "),
+    Version: (d) => own(d.version || "unknown"),
+    Registered: (d) => ago(d.registered_at),
+  },
+};
+
+// ---- logs ----
+
+function replica(r, l) {
+  const replaced = r.replaces && (l.replicas.find((other) => other.replica_id === r.replaces)?.daemon_id ?? r.replaces);
+  return el("li", {}, ...spaced(link("daemons", r.daemon_id), tag(r.state === "present" && r.lacks ? r.lacks : r.state),
+    r.daemon_state !== "up" && !(r.state === "present" && r.lacks === r.daemon_state) && tag(r.daemon_state),
+    replaced && el("span", { class: "dim" }, `replaces the one on ${replaced}`),
+    r.reported?.damage && el("span", { class: "dim" }, `damaged from LSN ${r.reported.damage_lsn ?? 0}: ${r.reported.damage}`)));
+}
+
+const replicas = (l) => el("ul", { class: "inline" }, ...l.replicas.map((r) => replica(r, l)));
+const quorum = (l) => `${l.ack_quorum} of ${l.replicas.filter((r) => r.state !== "learner").length}`;
+
+function writer(w) {
+  if (!w) return [none()];
+  return [...(w.name ? [own(w.name), " on "] : []), own(w.host), `, pid ${w.pid}`, dim("opened ", ago(w.since))];
+}
+
+const logs = {
+  title: "Logs", one: "log", name: (l) => l.name,
+  empty: ["There are no logs yet. Create one with ", "graven log create l1 --replicas 3 --ack 2 --capacity 256MiB"],
+  columns: {
+    Log: (l) => (l.volume ? link("volumes", l.volume, `volume ${l.volume}`) : link("logs", l.name)),
+    State: (l) => tag(l.state),
+    Writer: (l) => writer(l.writer),
+    "Acknowledged by": quorum,
+    Capacity: (l) => size(l.capacity_bytes),
+    Replicas: replicas,
+  },
+  facts: {
+    Epoch: (l) => String(l.epoch),
+    "Last reports": (l) => l.replicas.filter((r) => r.reported).map((r) => el("div", {}, `${r.daemon_id}: durable to LSN ${r.reported.durable_lsn}, epoch ${r.reported.epoch}`)),
+    Owner: (l) => own(l.owner || none()),
+    Created: (l) => ago(l.created_at),
+    ID: (l) => l.log_id,
+  },
+};
+
+// ---- volumes ----
+
+function volumeState(v) {
+  const r = v.state === "served" ? v.report : null;
+  if (v.lost_gateway) return [tag("gateway lost"), v.lost_gateway.since ? dim("since ", clock(v.lost_gateway.since)) : ""];
+  if (!r?.writes_fail && !r?.waits_for) return tag(v.state);
+  return [tag(r.writes_fail ? "writes fail" : "writes wait"), dim("since ", clock(r.waiting_since))];
+}
+
+// hosts says where a volume is, unless its gateway says the same.
+function hosts(v) {
+  const [first, second] = v.hosts ?? [];
+  if (second) return dim("migrating from ", own(first.host), " to ", own(second.host));
+  return first && first.host !== v.log.writer?.host ? dim("on ", own(first.host)) : "";
+}
+
+function volumeSize(v) {
+  const copies = [v.snapshot_count && count(v.snapshot_count, "snapshot"), v.clone_count && count(v.clone_count, "clone")].filter(Boolean);
+  return [size(v.size_bytes), v.report ? dim(`${size(v.report.used_bytes)} used`) : "", copies.length ? dim(copies.join(", ")) : "",
+    v.cloned_from ? dim(`clone of ${v.cloned_from.volume}@${v.cloned_from.snapshot}`) : ""];
+}
+
+// diskCopy shows a copy on a daemon's disk. Before the volume is served for the first time, it lacks nothing.
+function diskCopy(c, served) {
+  return el("li", {}, ...spaced(link("daemons", c.daemon_id), c.state !== "ok" && tag(c.state), served && !c.complete && tag("incomplete"),
+    c.damaged && tag("damaged"), c.damaged && count(c.damaged, "object")));
+}
+
+function store(v) {
+  const r = v.report ?? {};
+  const time = r.uncopied_seconds ? `, for about ${duration(r.uncopied_seconds < 60 ? r.uncopied_seconds : Math.ceil(r.uncopied_seconds / 60) * 60)} more` : "";
+  return [own(v.stores.map((s) => s.url).join(", moving to ")),
+    v.copies ? el("ul", { class: "inline" }, ...v.copies.map((c) => diskCopy(c, v.log.epoch > 0))) : "",
+    r.stored_bytes ? dim(`${size(r.stored_bytes)} stored`, r.freeing_bytes ? `, ${size(r.freeing_bytes)} being freed` : "") : "",
+    r.uncopied_bytes ? dim(`${size(r.uncopied_bytes)} left to copy${time}`) : "",
+    r.store_error ? note("unavailable", r.store_error) : "", r.damage ? note("damaged", r.damage) : "",
+    r.format_version === 1 ? dim("format 1: ", el("code", {}, `graven volume upgrade ${v.name}`), " frees more space") : ""];
+}
+
+const volumes = {
+  title: "Volumes", one: "volume", name: (v) => v.name,
+  empty: ["There are no volumes yet. Create one with ", "graven volume create v1 --size 10GiB"],
+  columns: {
+    Volume: (v) => link("volumes", v.name),
+    State: volumeState,
+    Gateway: (v) => [...writer(v.log.writer), hosts(v)],
+    Size: volumeSize,
+    Store: store,
+    "Not stored yet": (v) => [size(v.report?.unstored_bytes), v.report?.unstored_since ? dim("the oldest from ", ago(v.report.unstored_since)) : ""],
+    Log: (v) => tag(v.log.state),
+  },
+  facts: {
+    "Log's replicas": (v) => [replicas(v.log), dim(`${size(v.log.capacity_bytes)}, acknowledged by ${quorum(v.log)}`)],
+    "Last report": (v) => (v.report ? ago(v.report.at) : none()),
+    Owner: (v) => own(v.log.owner || none()),
+    Created: (v) => ago(v.created_at),
+    ID: (v) => v.volume_id,
+  },
+};
+
+// ---- events ----
+
+function subject(e) {
+  if (e.volume) return link("volumes", e.volume, `volume ${e.volume}`);
+  if (e.log_name) return link("logs", e.log_name, `log ${e.log_name}`);
+  if (e.daemon_id) return link("daemons", e.daemon_id, `daemon ${e.daemon_id}`);
+  return e.daemons ? "daemons" : e.volumes ? "volumes" : e.logs ? "logs" : "cluster";
+}
+
+const events = {
+  title: "Events", one: "event", name: (e) => e.kind,
+  empty: ["The journal has no entries."],
+  columns: {
+    Time: (e) => clock(e.at, true),
+    Kind: (e) => tag(e.kind),
+    Subject: subject,
+    Detail: (e) => [own(e.detail), e.who ? dim("by ", own(e.who)) : ""],
+  },
+};
+
+export const kinds = { daemons, volumes, logs, events };
+
+export function table(kind, items) {
+  const columns = Object.entries(kind.columns);
+  const row = (item) => el("tr", { [`data-${kind.one}`]: kind.name(item) },
+    ...columns.map(([title, cell]) => el("td", { "data-title": title }, el("div", {}, ...[cell(item)].flat()))));
+  return el("table", { class: `items ${kind.one}s`, "aria-label": kind.title },
+    el("thead", {}, el("tr", {}, ...columns.map(([title]) => el("th", { scope: "col" }, title)))),
+    el("tbody", {}, ...items.map(row)));
+}
+
+export function facts(kind, item) {
+  const all = [...Object.entries(kind.columns).slice(1), ...Object.entries(kind.facts)];
+  return el("dl", { class: "facts" }, ...all.map(([title, cell]) => el("div", {}, el("dt", {}, title), el("dd", {}, ...[cell(item)].flat()))));
+}

@@ -1,0 +1,68 @@
+// The top of the page: the cluster's state in one sentence, what else is wrong, and the tiles.
+
+import { el } from "./dom.js";
+import { clock, count, dim, link, number, own, size } from "./format.js";
+
+const tones = { critical: "bad", warning: "warn", info: "calm" };
+
+function sentence(i) {
+  return [i.cause, ...(i.since ? [" since ", clock(i.since)] : []), ...(i.where ? [" (", own(i.where), ")"] : []), i.effect ? `: ${i.effect}` : ""];
+}
+
+function names(title, kind, some) {
+  const shown = some.names.slice(0, 10);
+  if (!shown.length) return "";
+  const more = some.count > shown.length ? ` and ${number(some.count - shown.length)} more` : "";
+  return el("p", {}, `${title}: `, ...shown.flatMap((name, i) => [i ? ", " : "", link(kind, name)]), more);
+}
+
+function incident(i, first, brief) {
+  const text = el("p", { class: "sentence", ...(first && { id: "summary" }) }, el("span", { class: "severity" }, i.severity), " ", ...sentence(i));
+  if (brief) return el("li", { class: tones[i.severity] ?? "warn" }, text);
+  return el("li", { class: tones[i.severity] ?? "warn" }, text,
+    i.detail ? el("p", {}, own(i.detail)) : "",
+    names("Daemons", "daemons", i.daemons), names("Volumes", "volumes", i.volumes), names("Logs", "logs", i.logs),
+    ...i.steps.map((s, n) => el("p", { class: "step" }, n ? "Or: " : "Next: ", el("code", {}, s.command), " ", own(s.purpose))));
+}
+
+// A server of an older release, behind the same proxy, knows no causes.
+const alone = (a) => ({ severity: "warning", cause: a.detail, daemons: { names: [] }, volumes: { names: [] }, logs: { names: [] }, steps: [] });
+
+// state returns the first sentence, and unless brief, all incidents with what to do.
+export function state(s, brief) {
+  const all = s.summary ? s.incidents ?? [] : s.alarms.map(alone);
+  const well = all.every((i) => i.severity === "info");
+  const shown = all.slice(0, brief ? Number(!well) : undefined);
+  const more = (s.incident_count ?? all.length) - shown.length;
+  return el("ul", { id: "alarm-list" },
+    well ? el("li", { class: s.daemons.up ? "good" : "calm" }, el("p", { class: "sentence", id: "summary" }, s.summary ?? "No alarms")) : "",
+    ...shown.map((i, n) => incident(i, n === 0 && !well, brief)),
+    ...(s.older_servers ?? []).map((name) => el("li", { class: "warn" },
+      "API server ", own(name), " runs an older release: upgrade it soon; one from before volumes lets commands for logs destroy them")),
+    more > 0 && !well ? el("li", { class: "more" }, el("a", { href: "#/" }, `and ${count(more, "more incident")}`)) : "");
+}
+
+function tile(title, href, tone, main, ...notes) {
+  return el("a", { class: `tile ${tone}`, href }, el("span", { class: "dim" }, title), el("strong", {}, main), ...notes.filter(Boolean).map((n) => dim(n)));
+}
+
+const listed = (counts) => Object.entries(counts).filter(([, n]) => n > 0).map(([what, n]) => `${number(n)} ${what}`).join(", ");
+
+export function tiles(s) {
+  const { daemons: d, logs: l, bytes: b } = s;
+  const h = s.hosts ?? { total: d.up + d.down + d.draining, down: d.down };
+  const v = s.volumes ?? { served: 0, idle: 0, deleting: 0 };
+  const logs = l.open + l.closed + l.degraded + l.recovering + l.unavailable;
+  const critical = s.incidents?.some((i) => i.severity === "critical" && i.volumes.count > 0);
+  const store = s.store_bytes?.size ? s.store_bytes : null;
+  return el("section", { id: "tiles", "aria-label": "Summary" },
+    tile("Hosts", "#/daemons", d.down ? "bad" : "", `${number(h.total - h.down)} of ${number(h.total)} up`,
+      `daemons: ${listed({ up: d.up, down: d.down, draining: d.draining }) || "none"}`),
+    tile("Volumes", "#/volumes", critical ? "bad" : v.troubled ? "warn" : "",
+      `${number(v.troubled || v.served)} of ${number(v.served + v.idle + v.deleting)} ${v.troubled ? "with alarms" : "served"}`,
+      listed({ served: v.troubled && v.served, idle: v.idle, "being deleted": v.deleting }), v.size_bytes ? `${size(v.used_bytes)} of ${size(v.size_bytes)} used` : ""),
+    tile("Logs", "#/logs", l.unavailable ? "bad" : l.degraded ? "warn" : "", `${number(l.open + l.closed)} of ${number(logs)} healthy`,
+      listed({ unavailable: l.unavailable, degraded: l.degraded, recovering: l.recovering, open: l.open, closed: l.closed })),
+    tile("Space", "#/daemons", "", `${size((store ?? b).free)} free`,
+      store ? `of ${size(store.size)} for volumes` : `of ${size(b.capacity)} for logs`, store ? `${size(b.free)} of ${size(b.capacity)} for logs` : ""));
+}
