@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"net/http"
+	"time"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/openapi"
@@ -56,6 +58,14 @@ func checked[R openapi.Response](rsp R, err error) (R, error) {
 		return rsp, err
 	}
 	return rsp, openapi.Check(rsp)
+}
+
+// serverTime returns the time of an answer by the server's clock, by which its other times are; or else this host's.
+func serverTime(rsp *http.Response) time.Time {
+	if at, err := http.ParseTime(rsp.Header.Get("Date")); err == nil {
+		return at
+	}
+	return time.Now()
 }
 
 // remove makes a DELETE. Where a server may have done it and its answer was lost,

@@ -65,7 +65,7 @@ with the command printed for it.`,
 		Args: exactly(),
 	}
 	f := cmd.Flags()
-	f.StringVar(&fl.data, "data", "./graven-data", "`FOLDER` for all data")
+	f.StringVar(&fl.data, "data", defaultDevData, "`FOLDER` for all data")
 	f.StringVar(&fl.api, "api", defaultAPI, "`HOST:PORT` to serve the API on; port 0 picks a free port")
 	f.IntVar(&fl.daemons, "daemons", 3, "number of agents")
 	durationVar(f, &fl.ttl, "ttl", 10*time.Second, "lease of the daemons and writers, in whole seconds")

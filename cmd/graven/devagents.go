@@ -249,7 +249,8 @@ func (d *dev) announce(up int) {
 	text := "\nTry in another terminal:\n"
 	switch {
 	case d.tls:
-		text += "  export GRAVEN_CONFIG=" + shellWord(d.folder.settings()) + "\n"
+		text += "  export GRAVEN_CONFIG=" + shellWord(d.folder.settings()) + "\n" +
+			"  # a token for the dashboard\n  " + me + " token new me --role viewer --file " + shellWord(d.folder.tokens()) + "\n\n"
 	case d.url != "http://"+defaultAPI || d.strangers:
 		text += "  export GRAVEN_API=" + d.url + "\n"
 	}

@@ -21,6 +21,9 @@ import (
 // orphanPatience is how long a start waits until the agents of a killed dev have ended.
 const orphanPatience = 15 * time.Second
 
+// defaultDevData is the folder of `graven dev` without --data.
+const defaultDevData = "./graven-data"
+
 // devFolder is the folder of a development cluster, locked.
 type devFolder struct {
 	path string

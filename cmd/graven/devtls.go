@@ -92,12 +92,27 @@ func (d *dev) secure() error {
 		return err
 	}
 	d.who = &identity.Authenticator{TLS: t}
+	if d.who.Tokens, err = d.folder.loadTokens(); err != nil {
+		return err
+	}
 	if d.serving, err = t.Server(tls.RequestClientCert); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("# Written by `graven dev --tls`: with it, the other commands are an admin of the cluster.\napi: %q\ntls-ca: %q\ntls-cert: %q\ntls-key: %q\n",
 		d.url, admin.CA, admin.Cert, admin.Key)
 	return identity.ReplaceFile(d.folder.settings(), []byte(text))
+}
+
+// tokens is the file of the tokens with which browsers sign in.
+func (f *devFolder) tokens() string { return filepath.Join(f.path, "tls", "tokens") }
+
+func (f *devFolder) loadTokens() (*identity.Tokens, error) {
+	if _, err := os.Stat(f.tokens()); errors.Is(err, fs.ErrNotExist) {
+		if err := identity.ReplaceFile(f.tokens(), nil); err != nil {
+			return nil, err
+		}
+	}
+	return identity.LoadTokens(f.tokens(), nil)
 }
 
 // settings is the config file for the other commands.

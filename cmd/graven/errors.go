@@ -117,12 +117,15 @@ func problemHint(p *openapi.Problem) string {
 	case openapi.ProblemLogInUse:
 		return "wait until that writer has closed the log, or fence it: some commands have --takeover"
 	case openapi.ProblemNameTaken:
-		return "choose another name, or delete that log with `graven log rm NAME`"
+		return "`graven log show NAME` shows that log; for a new one, choose another name"
 	case openapi.ProblemLogOfVolume:
 		return "`graven volume serve` opens a volume, and `graven volume rm` deletes it with its log"
 	case openapi.ProblemNoPlacement:
 		if p.Placement != nil && p.Placement.Rule == "failure-domain" {
 			return "add agents on other machines (the label host names the machine); for a test with several replicas on one machine, use --failure-domain daemon"
+		}
+		if p.Placement != nil && p.Placement.Rule == "space" {
+			return "request less, delete logs or volumes, or add daemons; `graven daemon ls` shows what is free"
 		}
 		return "check the daemons with `graven daemon ls`; request fewer replicas, less capacity or other rules"
 	case openapi.ProblemReplacementInProgress:

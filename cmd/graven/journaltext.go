@@ -21,6 +21,12 @@ func journalSubject(j *openapi.JournalEntry) string {
 		return "log " + j.LogName
 	case j.DaemonID != "":
 		return "daemon " + j.DaemonID
+	case len(j.Daemons) > 0:
+		return "daemons"
+	case len(j.Volumes) > 0:
+		return "volumes"
+	case len(j.Logs) > 0:
+		return "logs"
 	}
 	return "cluster"
 }

@@ -38,9 +38,10 @@ const defaultAPI = "127.0.0.1:7070"
 func newRoot(a *app) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "graven",
-		Short: "Replicated logs for disk writes",
-		Long: `Graven replicates logs for disk writes. A record is acknowledged when enough
-hosts have persisted it.
+		Short: "Block volumes on replicated logs",
+		Long: `Graven serves block volumes: disks for virtual machines, whose writes survive
+the loss of a host. A write is acknowledged when enough hosts have persisted it
+in the volume's log. Programs can also use such logs directly.
 
 Environment variables can set the global flags, --via, --rdma-spin and
 --tcp-spin, and all flags of server, agent, dev and volume serve: GRAVEN_API
@@ -54,9 +55,11 @@ Units of sizes are powers of 1024: 10G, 10GB and 10GiB are 10 * 2^30 bytes.
 Exit status: 0 done, 1 failed, 2 wrong usage. With -o json, an error is a line
 of JSON on standard error, as in RFC 9457 (problem+json).`,
 		Example: `  graven dev                                # a cluster on this machine
+  graven volume create v1 --size 10GiB
+  graven volume serve v1
+  graven status
   graven log create l1 --replicas 3 --ack 2 --capacity 256MiB
-  graven log append l1 FILE
-  graven log read l1 | cmp - FILE`,
+  graven log append l1 FILE`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          subcommand,
@@ -79,11 +82,11 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	f.BoolVar(&a.localTime, "local-time", false, "show times in this machine's time zone, not in UTC; JSON always has UTC")
 	f.StringVar(&a.config, "config", "", "YAML `FILE` with settings")
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%s", err) })
-	root.AddCommand(
-		newDev(a), newServer(a), newAgent(a),
-		newDaemon(a), newPlace(a), newVolume(a), newLog(a), newKey(a), newPool(a), newStoreCommand(a), newOperator(a), newCA(a), newToken(a),
-		newStatus(a), newDoctor(a), newWatch(a), newEvents(a), newBench(a), newVersion(a), newPackageFiles(a), newLibvirtHook(a),
-	)
+	addGroup(root, "Volumes", newVolume(a))
+	addGroup(root, "Logs", newLog(a), newPlace(a))
+	addGroup(root, "Look at a cluster", newStatus(a), newEvents(a), newWatch(a), newDoctor(a), newSupport(a))
+	addGroup(root, "Run a cluster", newDev(a), newServer(a), newAgent(a), newDaemon(a), newOperator(a), newPool(a), newStoreCommand(a), newCA(a), newToken(a), newKey(a))
+	root.AddCommand(newBench(a), newVersion(a), newPackageFiles(a), newLibvirtHook(a))
 	readDecimal(root)
 	a.complete(root)
 	root.Version = thisBuild().String()
@@ -92,6 +95,15 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	root.InitDefaultCompletionCmd()
 	keepAtSigns(root)
 	return root
+}
+
+// addGroup adds commands that help lists under a title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+	for _, c := range commands {
+		c.GroupID = title
+	}
+	root.AddCommand(commands...)
 }
 
 func (a *app) check() error {
@@ -123,6 +135,9 @@ func subcommand(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
+	if instead := notOffered(cmd, args[0]); instead != "" {
+		return withHint(usagef("%s", text), "%s", instead)
+	}
 	if s := meant(cmd, args); len(s) > 0 {
 		text += ": did you mean " + strings.Join(s, " or ") + "?"
 	}

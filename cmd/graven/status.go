@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -11,15 +12,19 @@ import (
 )
 
 func newStatus(a *app) *cobra.Command {
-	return &cobra.Command{
+	var each bool
+	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the cluster",
-		Long: `Show the state of the cluster. The exit status is 1 if the server is not ready,
-if a log is unavailable (too few replicas have its acknowledged records), or if
-a volume is (none of its complete copies can be read). Other alarms do not
-change the exit status.`,
-		Example: `  graven status`,
-		Args:    exactly(),
+		Long: `Show the state of the cluster. If something is wrong, the output begins with
+each cause: since when, what follows from it, and what to do next.
+
+The exit status is 1 if the server is not ready, if a log is unavailable (too
+few replicas have its acknowledged records), or if a volume is (none of its
+complete copies can be read). Other alarms do not change the exit status.`,
+		Example: `  graven status
+  graven status --alarms`,
+		Args: exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := a.client()
 			if err != nil {
@@ -33,9 +38,11 @@ change the exit status.`,
 			if err != nil {
 				return err
 			}
-			return errors.Join(a.show(rsp.Body, func(t *table) { statusRows(t, &s) }), serves(&s))
+			return errors.Join(a.show(rsp.Body, func(t *table) { statusRows(t, &s, serverTime(rsp.HTTPResponse), each) }), serves(&s))
 		},
 	}
+	cmd.Flags().BoolVar(&each, "alarms", false, "also list each alarm")
+	return cmd
 }
 
 // serves returns an error if the server, a log or a volume is unavailable.
@@ -54,7 +61,9 @@ func serves(s *openapi.Status) error {
 	return nil
 }
 
-func statusRows(t *table, s *openapi.Status) {
+// statusRows shows a status, and with each all its alarms. A server of an older release knows no causes, so its alarms are always listed.
+func statusRows(t *table, s *openapi.Status, now time.Time, each bool) {
+	incidentRows(t, s, now)
 	ready := "ready"
 	if !s.Ready {
 		ready = "not ready"
@@ -65,6 +74,9 @@ func statusRows(t *table, s *openapi.Status) {
 		t.row("older server", name+": upgrade this API server soon; one from before volumes lets commands for logs destroy them")
 	}
 	t.row("view", fmt.Sprintf("revision %d, at most %.1f s old", s.View.Revision, s.View.LagSeconds))
+	if h := s.Hosts; h != nil {
+		t.row("hosts", fmt.Sprintf("%d up, %d down", h.Total-h.Down, h.Down))
+	}
 	t.row("daemons", fmt.Sprintf("%d up, %d down, %d draining", s.Daemons.Up, s.Daemons.Down, s.Daemons.Draining))
 	t.row("space", fmt.Sprintf("%s free of %s, %s reserved", humanSize(s.Bytes.Free), humanSize(s.Bytes.Capacity), humanSize(s.Bytes.Reserved)))
 	if s.Bytes.Condemned > 0 {
@@ -73,14 +85,27 @@ func statusRows(t *table, s *openapi.Status) {
 	if s.Bytes.Quarantined > 0 {
 		t.row("quarantined", humanSize(s.Bytes.Quarantined))
 	}
+	if b := s.StoreBytes; b != nil && b.Size > 0 {
+		t.row("store disks", fmt.Sprintf("%s free of %s", humanSize(b.Free), humanSize(b.Size)))
+	}
+	if v := s.Volumes; v != nil {
+		t.row("volumes", fmt.Sprintf("%d served, %d idle, %d being deleted; %d with alarms", v.Served, v.Idle, v.Deleting, v.Troubled))
+	}
 	t.row("logs", fmt.Sprintf("%d closed, %d open, %d degraded, %d recovering, %d unavailable",
 		s.Logs.Closed, s.Logs.Open, s.Logs.Degraded, s.Logs.Recovering, s.Logs.Unavailable))
 	t.row("tasks", operatorText(&s.Operators))
-	if len(s.Alarms) == 0 {
+	switch {
+	case len(s.Alarms) == 0:
 		t.row("alarms", "none")
-	}
-	for _, al := range s.Alarms {
-		t.row("alarm", string(al.Kind)+": "+al.Detail)
+	case !each && s.Summary != "":
+		t.row("alarms", fmt.Sprintf("%d; `graven status --alarms` lists them", s.AlarmCount))
+	default:
+		for _, al := range s.Alarms {
+			t.row("alarm", printable(string(al.Kind)+": "+al.Detail))
+		}
+		if more := s.AlarmCount - len(s.Alarms); more > 0 {
+			t.row("alarms", fmt.Sprintf("%d more", more))
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -134,7 +135,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 		key := uuid.NewString()
 		rsp, err := checked(api.CreateVolumeWithResponse(cmd.Context(), &openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
 		if err != nil {
-			return r.explain(volumeHint(err))
+			return r.explain(nameHint(volumeHint(err), args[0]))
 		}
 		body := rsp.Body
 		v, err := decoded[openapi.Volume](body)
@@ -271,8 +272,13 @@ func newVolumeLs(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			var now time.Time
 			body, err := fetchAll(func(from *string, limit *int32) (openapi.Response, error) {
-				return api.ListVolumesWithResponse(cmd.Context(), &openapi.ListVolumesParams{Limit: limit, Continue: from})
+				rsp, err := api.ListVolumesWithResponse(cmd.Context(), &openapi.ListVolumesParams{Limit: limit, Continue: from})
+				if err == nil {
+					now = serverTime(rsp.HTTPResponse)
+				}
+				return rsp, err
 			})
 			if err != nil {
 				return err
@@ -281,25 +287,59 @@ func newVolumeLs(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.show(body, func(t *table) { volumeRows(t, list.Items) })
+			return a.show(body, func(t *table) { volumeRows(t, list.Items, now) })
 		},
 	}
 }
 
-func volumeRows(t *table, volumes []openapi.Volume) {
-	t.row("VOLUME", "STATE", "SIZE", "USED", "NOT STORED", "LOG", "GATEWAY", "STORE")
+func volumeRows(t *table, volumes []openapi.Volume, now time.Time) {
+	t.row("VOLUME", "STATE", "SIZE", "USED", "NOT STORED", "LOG", "GATEWAY", "STORE", "FIGURES")
 	for i := range volumes {
 		v := &volumes[i]
 		used, unstored, gateway := "", "", ""
 		if v.Report != nil {
 			used, unstored = humanSize(v.Report.UsedBytes), humanSize(v.Report.UnstoredBytes)
 		}
-		if v.Log.Writer != nil {
-			gateway = writerText(v.Log.Writer)
-		} else if len(v.Hosts) > 0 {
+		switch {
+		case v.Log.Writer != nil:
+			gateway = writerText(v.Log.Writer) + writesText(v)
+		case v.LostGateway != nil:
+			gateway = "lost on " + v.LostGateway.Host
+		case len(v.Hosts) > 0:
 			gateway = "none on " + v.Hosts[0].Host
 		}
-		t.row(v.Name, v.State, humanSize(v.SizeBytes), used, unstored, v.Log.State, gateway, placesText(v))
+		t.row(v.Name, v.State, humanSize(v.SizeBytes), used, unstored, v.Log.State, gateway, placesText(v), figuresText(v, now))
+	}
+}
+
+// writesText is for the end of a gateway's description, if writes wait or fail.
+func writesText(v *openapi.Volume) string {
+	switch r := v.Report; {
+	case r == nil || v.State != openapi.VolumeServed:
+	case r.WritesFail:
+		return ", writes fail"
+	case r.WaitsFor != "":
+		return ", writes wait"
+	}
+	return ""
+}
+
+// figuresText says how old the figures of a volume's report are. A gateway reports each change within control.NumbersEvery.
+func figuresText(v *openapi.Volume, now time.Time) string {
+	if v.Report == nil {
+		return ""
+	}
+	switch age := max(0, now.Sub(v.Report.At)); {
+	case v.State == openapi.VolumeServed && age > control.NumbersEvery:
+		return fmt.Sprintf("up to %.0f s old", control.NumbersEvery.Seconds())
+	case age < 2*time.Minute:
+		return fmt.Sprintf("%.0f s old", age.Seconds())
+	case age < 2*time.Hour:
+		return fmt.Sprintf("%.0f min old", age.Minutes())
+	case age < 48*time.Hour:
+		return fmt.Sprintf("%.0f h old", age.Hours())
+	default:
+		return fmt.Sprintf("%.0f days old", age.Hours()/24)
 	}
 }
 
@@ -350,7 +390,10 @@ func volumeDetails(t *table, v *openapi.Volume) {
 		t.row("host", listedText(v.Hosts))
 	}
 	if w := v.Log.Writer; w != nil {
-		t.row("gateway", writerText(w)+", since "+t.stamp(w.Since))
+		t.row("gateway", writerText(w)+", since "+t.stamp(w.Since)+writesText(v))
+	}
+	if g := v.LostGateway; g != nil {
+		t.row("lost gateway", fmt.Sprintf("on %s; start it again there, or run `graven volume release %s` there", g.Host, v.Name))
 	}
 	if v.SnapshotCount > 0 {
 		t.row("snapshots", v.SnapshotCount)
@@ -384,6 +427,9 @@ func volumeDetails(t *table, v *openapi.Volume) {
 		}
 		if r.FormatVersion == format.Version1 {
 			t.row("format", fmt.Sprintf("1; `graven volume upgrade %s` lets all unused space be freed", v.Name))
+		}
+		if r.WaitsFor != "" && v.State == openapi.VolumeServed {
+			t.row("writes wait for", r.WaitsFor)
 		}
 		if r.StoreError != "" {
 			t.row("store's error", r.StoreError)
@@ -424,12 +470,18 @@ func volumeHint(err error) error {
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNotFound):
 		return withHint(err, "`graven volume ls` lists the volumes")
-	case openapi.IsProblem(err, openapi.ProblemNameTaken):
-		return withHint(err, "choose another name, or delete that volume with `graven volume rm NAME`")
 	case isAgentsLog(err):
 		return withHint(err, "an agent repairs the volume: repeat the command when it has ended")
 	case openapi.IsProblem(err, openapi.ProblemLogInUse):
 		return withHint(err, "stop its gateway first")
+	}
+	return err
+}
+
+// nameHint adds what to do when another volume has the name.
+func nameHint(err error, name string) error {
+	if openapi.IsProblem(err, openapi.ProblemNameTaken) {
+		return withHint(err, "`graven volume show %s` shows that volume; for another one, choose another name", name)
 	}
 	return err
 }

@@ -180,9 +180,9 @@ func (g *gateway) lockPlace() (release func() error, err error) {
 	return func() error { return errors.Join(g.lock.release(), os.RemoveAll(dir)) }, nil
 }
 
-// doTasks does what other commands ask of the volume's gateway, until stop.
-func (g *gateway) doTasks(ctx context.Context) (stop func()) {
-	return runAside(ctx, g.report.Run, g.snaps.Run)
+// doTasks does what other commands ask of the volume's gateway, and more, until stop.
+func (g *gateway) doTasks(ctx context.Context, more ...func(context.Context)) (stop func()) {
+	return runAside(ctx, append(more, g.report.Run, g.snaps.Run)...)
 }
 
 // runAside runs functions until stop, which waits for them.

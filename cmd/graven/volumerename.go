@@ -29,7 +29,7 @@ first, whose socket and export have the name.`,
 				return olderServer(err)
 			}
 			if err != nil {
-				return volumeHint(err)
+				return nameHint(volumeHint(err), args[1])
 			}
 			return a.showValue(map[string]any{"volume": args[1], "former_name": v.Name}, func(t *table) {
 				t.row("volume", args[1])

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/serving"
 )
@@ -44,7 +45,19 @@ func (g *gateway) openServed(ctx context.Context, o serving.Opening, current *cu
 	}
 	one.snaps.Reconnecting(reconnect)
 	current.set(one.stats, newWriterMetrics(one.writer))
-	return &servedVolume{Volume: one.vol, g: one, current: current, stopTasks: one.doTasks(context.WithoutCancel(ctx)), closeRest: closeRest}, nil
+	waits := control.NewWaits(one.vol.Flow, one.lacking, g.log)
+	one.report.Waiting(waits)
+	return &servedVolume{Volume: one.vol, g: one, current: current, stopTasks: one.doTasks(context.WithoutCancel(ctx), waits.Run), closeRest: closeRest}, nil
+}
+
+// lacking returns the daemons whose replicas lack the newest records, with the reason for each, if there is one.
+func (g *gateway) lacking() map[string]error {
+	lacking, _ := g.writer.Lacking(g.writer.Tail())
+	daemons := map[string]error{}
+	for _, r := range lacking {
+		daemons[r.Daemon] = r.Reason
+	}
+	return daemons
 }
 
 // Confirm implements serving.Volume.

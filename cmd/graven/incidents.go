@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// incidentRows shows what is wrong, or that nothing is.
+func incidentRows(t *table, s *openapi.Status, now time.Time) {
+	if s.Summary != "" && (len(s.Incidents) == 0 || s.Incidents[0].Severity == openapi.SeverityInfo) {
+		t.row(printable(s.Summary) + "\n")
+	}
+	for i := range s.Incidents {
+		in := &s.Incidents[i]
+		t.row(printable(strings.ToUpper(string(in.Severity)) + ": " + in.Sentence(now, t.zone)))
+		row := func(name, text string) {
+			if text != "" {
+				t.row("  "+name, printable(text))
+			}
+		}
+		names := func(noun string, all openapi.IncidentNames) {
+			if all.Count > 1 || !strings.Contains(in.Text, noun+" "+namesText(all)) {
+				row(noun+"s", namesText(all))
+			}
+		}
+		row("detail", in.Detail)
+		if in.Kind != openapi.AlarmDaemonDown { // the sentence names their hosts
+			names("daemon", in.Daemons)
+		}
+		names("volume", in.Volumes)
+		names("log", in.Logs)
+		var kinds []string
+		for _, kind := range slices.Sorted(maps.Keys(in.Alarms)) {
+			kinds = append(kinds, fmt.Sprintf("%d %s", in.Alarms[kind], kind))
+		}
+		row("alarms", strings.Join(kinds, ", "))
+		for i, step := range in.Steps {
+			row([...]string{"next", "or"}[min(i, 1)], step.Command+"  # "+step.Purpose)
+		}
+		fmt.Fprintln(t.w)
+	}
+	if more := s.IncidentCount - len(s.Incidents); more > 0 {
+		t.row(fmt.Sprintf("and %d more, which are less serious\n", more))
+	}
+}
+
+// namesText lists the first names.
+func namesText(all openapi.IncidentNames) string {
+	const most = 10
+	shown := all.Names[:min(len(all.Names), most)]
+	if more := all.Count - len(shown); more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(shown, ", "), more)
+	}
+	return strings.Join(shown, ", ")
+}
+
+// printable replaces what would steer a terminal, in texts that clients and daemons have chosen.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
+			return ' '
+		}
+		return r
+	}, text)
+}
