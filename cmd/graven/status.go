@@ -38,10 +38,13 @@ complete copies can be read). Other alarms do not change the exit status.`,
 			if err != nil {
 				return err
 			}
+			if !cmd.Flags().Changed("alarms") {
+				each = !isTerminal(a.out) // scripts look for these lines
+			}
 			return errors.Join(a.show(rsp.Body, func(t *table) { statusRows(t, &s, serverTime(rsp.HTTPResponse), each) }), serves(&s))
 		},
 	}
-	cmd.Flags().BoolVar(&each, "alarms", false, "also list each alarm")
+	cmd.Flags().BoolVar(&each, "alarms", false, "also list each alarm (default unless the output is a terminal)")
 	return cmd
 }
 

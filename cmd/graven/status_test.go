@@ -237,8 +237,8 @@ func TestStatusOfBrokenClusters(t *testing.T) {
 			}
 			s := newScene(t, c.daemons, o)
 			c.breaks(s)
-			golden.Text(t, filepath.Join("testdata", "status", name+".txt"), s.status())
-			if each := s.status("--alarms"); regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}`).MatchString(each) || name != "healthy" && !strings.Contains(each, "\nalarm ") {
+			golden.Text(t, filepath.Join("testdata", "status", name+".txt"), s.status("--alarms=false")) // as in a terminal
+			if each := s.status(); regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}`).MatchString(each) || name != "healthy" && !strings.Contains(each, "\nalarm ") {
 				t.Errorf("the alarms are missing, or have an ID:\n%s", each)
 			}
 		})
