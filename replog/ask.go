@@ -79,20 +79,3 @@ func (p *peer) load(ctx context.Context, conn rdmaio.Session, e core.Effect) err
 	})
 	return nil
 }
-
-// cutAt is the core's Config.Cut: it finds a record boundary in the mirror. The writer's lock
-// is held.
-func (w *Writer) cutAt(from, to, most uint64) uint64 {
-	at := from
-	for at < to {
-		h, err := format.DecodeHeader(w.mirror.At(at, format.HeaderSize))
-		if err != nil || h.LSN != at || h.End() > to {
-			break
-		}
-		if h.End()-from > most && at > from {
-			break
-		}
-		at = h.End()
-	}
-	return at
-}

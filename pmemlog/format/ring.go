@@ -26,6 +26,20 @@ func (r Ring) Segments(dst [][]byte, from, to uint64) [][]byte {
 	return dst
 }
 
+// Cut returns the highest record boundary in (from, to] that is at most so many bytes after from, which is one. If the first record alone is
+// longer, it returns the end of that record; if no record ends in that range, from.
+func (r Ring) Cut(from, to, most uint64) uint64 {
+	at := from
+	for at < to {
+		h, err := DecodeHeader(r.At(at, HeaderSize))
+		if err != nil || h.LSN != at || h.End() > to || h.End()-from > most && at > from {
+			break
+		}
+		at = h.End()
+	}
+	return at
+}
+
 // ToEnd returns how many bytes lie between LSN and the end of the ring.
 func (r Ring) ToEnd(lsn uint64) uint64 { return ToEnd(lsn, uint64(len(r))) }
 

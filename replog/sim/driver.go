@@ -52,28 +52,13 @@ const (
 
 func newDriver(cfg core.Config) driver {
 	d := driver{term: cfg.Term, mirror: make(format.Ring, cfg.Capacity), reports: make([]format.Report, len(cfg.Replicas))}
-	cfg.Cut = cutIn(d.mirror)
+	cfg.Cut = d.mirror.Cut
 	c, err := core.New(cfg)
 	if err != nil {
 		panic(fmt.Sprintf("sim: %v", err))
 	}
 	d.core = c
 	return d
-}
-
-// cutIn returns the core's Config.Cut for a mirror.
-func cutIn(mirror format.Ring) func(from, to, most uint64) uint64 {
-	return func(from, to, most uint64) uint64 {
-		at := from
-		for at < to {
-			h, err := format.DecodeHeader(mirror.At(at, format.HeaderSize))
-			if err != nil || h.LSN != at || h.End() > to || (h.End()-from > most && at > from) {
-				break
-			}
-			at = h.End()
-		}
-		return at
-	}
 }
 
 // dispatch starts the core's effects.
