@@ -226,7 +226,7 @@ func TestPowerCutKeepsWhatWasAcknowledged(t *testing.T) {
 			t.Errorf("after a power cut: %v", err)
 			return
 		}
-		report, err := r.Attach(false).Fence(format.Fence{Epoch: h.Term.Epoch + 1, Nonce: 1})
+		report, err := r.Attach(false).Fence(format.Term{Epoch: h.Term.Epoch + 1, Nonce: 1})
 		if err != nil || report.Tail < durable || report.Suspect() {
 			t.Errorf("LSN %d was acknowledged; after a power cut the replica holds %d, suspect %v (%v)", durable, report.Tail, report.Suspect(), err)
 		}

@@ -17,7 +17,7 @@ type hosted struct {
 
 	mu       sync.Mutex
 	sessions []*target         // of writers, in the order of their admission
-	term     format.Fence      // of the last fence in this process
+	term     format.Term       // of the last fence in this process
 	grant    [sha256.Size]byte // digest of its grant
 	key      string            // the client's, as its grant names it
 }
@@ -43,7 +43,7 @@ func (h *hosted) clientKey() string {
 	return h.key
 }
 
-func (h *hosted) fenced(term format.Fence, grant [sha256.Size]byte, key string) {
+func (h *hosted) fenced(term format.Term, grant [sha256.Size]byte, key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.term, h.grant, h.key = term, grant, key

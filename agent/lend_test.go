@@ -15,7 +15,7 @@ import (
 // served is a session with a replica of an agent's pool, in a term of its own.
 func served(t *testing.T, a *Agent, h *hosted, epoch uint64) *target {
 	t.Helper()
-	s := &target{a: a, hosted: h, term: format.Fence{Epoch: epoch, Nonce: 1}}
+	s := &target{a: a, hosted: h, term: format.Term{Epoch: epoch, Nonce: 1}}
 	h.admit(s, false)
 	if _, err := s.Fence(); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func TestCardThatDoesNotStopIsLogged(t *testing.T) {
 	if _, err := served(t, a, h, 2).Lend(func() error { return stuck }); err != nil {
 		t.Fatal(err)
 	}
-	next := &target{a: a, hosted: h, term: format.Fence{Epoch: 3}}
+	next := &target{a: a, hosted: h, term: format.Term{Epoch: 3}}
 	h.admit(next, false)
 	if _, err := next.Fence(); !errors.Is(err, rdmaio.ErrMedium) || !strings.Contains(err.Error(), stuck.Error()) {
 		t.Errorf("the writer is told %v", err)

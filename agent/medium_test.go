@@ -92,7 +92,7 @@ func TestFaultInAFenceIsNoFailureOfThePool(t *testing.T) {
 	if err := os.Truncate(a.opts.poolPath(), end); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Attach(false).Fence(format.Fence{Epoch: 1, Nonce: 1}); err != nil {
+	if _, err := r.Attach(false).Fence(format.Term{Epoch: 1, Nonce: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if strings.Contains(log.String(), saysFailed) {
@@ -122,7 +122,7 @@ func TestFailureOfThePoolIsToldOnce(t *testing.T) {
 	r := makeReplica(t, a.pool)
 	m.sync = unix.EIO
 	for epoch := range uint64(2) {
-		if _, err := r.Attach(false).Fence(format.Fence{Epoch: epoch + 1, Nonce: 1}); !errors.Is(err, pmemlog.ErrPoisoned) {
+		if _, err := r.Attach(false).Fence(format.Term{Epoch: epoch + 1, Nonce: 1}); !errors.Is(err, pmemlog.ErrPoisoned) {
 			t.Errorf("a fence on a failed pool: %v", err)
 		}
 	}

@@ -74,7 +74,7 @@ func checkTerm(c *grant.Claims, h *rdmaio.Hello) error {
 	if err != nil {
 		return refuse(rdmaio.ErrGrantMalformed, "nonce %q: %v", c.Nonce, err)
 	}
-	if (format.Fence{Epoch: c.Epoch, Nonce: nonce}) != h.Term {
+	if (format.Term{Epoch: c.Epoch, Nonce: nonce}) != h.Term {
 		return refuse(rdmaio.ErrGrantTerm, "it is for epoch %d nonce %016x, not for epoch %d nonce %016x", c.Epoch, nonce, h.Term.Epoch, h.Term.Nonce)
 	}
 	return nil

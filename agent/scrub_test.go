@@ -276,7 +276,7 @@ func TestDamageReportIsBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := r.Attach(false)
-		if _, err := s.Fence(format.Fence{Epoch: 1, Nonce: 1}); err != nil {
+		if _, err := s.Fence(format.Term{Epoch: 1, Nonce: 1}); err != nil {
 			t.Fatal(err)
 		}
 		ring, chain := make(format.Ring, 4096), format.Chain{}
@@ -360,7 +360,7 @@ func fullReplica(b *testing.B, n int64) *pmemlog.Replica {
 		b.Fatal(err)
 	}
 	s := r.Attach(false)
-	term := format.Fence{Epoch: 2, Nonce: 1}
+	term := format.Term{Epoch: 2, Nonce: 1}
 	if _, err := s.Fence(term); err != nil {
 		b.Fatal(err)
 	}

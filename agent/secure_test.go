@@ -281,7 +281,7 @@ func TestReadersOverTLS(t *testing.T) {
 	}
 	defer conn.Close()
 	reader := newKey(t)
-	h.Term, h.Create, h.ReadOnly, h.Grant = format.Fence{}, false, true, c.readGrant(log, reader.Digest())
+	h.Term, h.Create, h.ReadOnly, h.Grant = format.Term{}, false, true, c.readGrant(log, reader.Digest())
 	reading, _, err := tcp.Dial(t.Context(), a.Addr().String(), h, noEvents(), ca.client(reader))
 	if err != nil {
 		t.Fatal(err)

@@ -270,7 +270,7 @@ func TestHelloIsChecked(t *testing.T) {
 	w.commit("y") // and disturbed nobody
 
 	reader := good
-	reader.Grant, reader.ReadOnly, reader.Term, reader.Create = "", true, format.Fence{}, false
+	reader.Grant, reader.ReadOnly, reader.Term, reader.Create = "", true, format.Term{}, false
 	conn, welcome, err := dial(first.Addr(), reader, noEvents())
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ func (a *Agent) logPart(ctx context.Context, part copies.LogPart) (read func(p [
 	if r == nil {
 		return nil, fmt.Errorf("the daemon has no replica of log %.40q", part.Log)
 	}
-	term := format.Fence{Epoch: part.Epoch, Nonce: part.Nonce}
+	term := format.Term{Epoch: part.Epoch, Nonce: part.Nonce}
 	now := time.Now()
 	for begun, moved, tail := now, now, uint64(0); ; now = time.Now() {
 		i := r.Info()

@@ -17,7 +17,7 @@ type target struct {
 	a       *Agent
 	hosted  *hosted
 	session *pmemlog.Session
-	term    format.Fence
+	term    format.Term
 	grant   [sha256.Size]byte
 	key     string // the client's, from the grant
 	cheap   bool

@@ -157,7 +157,7 @@ func TestErrorsOnTheWire(t *testing.T) {
 			t.Errorf("%v travels as %v", err, got)
 		}
 	}
-	promised := format.Fence{Epoch: 7, Nonce: 9}
+	promised := format.Term{Epoch: 7, Nonce: 9}
 	var wire *rdmaio.Error
 	if err := wireError(&pmemlog.FencedError{Promised: promised}); !errors.As(err, &wire) || wire.Fenced != promised {
 		t.Errorf("a fence travels as %+v", wire)

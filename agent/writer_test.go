@@ -35,7 +35,7 @@ func hello(t *testing.T, o *openapi.OpenedLog, index int) rdmaio.Hello {
 	}
 	return rdmaio.Hello{
 		Cluster: id(t, o.ClusterID), Log: id(t, o.LogID), Replica: id(t, o.Replicas[index].ReplicaID),
-		Term: format.Fence{Epoch: uint64(o.Epoch), Nonce: nonce}, Capacity: uint64(o.CapacityBytes),
+		Term: format.Term{Epoch: uint64(o.Epoch), Nonce: nonce}, Capacity: uint64(o.CapacityBytes),
 		Create: o.Replicas[index].State == openapi.ReplicaAllocated, Grant: o.Grant,
 	}
 }

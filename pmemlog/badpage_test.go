@@ -129,7 +129,7 @@ func newPageWriter(t *testing.T, p *Pool, b byte) *pageWriter {
 	r, err := p.Replica(pageID(b))
 	noError(t, err)
 	w := &pageWriter{t: t, s: r.Attach(false), ring: make(format.Ring, pageRing), chain: format.Chain{Epoch: 1}}
-	_, err = w.s.Fence(format.Fence{Epoch: 2, Nonce: 1})
+	_, err = w.s.Fence(format.Term{Epoch: 2, Nonce: 1})
 	noError(t, err)
 	return w
 }
@@ -144,7 +144,7 @@ func (w *pageWriter) append(n int) error {
 // repair does what a writer does with a damaged replica: it fences the replica and sends
 // the missing records.
 func (w *pageWriter) repair() error {
-	rep, err := w.s.Fence(format.Fence{Epoch: 2, Nonce: 1})
+	rep, err := w.s.Fence(format.Term{Epoch: 2, Nonce: 1})
 	if err != nil {
 		return err
 	}
@@ -353,7 +353,7 @@ func TestAppendIntoABadPageWithRecords(t *testing.T) {
 	if err := w.append(1000); !errors.Is(err, ErrUnwritable) {
 		t.Fatalf("an append to a page whose records are lost: %v", err)
 	}
-	rep, err := w.s.Fence(format.Fence{Epoch: 2, Nonce: 1})
+	rep, err := w.s.Fence(format.Term{Epoch: 2, Nonce: 1})
 	noError(t, err)
 	if rep.Tail == 0 || rep.Tail > 4096 {
 		t.Errorf("the log ends at %d", rep.Tail)

@@ -41,7 +41,7 @@ type replicaBook struct {
 
 // state is a header, and the records that belong to it.
 type state struct {
-	fenced format.Fence
+	fenced format.Term
 	trim   format.TrimPoint
 	seals  []format.Seal
 	set    []format.ID

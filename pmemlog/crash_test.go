@@ -32,7 +32,7 @@ type script struct {
 	// crash the state before or after that change must be found.
 	created, creating     bool
 	other, otherChanging  bool
-	fenced, fencing       format.Fence
+	fenced, fencing       format.Term
 	trim, trimming        format.TrimPoint
 	durable               uint64
 	floor                 format.Position // the watermark is at least this

@@ -39,7 +39,7 @@ func (w *world) takeOver(b byte) error {
 
 // fence compares the replica's report with the book. From then on, what it reports is
 // promised.
-func (w *world) fence(b byte, term format.Fence) error {
+func (w *world) fence(b byte, term format.Term) error {
 	r, err := w.p.Replica(id(b))
 	if err != nil {
 		return err

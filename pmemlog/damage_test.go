@@ -116,7 +116,7 @@ func try(t *testing.T, name string, b []byte) {
 			continue
 		}
 		s := r.Attach(false)
-		rep, err := s.Fence(format.Fence{Epoch: 1<<64 - 1, Nonce: 1})
+		rep, err := s.Fence(format.Term{Epoch: 1<<64 - 1, Nonce: 1})
 		if err != nil {
 			checkAdvice(t, name+": fence", err)
 			continue

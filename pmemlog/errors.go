@@ -52,8 +52,8 @@ func (e *CorruptError) Unwrap() []error { return []error{ErrCorrupt, e.Err} }
 
 // FencedError says that a replica has refused a writer's term. It wraps ErrFenced.
 type FencedError struct {
-	Term     format.Fence // the refused term
-	Promised format.Fence // the term that the replica has promised
+	Term     format.Term // the refused term
+	Promised format.Term // the term that the replica has promised
 }
 
 // Error names both terms.

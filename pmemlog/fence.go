@@ -17,7 +17,7 @@ import (
 // another process has opened the pool meanwhile, a [LentError] if a network card may still
 // write into the ring, and ErrVersion if the log continues with a record of another
 // version. In the last case the replica accepts no writes.
-func (s *Session) Fence(term format.Fence) (format.Report, error) {
+func (s *Session) Fence(term format.Term) (format.Report, error) {
 	r := s.r
 	r.op.Lock()
 	defer r.op.Unlock()
@@ -63,7 +63,7 @@ func (s *Session) Fence(term format.Fence) (format.Report, error) {
 // promise persists the term, unless the replica has promised it before. If a write to the
 // replica has failed, promise rewrites the whole header, so that nothing counts which the
 // failed write may have left.
-func (r *Replica) promise(term format.Fence) error {
+func (r *Replica) promise(term format.Term) error {
 	next := r.nextHeader()
 	next.Fenced = term
 	if r.failed != nil {
@@ -148,7 +148,7 @@ func (r *Replica) report(res format.ScanResult) format.Report {
 }
 
 // ownSeal returns the seal of a term, or nil.
-func ownSeal(seals []format.Seal, term format.Fence) *format.Seal {
+func ownSeal(seals []format.Seal, term format.Term) *format.Seal {
 	if i := slices.IndexFunc(seals, func(s format.Seal) bool { return s.Fence() == term }); i >= 0 {
 		return &seals[i]
 	}

@@ -41,7 +41,7 @@ func use(m *pmemtest.Medium) {
 			continue
 		}
 		s := r.Attach(false)
-		rep, err := s.Fence(format.Fence{Epoch: r.Info().Slot.Fenced.Epoch + 1, Nonce: 1})
+		rep, err := s.Fence(format.Term{Epoch: r.Info().Slot.Fenced.Epoch + 1, Nonce: 1})
 		if err != nil {
 			continue
 		}

@@ -70,13 +70,13 @@ type writer struct {
 	s      *pmemlog.Session
 	ring   format.Ring
 	chain  format.Chain
-	term   format.Fence
+	term   format.Term
 	seals  []format.Seal
 	commit uint64
 	trim   format.TrimPoint
 }
 
-func term(epoch uint64) format.Fence { return format.Fence{Epoch: epoch, Nonce: epoch * 1000} }
+func term(epoch uint64) format.Term { return format.Term{Epoch: epoch, Nonce: epoch * 1000} }
 
 // openWriter fences r in an epoch, continues the log that it holds, and seals it.
 func openWriter(t testing.TB, r *pmemlog.Replica, epoch uint64) *writer {

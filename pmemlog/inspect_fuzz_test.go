@@ -98,7 +98,7 @@ func compareWithFence(t *testing.T, p *pmemlog.Pool, v *pmemlog.ReplicaView) {
 	if epoch == math.MaxUint64 {
 		return
 	}
-	rep, err := r.Attach(false).Fence(format.Fence{Epoch: epoch + 1, Nonce: 1})
+	rep, err := r.Attach(false).Fence(format.Term{Epoch: epoch + 1, Nonce: 1})
 	switch {
 	case err != nil:
 		if v.Err == nil || !errors.Is(err, pmemlog.ErrVersion) {

@@ -88,7 +88,7 @@ func TestAppendOfAWrongRecord(t *testing.T) {
 			if end, err := w.s.Append(at, right); err != nil || end != w.chain.LSN {
 				t.Errorf("the right record behind them: %d, %v", end, err)
 			}
-			rep, err := w.s.Fence(format.Fence{Epoch: 2, Nonce: 1})
+			rep, err := w.s.Fence(format.Term{Epoch: 2, Nonce: 1})
 			if noError(t, err); rep.Tail != w.chain.LSN {
 				t.Errorf("a scan finds records up to %d, want %d", rep.Tail, w.chain.LSN)
 			}
@@ -148,7 +148,7 @@ func TestAppendOfOneRecordIntoABadPage(t *testing.T) {
 				err := w.append(size)
 				i := w.s.r.Info()
 				if clears {
-					rep, ferr := w.s.Fence(format.Fence{Epoch: 2, Nonce: 1})
+					rep, ferr := w.s.Fence(format.Term{Epoch: 2, Nonce: 1})
 					if noError(t, ferr); err != nil || i.Failure != nil || rep.Tail != w.chain.LSN {
 						t.Errorf("%v; the replica says %v; a scan ends at %d", err, i.Failure, rep.Tail)
 					}

@@ -62,7 +62,7 @@ type Replica struct {
 
 	tokens uint64 // of the sessions attached so far
 	owner  uint64 // of the session that fenced last; 0 for none
-	term   format.Fence
+	term   format.Term
 
 	blank   bool // this process has created it, and no writer has fenced it since: the ring is zeroes
 	scanned bool

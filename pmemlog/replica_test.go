@@ -206,14 +206,14 @@ func TestFence(t *testing.T) {
 	t.Parallel()
 	_, _, r := newReplica(t, pmemtest.Options{})
 	w := openWriter(t, r, 5)
-	for _, refused := range []format.Fence{term(4), {Epoch: 5, Nonce: 1}} {
+	for _, refused := range []format.Term{term(4), {Epoch: 5, Nonce: 1}} {
 		var f *pmemlog.FencedError
 		if _, err := r.Attach(false).Fence(refused); !errors.As(err, &f) || !errors.Is(err, pmemlog.ErrFenced) || f.Promised != term(5) {
 			t.Errorf("fence by %+v: %v", refused, err)
 		}
 	}
 	w.append(64) // the refused fence has not ended the session
-	if _, err := r.Attach(false).Fence(format.Fence{}); !errors.Is(err, pmemlog.ErrRange) {
+	if _, err := r.Attach(false).Fence(format.Term{}); !errors.Is(err, pmemlog.ErrRange) {
 		t.Errorf("fence by the zero term: %v", err)
 	}
 	if got := r.Info().Slot.Fenced; got != term(5) {

@@ -57,9 +57,9 @@ var (
 // Error is a refusal with the details that the daemon sent. errors.Is finds the sentinel in
 // Kind.
 type Error struct {
-	Kind   error        // one of the sentinels
-	Detail string       // explanation
-	Fenced format.Fence // with ErrFenced: the term that the replica has promised
+	Kind   error       // one of the sentinels
+	Detail string      // explanation
+	Fenced format.Term // with ErrFenced: the term that the replica has promised
 }
 
 // Error returns the kind and the detail.

@@ -12,11 +12,11 @@ type Hello struct {
 	Cluster  format.ID
 	Log      format.ID
 	Replica  format.ID
-	Term     format.Fence // the writer's; zero for a reader
-	Capacity uint64       // of the ring, in bytes; the replica must have the same
-	Create   bool         // the replica is allocated: the daemon may create its region now
-	ReadOnly bool         // only Info and Read are allowed; needs no term, ends no other session; with TLS it needs a grant
-	Grant    string       // signed by the control plane: proves that Term is this writer's
+	Term     format.Term // the writer's; zero for a reader
+	Capacity uint64      // of the ring, in bytes; the replica must have the same
+	Create   bool        // the replica is allocated: the daemon may create its region now
+	ReadOnly bool        // only Info and Read are allowed; needs no term, ends no other session; with TLS it needs a grant
+	Grant    string      // signed by the control plane: proves that Term is this writer's
 
 	// Daemon is the ID of the daemon that the client means to reach. With TLS, the server's
 	// certificate must name this daemon, or if it is "", the host. It is not sent.

@@ -76,7 +76,7 @@ func (w *Writer) Submit(ctx context.Context, rec format.Record) (*Ticket, error)
 // trySubmit returns a ticket, or a channel to wait for before the next attempt.
 func (w *Writer) trySubmit(rec format.Record, size uint64, begun time.Time) (*Ticket, <-chan struct{}, error) {
 	w.mu.Lock()
-	defer w.unlock()
+	defer w.unlockAndSend()
 	need := size + format.PadBefore(w.core.Tail(), size, w.grant.Capacity)
 	if err := w.quorum.failure; err != nil {
 		return nil, nil, w.orClosed(err)

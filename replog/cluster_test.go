@@ -75,7 +75,7 @@ type cluster struct {
 
 // state is what a backup of the control plane contains.
 type state struct {
-	term    format.Fence
+	term    format.Term
 	leased  bool
 	yields  bool // the lease is one that a writer takes over unasked
 	closed  bool // the epoch ended by a close
@@ -182,7 +182,7 @@ func (c *cluster) Open(_ context.Context, r OpenRequest) (Grant, error) {
 		return Grant{}, fmt.Errorf("%w: epoch %d", ErrInUse, c.state.term.Epoch)
 	}
 	c.nonce++
-	c.state.term = format.Fence{Epoch: max(c.state.term.Epoch+1, r.MinEpoch), Nonce: c.nonce}
+	c.state.term = format.Term{Epoch: max(c.state.term.Epoch+1, r.MinEpoch), Nonce: c.nonce}
 	afterClose := c.state.closed
 	c.state.leased, c.state.yields, c.state.closed = true, r.yields(), false
 	return Grant{

@@ -94,7 +94,7 @@ type Grant struct {
 	Cluster    format.ID
 	Log        format.ID
 	Name       string
-	Term       format.Fence
+	Term       format.Term
 	SetVersion uint64
 	AckQuorum  int
 	Capacity   uint64 // of the ring, in bytes

@@ -171,7 +171,7 @@ func wire(err error) error {
 // target makes a session of pmemlog an rdmaio.Target.
 type target struct {
 	s     *pmemlog.Session
-	term  format.Fence
+	term  format.Term
 	cheap bool
 }
 

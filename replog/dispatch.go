@@ -9,7 +9,7 @@ import (
 // event passes one event to the core, under the lock, and carries out its effects.
 func (w *Writer) event(f func(c *core.Core)) {
 	w.mu.Lock()
-	defer w.unlock()
+	defer w.unlockAndSend()
 	f(w.core)
 	w.dispatch()
 	if !w.quorum.since.IsZero() || w.quorum.back.Load() != nil {

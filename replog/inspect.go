@@ -135,8 +135,8 @@ func provenCommit(l Log, views []*view) (commit uint64, proven bool) {
 	return durable[len(durable)-l.AckQuorum], true
 }
 
-func newestTerm(views []*view) format.Fence {
-	var term format.Fence
+func newestTerm(views []*view) format.Term {
+	var term format.Term
 	for _, v := range views {
 		if v.err == nil && v.info.Slot.Fenced.Epoch >= term.Epoch {
 			term = v.info.Slot.Fenced
@@ -145,7 +145,7 @@ func newestTerm(views []*view) format.Fence {
 	return term
 }
 
-func (v *view) sealedInto(term format.Fence) bool {
+func (v *view) sealedInto(term format.Term) bool {
 	return v.info.Scanned && v.info.Slot.Fenced == term &&
 		slices.ContainsFunc(v.info.Slot.Seals, func(s format.Seal) bool { return s.Fence() == term })
 }

@@ -48,7 +48,7 @@ func (w *Writer) renew(ctx context.Context) {
 }
 
 func (w *Writer) superseded() {
-	w.event(func(c *core.Core) { c.Superseded(format.Fence{Epoch: w.grant.Term.Epoch + 1}) })
+	w.event(func(c *core.Core) { c.Superseded(format.Term{Epoch: w.grant.Term.Epoch + 1}) })
 }
 
 // follow applies a renewal's answer: token, addresses and replica set.

@@ -378,7 +378,7 @@ func TestVerifyProvesNothing(t *testing.T) {
 	appendRecords(t, w, 0, 3)
 	s := c.daemons[0].replica(c.log.Replicas[0].ID).Attach(false)
 	defer s.Close()
-	if _, err := s.Fence(format.Fence{Epoch: 9, Nonce: 9}); err != nil {
+	if _, err := s.Fence(format.Term{Epoch: 9, Nonce: 9}); err != nil {
 		t.Fatal(err)
 	}
 	rep, err := Verify(testContext(t), c, c.view(), false, c.options())

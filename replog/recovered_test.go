@@ -166,7 +166,7 @@ func TestRecoveryOfAnotherWriter(t *testing.T) {
 	c.set(func(c *cluster) { c.recoveryErr = errors.New("not now") })
 	first := c.open(OpenRequest{Takeover: true})
 	settle(t, first)
-	c.set(func(c *cluster) { c.state.term = format.Fence{Epoch: 99, Nonce: 99} })
+	c.set(func(c *cluster) { c.state.term = format.Term{Epoch: 99, Nonce: 99} })
 	eventually(t, "it is superseded", func() bool { return first.Err() != nil })
 	c.set(func(c *cluster) { c.recoveryErr = nil })
 	if err := first.Close(); err != nil {

@@ -20,7 +20,7 @@ func (w *Writer) Release(most uint64) {
 // releaseSome reports whether more may be released, or returns a channel to wait for first.
 func (w *Writer) releaseSome(most uint64) (more bool, closing <-chan struct{}) {
 	w.mu.Lock()
-	defer w.unlock()
+	defer w.unlockAndSend()
 	if w.errLocked() != nil || w.memory.IsAttached() {
 		return false, nil
 	}

@@ -30,8 +30,8 @@ func (p *peer) send(e *core.Effect) {
 	}
 }
 
-// unlock releases the writer's lock and sends what was queued under it.
-func (w *Writer) unlock() {
+// unlockAndSend releases the writer's lock and sends what was queued under it.
+func (w *Writer) unlockAndSend() {
 	unsent, peers := w.unsent, w.peers
 	w.unsent = false
 	w.mu.Unlock()

@@ -26,7 +26,7 @@ func (w *Writer) Trim(lsn uint64) error {
 // appends don't wait for long, and trims the log there. It reports whether the log is trimmed.
 func (w *Writer) trimStep(at *format.TrimPoint, lsn uint64) (done bool, err error) {
 	w.mu.Lock()
-	defer w.unlock()
+	defer w.unlockAndSend()
 	trimmed := w.core.TrimPoint()
 	if err := w.errLocked(); err != nil || lsn <= trimmed.LSN {
 		return true, err

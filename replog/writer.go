@@ -61,7 +61,7 @@ type Writer struct {
 	opening  openWatch
 
 	effects []core.Effect // reused between calls
-	unsent  bool          // a peer has something to send: see unlock
+	unsent  bool          // a peer has something to send: see unlockAndSend
 	closed  bool
 }
 
@@ -278,7 +278,7 @@ func (w *Writer) stop() bool {
 	}
 	w.core.Close()
 	w.dispatch()
-	w.unlock()
+	w.unlockAndSend()
 	w.quorum.stop()
 	w.cancel()
 	w.running.Wait()

@@ -138,7 +138,7 @@ func (b *bench) run(ctx context.Context, r *Result, log bool) (err error) {
 // warm fills the ring once, so that no measurement touches a page for the first time.
 func (b *bench) warm(ctx context.Context, s *Subject) error {
 	lap := int(b.ring() / (b.Block + 64))
-	_, err := drive(ctx, s.lane, 32, math.MaxInt64, lap)
+	_, err := drive(ctx, s.pipe, 32, math.MaxInt64, lap)
 	return err
 }
 

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lane carries operations in order. One goroutine uses it.
-type lane interface {
+// pipe carries operations in order. One goroutine uses it.
+type pipe interface {
 	// submit starts an operation.
 	submit(ctx context.Context) error
 	// await waits until the oldest operation is done. It returns how many operations are done
@@ -18,10 +18,10 @@ type lane interface {
 	await(ctx context.Context) (int, error)
 }
 
-// Subject is something that is measured: a lane and the processes behind it.
+// Subject is something that is measured: a pipe and the processes behind it.
 type Subject struct {
 	name  string
-	lane  lane
+	pipe  pipe
 	via   string // how a log's replicas are written
 	pids  []int  // this process and those that work for it; empty if they are not known
 	close func()
@@ -46,7 +46,7 @@ func (s *Subject) Measure(ctx context.Context, depth int, d time.Duration, limit
 	if err != nil {
 		return nil, err
 	}
-	m, err := drive(ctx, s.lane, depth, d, limit)
+	m, err := drive(ctx, s.pipe, depth, d, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func (s *Subject) Measure(ctx context.Context, depth int, d time.Duration, limit
 // drive keeps depth operations under way until the duration has passed or, unless limit is 0, as
 // many have started; then it waits for those under way. An operation's latency lasts from its
 // submit until drive has seen that it is done.
-func drive(ctx context.Context, l lane, depth int, d time.Duration, limit int) (*Sample, error) {
+func drive(ctx context.Context, l pipe, depth int, d time.Duration, limit int) (*Sample, error) {
 	m := &Sample{}
 	begun := make([]time.Time, depth)
 	sent := 0

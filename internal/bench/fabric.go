@@ -38,7 +38,7 @@ func (b *bench) startFabric(ctx context.Context) (_ *Subject, err error) {
 		ack: b.Ack, block: bytes.Repeat([]byte{0xa5}, int(b.Block)),
 		wake: make(chan struct{}, 1), replies: make([]int, b.Replicas),
 	}
-	s := &Subject{name: subjectFabric, lane: f, pids: []int{os.Getpid()}}
+	s := &Subject{name: subjectFabric, pipe: f, pids: []int{os.Getpid()}}
 	var servers []*process
 	s.close = func() {
 		f.close()

@@ -16,8 +16,8 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// logLane appends to a log and trims what is committed, so that the ring never fills.
-type logLane struct {
+// logPipe appends to a log and trims what is committed, so that the ring never fills.
+type logPipe struct {
 	w       *replog.Writer
 	payload []byte
 	tickets []*replog.Ticket // under way, the oldest first
@@ -26,7 +26,7 @@ type logLane struct {
 	step    uint64 // bytes between two trims
 }
 
-func (l *logLane) submit(ctx context.Context) error {
+func (l *logPipe) submit(ctx context.Context) error {
 	t, err := l.w.Submit(ctx, format.Record{Payload: l.payload})
 	if err == nil {
 		l.tickets = append(l.tickets, t)
@@ -34,7 +34,7 @@ func (l *logLane) submit(ctx context.Context) error {
 	return err
 }
 
-func (l *logLane) await(ctx context.Context) (int, error) {
+func (l *logPipe) await(ctx context.Context) (int, error) {
 	if err := l.tickets[0].Wait(ctx); err != nil {
 		return 0, err
 	}
@@ -106,7 +106,7 @@ func (b *bench) startLog(ctx context.Context) (_ *Subject, err error) {
 		return nil, err
 	}
 	s.via = transports(w.Routes())
-	s.lane = &logLane{
+	s.pipe = &logPipe{
 		w: w, payload: bytes.Repeat([]byte{0xa5}, int(b.Block)),
 		trimmed: w.TrimLSN(), step: w.Grant().Capacity / 8,
 	}

@@ -14,7 +14,7 @@ import (
 
 func benchID(b byte) format.ID { return format.ID{0: 0xbe, 15: b} }
 
-func benchTerm() format.Fence { return format.Fence{Epoch: 1, Nonce: 1} }
+func benchTerm() format.Term { return format.Term{Epoch: 1, Nonce: 1} }
 
 // appender appends records of one size to a replica of its own. It trims when the ring is full,
 // which is part of the cost of an append. Records are encoded before the clock starts: encoding is

@@ -48,7 +48,7 @@ func TestGoldenSlot(t *testing.T) {
 	t.Parallel()
 	want := Slot{
 		Generation: 0x1817161514131211, Cluster: someID(0x20), Log: someID(0x30), Replica: someID(0x40),
-		Capacity: 0x5857565554535250, Fenced: Fence{Epoch: 0x6867666564636261, Nonce: 0x7877767574737271},
+		Capacity: 0x5857565554535250, Fenced: Term{Epoch: 0x6867666564636261, Nonce: 0x7877767574737271},
 		Trim: TrimPoint{LSN: 0x8887868584838280, Epoch: 0x9897969594939291, CRC: 0xa4a3a2a1},
 		Hint: Position{Epoch: 0xb8b7b6b5b4b3b2b1, LSN: 0xc8c7c6c5c4c3c2c0},
 		Set:  []ID{someID(0xd0), someID(0xe0)},

@@ -43,17 +43,20 @@ type TrimPoint struct {
 // Position returns the trim point as a position.
 func (t TrimPoint) Position() Position { return Position{Epoch: t.Epoch, LSN: t.LSN} }
 
-// Fence is the term that a replica has promised: it refuses writes of lower epochs, and of
+// Term identifies a writer. A replica that has promised one refuses writes of lower epochs, and of
 // the same epoch with another nonce. The nonce tells two writers of the same epoch apart: a
-// control plane that was restored from a backup may grant an epoch twice. The zero Fence
+// control plane that was restored from a backup may grant an epoch twice. The zero Term
 // promises nothing.
-type Fence struct {
+type Term struct {
 	Epoch uint64
 	Nonce uint64
 }
 
+// Fence is another name of Term.
+type Fence = Term
+
 // Admits reports whether a replica that has promised f may accept a writer of term g.
-func (f Fence) Admits(g Fence) bool {
+func (f Term) Admits(g Term) bool {
 	if g.Epoch == f.Epoch {
 		return g.Nonce == f.Nonce // rule: nonce
 	}

@@ -235,8 +235,8 @@ func TestPositions(t *testing.T) {
 			}
 		}
 	}
-	promised := Fence{Epoch: 3, Nonce: 7}
-	for f, want := range map[Fence]bool{{2, 7}: false, {3, 7}: true, {3, 8}: false, {4, 0}: true} {
+	promised := Term{Epoch: 3, Nonce: 7}
+	for f, want := range map[Term]bool{{2, 7}: false, {3, 7}: true, {3, 8}: false, {4, 0}: true} {
 		if promised.Admits(f) != want {
 			t.Errorf("%+v admits %+v: %v", promised, f, !want)
 		}

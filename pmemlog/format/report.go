@@ -3,7 +3,7 @@ package format
 // Report is a replica's answer to a fence: what it holds, and the evidence of what it once
 // held. All that it reports is persistent.
 type Report struct {
-	Fenced   Fence
+	Fenced   Term
 	Trim     TrimPoint
 	Tail     uint64   // LSN after the last valid record
 	Durable  uint64   // LSN up to which the log is persistent; the tail, after a fence

@@ -107,7 +107,7 @@ func (s *scanner) begin() {
 	t := s.in.Trim
 	s.res.Chain = Chain{LSN: t.LSN, CRC: t.CRC, Epoch: t.Epoch} // rule: a trimmed log keeps its epoch
 	s.res.Written = t.Epoch
-	first := Pair{Fence: Fence{Epoch: t.Epoch}, First: t.LSN, Known: t.Epoch == 0}
+	first := Pair{Fence: Term{Epoch: t.Epoch}, First: t.LSN, Known: t.Epoch == 0}
 	for _, seal := range s.seals {
 		if seal.T < t.LSN && seal.Epoch == t.Epoch {
 			first.Fence, first.Known = seal.Fence(), true
@@ -176,7 +176,7 @@ func (s *scanner) next() (Header, []byte, error) {
 // count adds a record to the result. before is the epoch of the record before it.
 func (s *scanner) count(h *Header, before uint64) {
 	if h.Epoch > before {
-		s.res.Pairs = append(s.res.Pairs, Pair{Fence: Fence{Epoch: h.Epoch}, First: h.LSN})
+		s.res.Pairs = append(s.res.Pairs, Pair{Fence: Term{Epoch: h.Epoch}, First: h.LSN})
 	}
 	s.res.Written = h.Epoch
 	s.res.Commit = max(s.res.Commit, h.Commit)

@@ -236,32 +236,32 @@ func TestSeals(t *testing.T) {
 		last  Position
 		pairs []Pair
 	}{
-		"none": {tail.Ring, nil, Position{1, 640}, []Pair{{Known: true}, {Fence: Fence{1, 0}}}},
+		"none": {tail.Ring, nil, Position{1, 640}, []Pair{{Known: true}, {Fence: Term{1, 0}}}},
 		"at the tail": {
 			base.Ring,
 			[]Seal{matching, start},
 			Position{2, 384},
-			[]Pair{{Known: true}, {Fence{1, 10}, 0, true}, {Fence{2, 20}, 384, true}},
+			[]Pair{{Known: true}, {Term{1, 10}, 0, true}, {Term{2, 20}, 384, true}},
 		},
 		"before an older writer's records": {
 			tail.Ring,
 			[]Seal{start, matching},
 			Position{2, 384},
-			[]Pair{{Known: true}, {Fence{1, 10}, 0, true}, {Fence{2, 20}, 384, true}},
+			[]Pair{{Known: true}, {Term{1, 10}, 0, true}, {Term{2, 20}, 384, true}},
 		},
 		"before its own records": {
 			newer.Ring,
 			[]Seal{start, matching},
 			Position{2, 640},
-			[]Pair{{Known: true}, {Fence{1, 10}, 0, true}, {Fence{2, 20}, 384, true}},
+			[]Pair{{Known: true}, {Term{1, 10}, 0, true}, {Term{2, 20}, 384, true}},
 		},
-		"of another log":  {tail.Ring, []Seal{start, other}, Position{1, 640}, []Pair{{Known: true}, {Fence{1, 10}, 0, true}}},
-		"behind the tail": {base.Ring, []Seal{start, behind}, Position{1, 384}, []Pair{{Known: true}, {Fence{1, 10}, 0, true}}},
+		"of another log":  {tail.Ring, []Seal{start, other}, Position{1, 640}, []Pair{{Known: true}, {Term{1, 10}, 0, true}}},
+		"behind the tail": {base.Ring, []Seal{start, behind}, Position{1, 384}, []Pair{{Known: true}, {Term{1, 10}, 0, true}}},
 		"forgotten, with its records": {
 			newer.Ring,
 			[]Seal{start},
 			Position{2, 640},
-			[]Pair{{Known: true}, {Fence{1, 10}, 0, true}, {Fence{2, 0}, 384, false}},
+			[]Pair{{Known: true}, {Term{1, 10}, 0, true}, {Term{2, 0}, 384, false}},
 		},
 	} {
 		res := scan(t, tt.ring, ScanInput{Seals: tt.seals})
@@ -270,7 +270,7 @@ func TestSeals(t *testing.T) {
 		}
 	}
 	res := scan(t, tail.Ring, ScanInput{Trim: base.trimPoint(), Seals: []Seal{start}})
-	if want := []Pair{{Fence{1, 10}, 384, true}}; !reflect.DeepEqual(res.Pairs, want) || res.Last != (Position{1, 640}) {
+	if want := []Pair{{Term{1, 10}, 384, true}}; !reflect.DeepEqual(res.Pairs, want) || res.Last != (Position{1, 640}) {
 		t.Errorf("after a trim: %+v, want pairs %+v", res, want)
 	}
 	res = scan(t, base.Ring, ScanInput{Trim: base.trimPoint(), Seals: []Seal{start, matching}})
@@ -305,8 +305,8 @@ func TestSealListKeepsTheNewest(t *testing.T) {
 func TestAgreement(t *testing.T) {
 	t.Parallel()
 	zero := Pair{Known: true}
-	p := func(epoch, nonce, first uint64) Pair { return Pair{Fence{epoch, nonce}, first, true} }
-	unknown := func(epoch, first uint64) Pair { return Pair{Fence{epoch, 0}, first, false} }
+	p := func(epoch, nonce, first uint64) Pair { return Pair{Term{epoch, nonce}, first, true} }
+	unknown := func(epoch, first uint64) Pair { return Pair{Term{epoch, 0}, first, false} }
 	for name, tt := range map[string]struct {
 		a     []Pair
 		aTail uint64

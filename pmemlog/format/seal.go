@@ -30,7 +30,7 @@ type SealIn struct {
 }
 
 // Fence returns the term of the writer that made the seal.
-func (s Seal) Fence() Fence { return Fence{Epoch: s.Epoch, Nonce: s.Nonce} }
+func (s Seal) Fence() Term { return Term{Epoch: s.Epoch, Nonce: s.Nonce} }
 
 // AddSeal returns the seals with s added, ordered by T. It keeps one seal per T, and the
 // newest MaxSeals. The given slice is not changed.

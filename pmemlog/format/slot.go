@@ -43,7 +43,7 @@ type Slot struct {
 	Log        ID
 	Replica    ID
 	Capacity   uint64 // of the ring, in bytes
-	Fenced     Fence
+	Fenced     Term
 	Trim       TrimPoint
 	Hint       Position // acknowledged watermark; a hint line may have a newer one
 	Set        []ID     // the replica set of the newest seal
@@ -114,7 +114,7 @@ func DecodeSlot(b []byte) (Slot, error) {
 		Generation: le.Uint64(b[16:]),
 		Cluster:    ID(b[24:40]), Log: ID(b[40:56]), Replica: ID(b[56:72]),
 		Capacity: le.Uint64(b[72:]),
-		Fenced:   Fence{Epoch: le.Uint64(b[80:]), Nonce: le.Uint64(b[88:])},
+		Fenced:   Term{Epoch: le.Uint64(b[80:]), Nonce: le.Uint64(b[88:])},
 		Trim:     TrimPoint{LSN: le.Uint64(b[96:]), Epoch: le.Uint64(b[104:]), CRC: le.Uint32(b[112:])},
 		Hint:     Position{Epoch: le.Uint64(b[120:]), LSN: le.Uint64(b[128:])},
 	}

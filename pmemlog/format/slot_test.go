@@ -10,7 +10,7 @@ import (
 
 func fullSlot() Slot {
 	s := Slot{
-		Generation: 1, Cluster: ID{2}, Log: ID{3}, Replica: ID{4}, Capacity: 5, Fenced: Fence{6, 7},
+		Generation: 1, Cluster: ID{2}, Log: ID{3}, Replica: ID{4}, Capacity: 5, Fenced: Term{6, 7},
 		Trim: TrimPoint{8, 9, 10}, Hint: Position{11, 12},
 	}
 	for i := range MaxReplicas {

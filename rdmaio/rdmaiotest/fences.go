@@ -18,12 +18,12 @@ func fence(t *testing.T, p Provider) {
 	reader := b.reader(first.mirror)
 	first.append(1000)
 	first.flushed()
-	for _, term := range []format.Fence{{Epoch: 1, Nonce: 1001}, {Epoch: 2, Nonce: 7}} {
+	for _, term := range []format.Term{{Epoch: 1, Nonce: 1001}, {Epoch: 2, Nonce: 7}} {
 		h := helloOf(first.mirror, 0)
 		h.Term = term
 		low := b.dial(first.mirror, h)
 		var refusal *rdmaio.Error
-		promised := format.Fence{Epoch: 2, Nonce: 1002}
+		promised := format.Term{Epoch: 2, Nonce: 1002}
 		if _, err := low.Fence(t.Context()); !errors.As(err, &refusal) || !errors.Is(err, rdmaio.ErrFenced) || refusal.Fenced != promised {
 			t.Errorf("a fence of %v: %v, want %v that names %v", term, err, rdmaio.ErrFenced, promised)
 		}

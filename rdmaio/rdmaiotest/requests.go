@@ -121,7 +121,7 @@ func reads(t *testing.T, p Provider) {
 func refusals(t *testing.T, p Provider) {
 	host := NewReplica(t, ringSize)
 	w := newBed(t, p, host).open(1)
-	fenced := &rdmaio.Error{Kind: rdmaio.ErrFenced, Detail: "by a newer writer", Fenced: format.Fence{Epoch: 9, Nonce: 8}}
+	fenced := &rdmaio.Error{Kind: rdmaio.ErrFenced, Detail: "by a newer writer", Fenced: format.Term{Epoch: 9, Nonce: 8}}
 	host.Fail("Fence", fenced)
 	host.Fail("Trim", rdmaio.ErrMedium)
 	host.Fail("Align", errors.New("no such thing"))

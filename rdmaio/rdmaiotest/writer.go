@@ -29,7 +29,7 @@ func newBed(t *testing.T, p Provider, host *Replica) *bed {
 func helloOf(m *Mirror, epoch uint64) rdmaio.Hello {
 	return rdmaio.Hello{
 		Cluster: format.ID{1}, Log: format.ID{2}, Replica: format.ID{3},
-		Term: format.Fence{Epoch: epoch, Nonce: epoch + 1000}, Capacity: m.Ring.Capacity(), Create: true, Grant: "signed",
+		Term: format.Term{Epoch: epoch, Nonce: epoch + 1000}, Capacity: m.Ring.Capacity(), Create: true, Grant: "signed",
 		Mirror: m.Memory,
 	}
 }
@@ -66,7 +66,7 @@ func (b *bed) dialWith(r *Recorder, m *Mirror, h rdmaio.Hello) *writer {
 func (b *bed) reader(m *Mirror) *writer {
 	b.Helper()
 	h := helloOf(m, 0)
-	h.ReadOnly, h.Term, h.Mirror = true, format.Fence{}, nil
+	h.ReadOnly, h.Term, h.Mirror = true, format.Term{}, nil
 	return b.dial(m, h)
 }
 

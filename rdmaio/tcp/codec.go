@@ -14,7 +14,7 @@ import (
 //nolint:gochecknoglobals // read-only
 var le = binary.LittleEndian // read-only
 
-func appendFence(b []byte, f format.Fence) []byte {
+func appendFence(b []byte, f format.Term) []byte {
 	return le.AppendUint64(le.AppendUint64(b, f.Epoch), f.Nonce)
 }
 
@@ -139,8 +139,8 @@ func (d *decoder) id(field string) (id format.ID) {
 	return id
 }
 
-func (d *decoder) fence(field string) format.Fence {
-	return format.Fence{Epoch: d.u64(field), Nonce: d.u64(field)}
+func (d *decoder) fence(field string) format.Term {
+	return format.Term{Epoch: d.u64(field), Nonce: d.u64(field)}
 }
 
 func (d *decoder) position(field string) format.Position {

@@ -41,13 +41,13 @@ func goldenSeal() rdmaio.SealIn {
 
 func goldenReport() format.Report {
 	return format.Report{
-		Fenced: format.Fence{Epoch: 0x0807060504030201, Nonce: 0x1817161514131211},
+		Fenced: format.Term{Epoch: 0x0807060504030201, Nonce: 0x1817161514131211},
 		Trim:   format.TrimPoint{LSN: 0x2827262524232221, Epoch: 0x3837363534333231, CRC: 0x44434241},
 		Tail:   0x5857565554535251, Durable: 0x6867666564636261,
 		Last: format.Position{Epoch: 0x7877767574737271, LSN: 0x8887868584838281},
 		Pairs: []format.Pair{
-			{Fence: format.Fence{Epoch: 1, Nonce: 2}, First: 64, Known: true},
-			{Fence: format.Fence{Epoch: 0xa8a7a6a5a4a3a2a1}, First: 0xb8b7b6b5b4b3b2b1},
+			{Fence: format.Term{Epoch: 1, Nonce: 2}, First: 64, Known: true},
+			{Fence: format.Term{Epoch: 0xa8a7a6a5a4a3a2a1}, First: 0xb8b7b6b5b4b3b2b1},
 		},
 		Evidence: format.Position{Epoch: 0xc8c7c6c5c4c3c2c1, LSN: 0xd8d7d6d5d4d3d2d1},
 		Commit:   0xe8e7e6e5e4e3e2e1, Records: 0xf8f7f6f5f4f3f2f1, Capacity: 1 << 20,
@@ -59,7 +59,7 @@ func goldenInfo() rdmaio.Info {
 	return rdmaio.Info{
 		Slot: format.Slot{
 			Generation: 0x0807060504030201, Cluster: goldenID(0x10), Log: goldenID(0x20), Replica: goldenID(0x30), Capacity: 1 << 20,
-			Fenced: format.Fence{Epoch: 4, Nonce: 5}, Seals: goldenSeal().Seals, Set: goldenSeal().Set,
+			Fenced: format.Term{Epoch: 4, Nonce: 5}, Seals: goldenSeal().Seals, Set: goldenSeal().Set,
 		},
 		Tail: 0x5857565554535251, Durable: 0x6867666564636261, Scanned: true, Media: "file", Failure: "medium: input/output error",
 	}
@@ -68,7 +68,7 @@ func goldenInfo() rdmaio.Info {
 func goldenHello(highest uint8) hello {
 	return hello{lowest: oldest, highest: uint32(highest), Hello: rdmaio.Hello{
 		Cluster: goldenID(0x10), Log: goldenID(0x20), Replica: goldenID(0x30),
-		Term:     format.Fence{Epoch: 0x4847464544434241, Nonce: 0x5857565554535251},
+		Term:     format.Term{Epoch: 0x4847464544434241, Nonce: 0x5857565554535251},
 		Capacity: 0x6867666564636261, Create: true, ReadOnly: true, Grant: "a signed grant",
 	}}
 }
@@ -97,7 +97,7 @@ func goldenFrames(t *testing.T, version uint8) map[kind]frozen {
 	bare := func(h header, _ []byte) (any, error) { return h.arg, nil }
 	h, report, seal, info := goldenHello(version), goldenReport(), goldenSeal(), goldenInfo()
 	welcome := rdmaio.Welcome{Daemon: "daemon-1", Pool: goldenID(0x10), Media: "volatile", FlushMode: "ack", Version: uint32(version), Created: true}
-	refusal := &rdmaio.Error{Kind: rdmaio.ErrFenced, Detail: "by a newer writer", Fenced: format.Fence{Epoch: 0x0807060504030201, Nonce: 0x1817161514131211}}
+	refusal := &rdmaio.Error{Kind: rdmaio.ErrFenced, Detail: "by a newer writer", Fenced: format.Term{Epoch: 0x0807060504030201, Nonce: 0x1817161514131211}}
 	trim := format.TrimPoint{LSN: 0x0807060504030201, Epoch: 0x1817161514131211, CRC: 0x24232221}
 	offer := rdmaio.LaneOffer{End: goldenEnd(), Receives: 0x00041312}
 	reply := rdmaio.LaneReply{End: goldenEnd(), Receives: 0x00041312, Ring: 0x2827262524232221, Key: 0x34333231, Capacity: 1 << 20}

@@ -17,12 +17,12 @@ func someSeals() []format.Seal {
 
 func someReport() format.Report {
 	return format.Report{
-		Fenced:   format.Fence{Epoch: 9, Nonce: 10},
+		Fenced:   format.Term{Epoch: 9, Nonce: 10},
 		Trim:     format.TrimPoint{LSN: 64, Epoch: 1, CRC: 77},
 		Tail:     640,
 		Durable:  639,
 		Last:     format.Position{Epoch: 5, LSN: 640},
-		Pairs:    []format.Pair{{Fence: format.Fence{Epoch: 1, Nonce: 2}, First: 64, Known: true}, {Fence: format.Fence{Epoch: 5}, First: 128}},
+		Pairs:    []format.Pair{{Fence: format.Term{Epoch: 1, Nonce: 2}, First: 64, Known: true}, {Fence: format.Term{Epoch: 5}, First: 128}},
 		Evidence: format.Position{Epoch: 6, LSN: 700},
 		Commit:   600,
 		Records:  11,
@@ -48,7 +48,7 @@ func TestALongHistoryKeepsItsNewestPairs(t *testing.T) {
 	r := someReport()
 	r.Pairs = nil
 	for i := range uint64(maxPairs + 50) {
-		r.Pairs = append(r.Pairs, format.Pair{Fence: format.Fence{Epoch: i + 1}, First: i * 64, Known: i%2 == 0})
+		r.Pairs = append(r.Pairs, format.Pair{Fence: format.Term{Epoch: i + 1}, First: i * 64, Known: i%2 == 0})
 	}
 	b, err := encodeReport(&r)
 	if err != nil {
@@ -167,7 +167,7 @@ func TestErrorsTravel(t *testing.T) {
 			t.Errorf("%v arrived as %v", sent, got)
 		}
 	}
-	sent := &rdmaio.Error{Kind: rdmaio.ErrFenced, Detail: "by another", Fenced: format.Fence{Epoch: 7, Nonce: 8}}
+	sent := &rdmaio.Error{Kind: rdmaio.ErrFenced, Detail: "by another", Fenced: format.Term{Epoch: 7, Nonce: 8}}
 	var got *rdmaio.Error
 	if err := decodeError(encodeError(sent)); !errors.As(err, &got) || !reflect.DeepEqual(got, sent) {
 		t.Errorf("%#v arrived as %#v", sent, got)

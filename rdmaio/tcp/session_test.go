@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func someHello() rdmaio.Hello {
 	return rdmaio.Hello{
 		Cluster: format.ID{1}, Log: format.ID{2}, Replica: format.ID{3},
-		Term: format.Fence{Epoch: 4, Nonce: 5}, Capacity: ringSize, Create: true, Grant: "signed",
+		Term: format.Term{Epoch: 4, Nonce: 5}, Capacity: ringSize, Create: true, Grant: "signed",
 	}
 }
 

@@ -113,7 +113,7 @@ func BenchmarkIdleLanes(b *testing.B) {
 	d := NewDialer(Options{Mode: Verbs, Cards: fabric.Open})
 	for range 1000 {
 		address := serve(b, "127.0.0.1", rdmaiotest.NewReplica(b, 4096), HostOptions{Cards: fabric.Open})
-		hello := rdmaio.Hello{Term: format.Fence{Epoch: 1}, Capacity: 4096, Mirror: rdmaiotest.NewMirror(b, 4096).Memory}
+		hello := rdmaio.Hello{Term: format.Term{Epoch: 1}, Capacity: 4096, Mirror: rdmaiotest.NewMirror(b, 4096).Memory}
 		s, _, err := d.Dial(b.Context(), address, hello, rdmaio.Events{})
 		if err != nil {
 			b.Fatal(err)

@@ -43,7 +43,7 @@ func (b *bed) dial(epoch uint64) (*session, *rdmaiotest.Recorder) {
 	b.Helper()
 	r := rdmaiotest.NewRecorder(b)
 	s, _, err := b.dialer.Dial(b.Context(), b.address, rdmaio.Hello{
-		Term: format.Fence{Epoch: epoch, Nonce: 1}, Capacity: ringSize, Mirror: b.mirror.Memory,
+		Term: format.Term{Epoch: epoch, Nonce: 1}, Capacity: ringSize, Mirror: b.mirror.Memory,
 	}, r.Events())
 	if err != nil {
 		b.Fatal(err)

@@ -94,7 +94,7 @@ func openedLog() *openapi.OpenedLog {
 
 func grantForTest() replog.Grant {
 	id, _ := parseID("", logID)
-	return replog.Grant{Log: id, Name: "vm-1", Term: format.Fence{Epoch: 3, Nonce: 0xff86d081884c7d}, Writer: "w1", SetVersion: 4}
+	return replog.Grant{Log: id, Name: "vm-1", Term: format.Term{Epoch: 3, Nonce: 0xff86d081884c7d}, Writer: "w1", SetVersion: 4}
 }
 
 func TestOpen(t *testing.T) {

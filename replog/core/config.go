@@ -40,7 +40,7 @@ type Replacement struct {
 
 // Config is what a writer knows when it begins to open the log.
 type Config struct {
-	Term       format.Fence // the epoch and nonce that the control plane granted
+	Term       format.Term  // the epoch and nonce that the control plane granted
 	Replicas   []Replica    // the set: 1 to 7, allocated or present
 	Replacing  *Replacement // the replacement that is under way, or nil
 	AckQuorum  int          // majority to all of the replicas
@@ -109,7 +109,7 @@ var (
 )
 
 // FencedError is ErrFenced with the term of the writer that took over, as far as it is known.
-type FencedError struct{ By format.Fence }
+type FencedError struct{ By format.Term }
 
 // Error names the new writer's epoch.
 func (e *FencedError) Error() string {

@@ -158,7 +158,7 @@ func (c *Core) Close() { c.stop(ErrClosed) }
 
 // Superseded reports that the control plane has granted the log to another writer. It stops the
 // core.
-func (c *Core) Superseded(by format.Fence) { c.stop(&FencedError{By: by}) }
+func (c *Core) Superseded(by format.Term) { c.stop(&FencedError{By: by}) }
 
 // current returns the replica if p is its current session, else nil.
 func (c *Core) current(p Peer) *replica {
@@ -211,7 +211,7 @@ func (c *Core) cut(r *replica, why error) {
 
 // Fenced reports that a replica refused this writer's term because it has promised another one.
 // It stops the core.
-func (c *Core) Fenced(p Peer, by format.Fence) {
+func (c *Core) Fenced(p Peer, by format.Term) {
 	if r := &c.replicas[p.Index]; c.phase != Over && p.Session >= r.peer.Session && !r.retired {
 		c.stop(&FencedError{By: by})
 	}

@@ -15,7 +15,7 @@ func everywhere(from, to, most uint64) uint64 {
 
 func valid() Config {
 	return Config{
-		Term:     format.Fence{Epoch: 1, Nonce: 1},
+		Term:     format.Term{Epoch: 1, Nonce: 1},
 		Replicas: []Replica{{ID: format.ID{1}}, {ID: format.ID{2}}, {ID: format.ID{3}}},
 		// The usual two of three.
 		AckQuorum: 2, Capacity: 1024, SetVersion: 1, Cut: everywhere,
@@ -227,7 +227,7 @@ func TestStatesAndErrorsInWords(t *testing.T) {
 	if Allocated.String() != "allocated" || Present.String() != "present" {
 		t.Error(Allocated, Present)
 	}
-	err := error(&FencedError{By: format.Fence{Epoch: 7}})
+	err := error(&FencedError{By: format.Term{Epoch: 7}})
 	if !errors.Is(err, ErrFenced) || errors.Is(err, ErrClosed) || !strings.Contains(err.Error(), "epoch 7") {
 		t.Error(err)
 	}

@@ -60,7 +60,7 @@ type anything struct {
 func newAnything(t *rapid.T) *anything {
 	n := rapid.IntRange(1, 5).Draw(t, "replicas")
 	cfg := Config{
-		Term: format.Fence{Epoch: 3, Nonce: 3}, Capacity: 1024, SetVersion: 1, Cut: everywhere, MaxBatch: 256,
+		Term: format.Term{Epoch: 3, Nonce: 3}, Capacity: 1024, SetVersion: 1, Cut: everywhere, MaxBatch: 256,
 		AckQuorum: rapid.IntRange(n/2+1, n).Draw(t, "quorum"), Window: rapid.IntRange(1, 3).Draw(t, "window"),
 	}
 	for i := range n {
@@ -105,7 +105,7 @@ func (m *anything) report(t *rapid.T) format.Report {
 	r.Last = format.Position{LSN: r.Tail}
 	first, garbage := r.Trim.LSN, rapid.IntRange(0, 9).Draw(t, "garbage") == 0
 	for e := range uint64(rapid.IntRange(1, 4).Draw(t, "pairs")) {
-		p := format.Pair{Fence: format.Fence{Epoch: e, Nonce: e}, First: first, Known: rapid.IntRange(0, 4).Draw(t, "known") > 0}
+		p := format.Pair{Fence: format.Term{Epoch: e, Nonce: e}, First: first, Known: rapid.IntRange(0, 4).Draw(t, "known") > 0}
 		r.Pairs = append(r.Pairs, p)
 		r.Seals = append(r.Seals, format.Seal{Epoch: e, Nonce: e, T: first, SetVersion: 1})
 		r.Last.Epoch = e
@@ -237,9 +237,9 @@ func (m *anything) over(t *rapid.T) {
 	case 0:
 		m.c.Close()
 	case 1:
-		m.c.Superseded(format.Fence{Epoch: 4})
+		m.c.Superseded(format.Term{Epoch: 4})
 	case 2:
-		m.c.Fenced(m.peer(t), format.Fence{Epoch: 4})
+		m.c.Fenced(m.peer(t), format.Term{Epoch: 4})
 	}
 }
 

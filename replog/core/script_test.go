@@ -82,7 +82,7 @@ func (s *script) begin() string {
 	nonce := epoch
 	s.d.MaybeScanArgs(s.t, "nonce", &nonce)
 	cfg := Config{
-		Term: format.Fence{Epoch: epoch, Nonce: nonce}, AckQuorum: quorum, Capacity: capacity,
+		Term: format.Term{Epoch: epoch, Nonce: nonce}, AckQuorum: quorum, Capacity: capacity,
 		SetVersion: set, Window: window, MaxBatch: batch, Cut: s.cut,
 	}
 	for i, st := range states {
@@ -326,9 +326,9 @@ func recoveryText(r *Recovery) string {
 	return out
 }
 
-func (s *script) fence(w string) format.Fence {
+func (s *script) fence(w string) format.Term {
 	e, n, _ := strings.Cut(w, ".")
-	return format.Fence{Epoch: s.number(e), Nonce: s.number(n)}
+	return format.Term{Epoch: s.number(e), Nonce: s.number(n)}
 }
 
 func (s *script) report() format.Report {
@@ -371,7 +371,7 @@ func (s *script) report() format.Report {
 	return rep
 }
 
-func (s *script) stretch(w string) (format.Fence, uint64, bool) {
+func (s *script) stretch(w string) (format.Term, uint64, bool) {
 	w, unknown := strings.CutSuffix(w, "?")
 	term, at, _ := strings.Cut(w, "@")
 	return s.fence(term), s.number(at), !unknown

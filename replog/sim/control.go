@@ -20,7 +20,7 @@ type member struct {
 // record is the control plane's record of the log. A restore from a backup brings an earlier
 // one back.
 type record struct {
-	term      format.Fence
+	term      format.Term
 	version   uint64 // of the set
 	set       []member
 	learner   *member
@@ -87,14 +87,14 @@ func (c *control) reserve(n *node) member {
 }
 
 // open grants the next epoch. A writer that has the log open is superseded.
-func (c *control) open() format.Fence {
-	c.term = format.Fence{Epoch: c.term.Epoch + 1, Nonce: c.w.rng.Uint64()}
+func (c *control) open() format.Term {
+	c.term = format.Term{Epoch: c.term.Epoch + 1, Nonce: c.w.rng.Uint64()}
 	c.highest = max(c.highest, c.term.Epoch)
 	return c.term
 }
 
 // openAbove grants an epoch above the given one, for a writer that was refused because of it.
-func (c *control) openAbove(epoch uint64) format.Fence {
+func (c *control) openAbove(epoch uint64) format.Term {
 	c.term.Epoch = max(c.term.Epoch, epoch)
 	return c.open()
 }
@@ -128,7 +128,7 @@ func (c *control) ask(x *writer, do func() outcome) {
 // stale compares a writer's term with the current one, as each change by a writer does. The
 // outcome is final if another writer has the log. A control plane that was rolled back does not
 // know this writer.
-func (c *control) stale(term format.Fence) (outcome, bool) {
+func (c *control) stale(term format.Term) (outcome, bool) {
 	now := c.term
 	switch {
 	case now.Epoch > term.Epoch: // rule: control compares the epoch

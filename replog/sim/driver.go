@@ -10,7 +10,7 @@ import (
 // driver drives a writer's core in both simulations. It keeps the mirror, turns effects into
 // requests, and answers into events. The simulation transports them.
 type driver struct {
-	term    format.Fence
+	term    format.Term
 	core    *core.Core
 	mirror  format.Ring
 	chain   format.Chain
@@ -36,7 +36,7 @@ type carrier interface {
 // claim is what a writer says about the log, for the model to check.
 type claim struct {
 	kind    claimKind
-	term    format.Fence
+	term    format.Term
 	log     []mark
 	trim, t uint64
 	holed   bool // a record does not follow the one before it

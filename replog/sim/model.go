@@ -22,12 +22,12 @@ type model struct {
 	committed []mark // contiguous, in order
 	trimmed   uint64 // the highest trim LSN that a writer decided on
 	openers   []opener
-	open      map[format.Fence]bool // the terms that have opened the log
+	open      map[format.Term]bool // the terms that have opened the log
 }
 
 // opener is a writer that has had enough answers to open the log: it continues from T.
 type opener struct {
-	term format.Fence
+	term format.Term
 	log  []mark // [trim, T)
 	trim uint64
 	t    uint64
@@ -99,12 +99,12 @@ func (m *model) commit(log []mark) {
 }
 
 // answered notes the log from which a writer will continue.
-func (m *model) answered(term format.Fence, log []mark, trim, t uint64) {
+func (m *model) answered(term format.Term, log []mark, trim, t uint64) {
 	m.openers = append(m.openers, opener{term: term, log: log, trim: trim, t: t})
 }
 
 // acknowledged checks the records that a writer acknowledges to its caller.
-func (m *model) acknowledged(term format.Fence, log []mark) {
+func (m *model) acknowledged(term format.Term, log []mark) {
 	for _, o := range m.openers {
 		if o.term == term || o.term.Epoch < term.Epoch {
 			continue

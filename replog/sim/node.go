@@ -120,7 +120,7 @@ var (
 )
 
 // hello does what an agent does for a writer's hello.
-func (n *node) hello(m member, term format.Fence, mayMake bool) (*pmemlog.Session, error) {
+func (n *node) hello(m member, term format.Term, mayMake bool) (*pmemlog.Session, error) {
 	if n.poolID != m.pool {
 		return nil, errOther
 	}

@@ -32,8 +32,8 @@ func (k askKind) String() string {
 // request is a request of a writer to a replica.
 type request struct {
 	kind       askKind
-	term       format.Fence // the writer's
-	from, to   uint64       // of a load, a write; from of an align
+	term       format.Term // the writer's
+	from, to   uint64      // of a load, a write; from of an align
 	trim       format.TrimPoint
 	data       []byte // of a write
 	arrived    uint64 // bytes that a network card has written and that are to be flushed
@@ -71,10 +71,10 @@ type reply struct {
 }
 
 // refusal returns the other term that a replica has promised, if that is why it refused.
-func (a *reply) refusal() (format.Fence, bool) {
+func (a *reply) refusal() (format.Term, bool) {
 	var fenced *pmemlog.FencedError
 	if errors.As(a.err, &fenced) {
 		return fenced.Promised, true
 	}
-	return format.Fence{}, false
+	return format.Term{}, false
 }

@@ -60,7 +60,7 @@ func crashes(m *pmemtest.Medium) []pmemlog.Medium {
 }
 
 // sealOf returns the seal that a replica holds for a term, or nil.
-func sealOf(slot *format.Slot, term format.Fence) *format.Seal {
+func sealOf(slot *format.Slot, term format.Term) *format.Seal {
 	for i := range slot.Seals {
 		if slot.Seals[i].Fence() == term {
 			return &slot.Seals[i]
@@ -122,7 +122,7 @@ func violated(invariant, detail string, args ...any) *Violation {
 
 // reported returns what a replica reports when its daemon starts with what is left of its
 // medium.
-func reported(left pmemlog.Medium, id format.ID, term format.Fence) (format.Report, error) {
+func reported(left pmemlog.Medium, id format.ID, term format.Term) (format.Report, error) {
 	pool, err := pmemlog.Open(left)
 	if err != nil {
 		return format.Report{}, err

@@ -291,7 +291,7 @@ func requestKey(r *smallRequest) string {
 }
 
 func (p *parts) newModel() int32 {
-	n, _ := p.models.add("", model{w: &world{}, open: map[format.Fence]bool{}})
+	n, _ := p.models.add("", model{w: &world{}, open: map[format.Term]bool{}})
 	return n
 }
 

@@ -34,8 +34,8 @@ type smallWriter struct {
 	sent    []sent // by this step, like the claims
 }
 
-func smallTerm(writer int) format.Fence {
-	return format.Fence{Epoch: uint64(writer) + 1, Nonce: 1000 * (uint64(writer) + 1)}
+func smallTerm(writer int) format.Term {
+	return format.Term{Epoch: uint64(writer) + 1, Nonce: 1000 * (uint64(writer) + 1)}
 }
 
 func newSmallWriter(index int) *smallWriter {

@@ -38,7 +38,7 @@ func newStage(replicas, ack, spares int, state core.State, lanes bool) *stage {
 		if state != core.Present {
 			break
 		}
-		if _, err := w.nodes[i].hello(s.member(i), format.Fence{}, true); err != nil {
+		if _, err := w.nodes[i].hello(s.member(i), format.Term{}, true); err != nil {
 			panic(err)
 		}
 	}
@@ -69,7 +69,7 @@ type span struct{ from, to uint64 }
 
 // hand is a writer whose steps the script makes: its log, and its sessions.
 type hand struct {
-	term     format.Fence
+	term     format.Term
 	ring     format.Ring
 	chain    format.Chain
 	seal     format.Seal // its own
@@ -81,7 +81,7 @@ type hand struct {
 	told     uint64         // below it its caller knows that all is committed
 }
 
-func (s *stage) newHand(term format.Fence) *hand {
+func (s *stage) newHand(term format.Term) *hand {
 	return &hand{
 		term: term, ring: make(format.Ring, s.w.cfg.Capacity), chain: format.Chain{Epoch: term.Epoch},
 		set:      idsOf(s.w.control.set),

@@ -42,7 +42,7 @@ func (s *story) newWriterByHand(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	h := s.newHand(format.Fence{Epoch: epoch, Nonce: epoch*1000 + uint64(strings.Count(name, "'"))})
+	h := s.newHand(format.Term{Epoch: epoch, Nonce: epoch*1000 + uint64(strings.Count(name, "'"))})
 	if of := s.arg("of"); of != "" {
 		h.goOn(s.hand(of), s.end("after"))
 	}

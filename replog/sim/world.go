@@ -139,7 +139,7 @@ func newWorld(cfg Config) *world {
 	w := &world{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x67726176656e)), damaged: map[format.ID]bool{}}
 	w.control.w = w // daemons register with it
 	w.control.seen = map[format.ID]uint64{}
-	w.model = model{w: w, open: map[format.Fence]bool{}}
+	w.model = model{w: w, open: map[format.Term]bool{}}
 	for i := range cfg.Replicas + cfg.Spares {
 		w.nodes = append(w.nodes, newNode(w, i))
 	}
