@@ -105,15 +105,35 @@ type creation struct {
 	replaces *logReplacement // the volume's log in whose place the new one comes, or nil
 }
 
-func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
-	keys := []string{prefixNames + c.req.Name, prefixIdem + c.req.IdempotencyKey, prefixVolumeNames}
-	if c.volume != nil {
-		keys[2] += c.volume.rec.Name
-	}
+// creationEntries is what a creation is decided on.
+type creationEntries struct {
+	name, idem entry
+	volumeName entry   // only with a volume
+	daemons    []entry // of each: its record, live and space
+}
+
+func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at moment, err error) {
+	keys := []string{prefixNames + c.req.Name, prefixIdem + c.req.IdempotencyKey}
 	for _, id := range c.req.Daemons {
 		keys = append(keys, prefixDaemons+id, prefixLive+id, prefixSpace+id)
 	}
+	ofLog := len(keys)
+	if c.volume != nil {
+		keys = append(keys, prefixVolumeNames+c.volume.rec.Name)
+	}
 	es, at, err := s.readAt(ctx, keys...)
+	if err != nil {
+		return read, at, err
+	}
+	read = creationEntries{name: es[0], idem: es[1], daemons: es[2:ofLog]}
+	if c.volume != nil {
+		read.volumeName = es[ofLog]
+	}
+	return read, at, nil
+}
+
+func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
+	read, at, err := s.readCreation(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -122,21 +142,20 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 		return nil, err
 	}
 	c.life = ident.life
-	name, idem := es[0], es[1]
-	if answer, err := replayLog(idem, c.hash); answer != nil || err != nil {
+	if answer, err := replayLog(read.idem, c.hash); answer != nil || err != nil {
 		return s.unlessDeleted(ctx, answer, err)
 	}
 	rec, change := c.record(ctx), &setChange{}
 	switch {
 	case c.replaces != nil:
 		change, err = c.replaces.add(ctx, s, c.id, &rec)
-	case name.exists():
+	case read.name.exists():
 		err = fmt.Errorf("log %s: %w", c.req.Name, ErrNameTaken)
 	}
 	if change == nil || err != nil {
 		return nil, err
 	}
-	cmps, ops, err := reserve(c.req.Daemons, es[3:], rec.ReplicaBytes)
+	cmps, ops, err := reserve(c.req.Daemons, read.daemons, rec.ReplicaBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +167,7 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	}
 	if c.volume != nil {
 		c.volume.prefer = c.req.Daemons
-		ifs, then, err := c.volume.add(ctx, s, c.id, c.life, es[2])
+		ifs, then, err := c.volume.add(ctx, s, c.id, c.life, read.volumeName)
 		if err != nil {
 			return nil, err
 		}
@@ -158,9 +177,9 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmps = append(append(cmps, name.unchanged(), at.cluster.unchanged()), rememberIf...)
+	cmps = append(append(cmps, read.name.unchanged(), at.cluster.unchanged()), rememberIf...)
 	ops = append(append(ops, put(prefixLogs+c.id, rec),
-		put(name.key, nameRecord{version: current(), LogID: c.id}), told), rememberOp...)
+		put(read.name.key, nameRecord{version: current(), LogID: c.id}), told), rememberOp...)
 	rev, ok, err := s.commit(ctx, cmps, ops)
 	if err != nil || !ok {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/format"
 )
 
 // VolumeState is the state of a volume.
@@ -21,7 +22,7 @@ const (
 const (
 	VolumeBlock = 4096
 	// MaxVolumeBytes is the size up to which one checkpoint can hold a volume's map.
-	MaxVolumeBytes = 16 << 40
+	MaxVolumeBytes = format.MaxSize
 	// MinVolumeLog is the smallest log that a gateway can work with.
 	MinVolumeLog = 64 << 20
 

@@ -9,13 +9,13 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/volume/format"
 )
 
 // Bounds of `graven bench volume`.
 const (
 	minVolumeRing = 64 << 20
 	maxVolumeRing = 64 << 30
-	maxVolumeSize = 16 << 40
 )
 
 func newBenchVolume(a *app) *cobra.Command {
@@ -82,8 +82,8 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	}
 	o.Ack = shared.Ack
 	switch {
-	case o.Size < 1<<20 || o.Size%(1<<20) != 0 || o.Size > maxVolumeSize:
-		return usagef("--size is %s: must be a multiple of 1MiB, up to 16TiB", (*size)(&o.Size))
+	case o.Size < 1<<20 || o.Size%(1<<20) != 0 || o.Size > format.MaxSize:
+		return usagef("--size is %s: must be a multiple of 1MiB, up to %s", (*size)(&o.Size), largestDisk())
 	case o.Ring < minVolumeRing || o.Ring > maxVolumeRing:
 		return usagef("--capacity is %s: must be 64MiB to 64GiB", (*size)(&o.Ring))
 	case o.Laps < 1 || o.Laps > 1000:

@@ -65,7 +65,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 		Args: exactly("NAME"),
 	}
 	f := cmd.Flags()
-	f.Var(&bytes, "size", "size of the disk, a multiple of 4KiB up to 16TiB")
+	f.Var(&bytes, "size", "size of the disk, a multiple of 4KiB up to "+largestDisk())
 	f.StringVar(&from, "from", "", "begin the disk as `VOLUME@SNAPSHOT`, or as an image file; - for the standard input")
 	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
 	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: how many copies must have a write while no other host has room for one; 2 lets writes wait")

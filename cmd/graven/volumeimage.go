@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/rbddiff"
 )
 
@@ -109,8 +110,8 @@ func (im *image) openDiff(in io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", im.name, err)
 	}
-	if d.Header().Size > maxVolumeSize || d.Header().Size == 0 {
-		return fmt.Errorf("%s is of a disk of %d bytes, and volumes have up to 16TiB", im.name, d.Header().Size)
+	if d.Header().Size > format.MaxSize || d.Header().Size == 0 {
+		return fmt.Errorf("%s is of a disk of %d bytes, and volumes have up to %s", im.name, d.Header().Size, largestDisk())
 	}
 	im.format, im.diff, im.size = formatDiff, d, size(d.Header().Size)
 	return nil

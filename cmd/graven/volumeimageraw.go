@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/format"
 )
 
 const (
@@ -38,7 +40,7 @@ func copyRaw(ctx context.Context, to newDisk, from io.Reader, copied *atomic.Uin
 		n, err = io.ReadFull(from, p)
 		at, end := uint64(off), uint64(off)+uint64(n)
 		if off = int64(end); to.Size() < roundUp(end) {
-			if gerr := to.Resize(gctx, max(min(at+imageGrow, maxVolumeSize), roundUp(end))); gerr != nil {
+			if gerr := to.Resize(gctx, max(min(at+imageGrow, format.MaxSize), roundUp(end))); gerr != nil {
 				err = gerr
 				break
 			}

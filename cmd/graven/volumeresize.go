@@ -88,7 +88,7 @@ func parseVolumeSize(text string) (size, error) {
 // checkVolumeSize says what is wrong with the size of a disk, which the user knows as what.
 func checkVolumeSize(what string, bytes size) error {
 	if bytes < 4096 || bytes%4096 != 0 || bytes > 16<<40 {
-		return usagef("%s is %s: must be a multiple of 4KiB, from 4KiB to 16TiB", what, &bytes)
+		return usagef("%s is %s: must be a multiple of 4KiB, from 4KiB to %s", what, &bytes, largestDisk())
 	}
 	return nil
 }
@@ -151,3 +151,6 @@ func (c *snapshots) resize(ctx context.Context, to size, reconnect bool) error {
 		return v.Resize(ctx, uint64(to))
 	})
 }
+
+// largestDisk is the limit on a volume's size, as users write it.
+func largestDisk() string { return new(size(format.MaxSize)).String() }
