@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/gravenio/graven/internal/demand"
 )
 
 const (
@@ -30,12 +32,11 @@ type Timer interface {
 // may be called from any goroutine.
 type HintTimer struct {
 	replica hinted
-	timer   Timer
+	timer   demand.Timer
 	failed  func(error)
 
 	flushes atomic.Uint64 // flushes that have made more of the log persistent
 	durable atomic.Uint64 // LSN that the last flush returned
-	armed   atomic.Bool
 
 	mu      sync.Mutex // held while the timer's function runs
 	seen    uint64     // value of flushes at the last tick
@@ -58,18 +59,13 @@ func NewHintTimer(r *Replica, clock func(do func()) Timer, failed func(error)) *
 }
 
 func newHintTimer(r hinted, clock func(do func()) Timer, failed func(error)) *HintTimer {
-	if clock == nil {
-		clock = realTimer
-	}
 	h := &HintTimer{replica: r, failed: failed}
-	h.timer = clock(h.tick)
+	o := demand.Options{Period: hintBeat, Tick: h.tick, Due: h.flushedSince}
+	if clock != nil {
+		o.Clock = func(do func()) demand.Clock { return clock(do) }
+	}
+	h.timer.Init(o)
 	return h
-}
-
-func realTimer(do func()) Timer {
-	t := time.AfterFunc(time.Hour, do)
-	t.Stop()
-	return t
 }
 
 // Flushed must be called after each successful [Session.Flush], Append or Arrived, with the
@@ -82,34 +78,30 @@ func (h *HintTimer) Flushed(durable uint64, took time.Duration) {
 			h.replica.HintNext()
 		}
 	}
-	h.arm()
-}
-
-func (h *HintTimer) arm() {
-	if !h.armed.Load() && h.armed.CompareAndSwap(false, true) {
-		h.timer.Reset(hintBeat)
-	}
+	h.timer.Start()
 }
 
 // tick has the next flush persist the watermark if there was a flush since the last tick.
 // If there was none, it persists the watermark itself.
-func (h *HintTimer) tick() {
+func (h *HintTimer) tick() (again bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stopped {
-		return
+		return false
 	}
 	if n := h.flushes.Load(); n != h.seen {
 		h.seen = n
 		h.replica.HintNext() // rule: flushes bring the hint in time
-		h.timer.Reset(hintBeat)
-		return
+		return true
 	}
 	h.Persist() // rule: the watermark is persisted without a flush
-	h.armed.Store(false)
-	if h.flushes.Load() != h.seen {
-		h.arm()
-	}
+	return false
+}
+
+func (h *HintTimer) flushedSince() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.flushes.Load() != h.seen
 }
 
 // Persist persists the watermark now, if it lags.

@@ -93,7 +93,7 @@ func TestHintTimer(t *testing.T) {
 			flush(n)
 		}
 		at(1000)
-		if h.armed.Load() {
+		if h.timer.Running() {
 			t.Error("the timer goes on with nothing to do")
 		}
 		flush(1000)

@@ -1,12 +1,6 @@
 package tcp
 
-import (
-	"errors"
-	"sync/atomic"
-	"time"
-
-	"github.com/gravenio/graven/rdmaio"
-)
+import "errors"
 
 // receive handles the daemon's frames, or has callers do so. It returns the error that ended it.
 // Callers don't receive with TLS: the sender goroutine then works for each append anyway, and a
@@ -124,78 +118,4 @@ func (c *Conn) reply(h header, body []byte) error {
 		delete(c.pending, h.id)
 	}
 	return err
-}
-
-// silentTicks is into how many parts DeadAfter is divided.
-const silentTicks = 4
-
-// liveness ends a session when the daemon owes an answer and sends nothing. Its timer runs only
-// while an answer is owed, so no operation reads a clock.
-type liveness struct {
-	c       *Conn
-	period  time.Duration
-	flushed atomic.Uint32 // id of the last flush that was answered
-	armed   atomic.Bool
-
-	progress func() (count uint32, owed bool) // of the lane, if there is one; guarded by c.mu
-
-	timer *time.Timer
-	// Used by the timer's function only.
-	heard  uint32
-	silent int
-}
-
-func (l *liveness) init(c *Conn) {
-	l.c, l.period = c, c.opts.DeadAfter/silentTicks
-	l.timer = time.AfterFunc(time.Hour, l.tick)
-	l.timer.Stop()
-}
-
-// watch starts the timer if it is not running. It is called when an answer is owed.
-func (l *liveness) watch() {
-	if !l.armed.Load() && l.armed.CompareAndSwap(false, true) {
-		l.timer.Reset(l.period)
-	}
-}
-
-func (l *liveness) stop() {
-	l.armed.Store(true) // so that watch does not start it again
-	l.timer.Stop()
-}
-
-func (l *liveness) tick() {
-	heard, owed := l.look()
-	if !owed {
-		l.silent = 0
-		l.armed.Store(false)
-		if _, owed = l.look(); owed {
-			l.watch()
-		}
-		return
-	}
-	if heard != l.heard {
-		l.heard, l.silent = heard, 0
-	} else if l.silent++; l.silent >= silentTicks {
-		l.c.Abort(refuse(rdmaio.ErrLost, "the daemon owes an answer and has sent nothing for %v", l.c.opts.DeadAfter))
-		return
-	}
-	l.timer.Reset(l.period)
-}
-
-// look returns a number that changes whenever the connection or the lane receives something,
-// and whether one of them owes an answer.
-func (l *liveness) look() (heard uint32, owed bool) {
-	l.c.out.mu.Lock()
-	flush := l.c.out.lastFlush
-	l.c.out.mu.Unlock()
-	l.c.mu.Lock()
-	over, progress := l.c.err != nil, l.progress
-	owed = flush != l.flushed.Load() || len(l.c.pending) > 0
-	l.c.mu.Unlock()
-	heard = l.c.in.reads.Load()
-	if progress != nil {
-		n, more := progress()
-		heard, owed = heard+n, owed || more
-	}
-	return heard, owed && !over
 }

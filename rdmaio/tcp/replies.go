@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/gravenio/graven/internal/demand"
 )
 
 // enoughReplies is how many bytes of replies are collected before they are sent in any case.
@@ -14,8 +16,7 @@ const enoughReplies = 32 << 10
 // requests are waiting, and sends them together. While a request takes long it sends a Busy now
 // and then, so that the client can tell a slow daemon from a dead one.
 type replies struct {
-	conn  net.Conn
-	every time.Duration
+	conn net.Conn
 
 	mu     sync.Mutex
 	agreed uint8 // version of the protocol; before it is agreed, the lowest that this side speaks
@@ -24,15 +25,13 @@ type replies struct {
 	sent   uint32
 
 	working atomic.Int32
-	armed   atomic.Bool
-	timer   *time.Timer
+	timer   demand.Timer
 	seen    uint32 // sent at the last tick; used by the timer only
 }
 
 func newReplies(conn net.Conn, lowest uint8, every time.Duration) *replies {
-	r := &replies{conn: conn, agreed: lowest, every: every}
-	r.timer = time.AfterFunc(time.Hour, r.tick)
-	r.timer.Stop()
+	r := &replies{conn: conn, agreed: lowest}
+	r.timer.Init(demand.Options{Period: every, Tick: r.tick, Due: r.busy})
 	return r
 }
 
@@ -88,36 +87,28 @@ func (r *replies) write(b []byte) {
 // begin and end enclose work that the client waits for.
 func (r *replies) begin() {
 	r.working.Add(1)
-	if !r.armed.Load() && r.armed.CompareAndSwap(false, true) {
-		r.timer.Reset(r.every)
-	}
+	r.timer.Start()
 }
 
 func (r *replies) end() { r.working.Add(-1) }
 
-func (r *replies) stop() {
-	r.armed.Store(true) // so that begin does not start it again
-	r.timer.Stop()
-}
+func (r *replies) stop() { r.timer.Stop() }
+
+func (r *replies) busy() bool { return r.working.Load() > 0 }
 
 // tick sends Busy if work is going on and nothing was sent since the last tick.
-func (r *replies) tick() {
-	if r.working.Load() == 0 {
-		r.armed.Store(false)
-		if r.working.Load() > 0 && r.armed.CompareAndSwap(false, true) {
-			r.timer.Reset(r.every)
-		}
-		return
+func (r *replies) tick() (again bool) {
+	if !r.busy() {
+		return false
 	}
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	if r.sent == r.seen {
 		r.buf = appendFrame(r.buf, header{version: r.agreed, kind: kindBusy}, nil)
 		_ = r.flushLocked() // r.err remembers
 	}
-	r.seen = r.sent
-	failed := r.err != nil
-	r.mu.Unlock()
-	if !failed {
-		r.timer.Reset(r.every)
+	if r.seen = r.sent; r.err != nil {
+		r.timer.Stop()
 	}
+	return true
 }
