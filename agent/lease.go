@@ -265,7 +265,7 @@ func (l *lease) heartbeat(ctx context.Context) error {
 		l.a.log.Info("the control plane is reachable again")
 	}
 	l.a.results.reported(body.Results)
-	l.a.operators(r.Operators)
+	l.a.takeTasks(r.Operators)
 	l.a.wanted.want(r.NewReplicas)
 	l.a.reach.others(r.Untried)
 	keep, err := l.a.trust.follow(&r.Grants, false)

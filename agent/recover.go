@@ -22,7 +22,7 @@ const (
 var errNoProgress = errors.New("no progress")
 
 // carryOut recovers a log, and logs and reports the result.
-func (q *recoveries) carryOut(ctx context.Context, s *step) error {
+func (q *recoveries) carryOut(ctx context.Context, s *task) error {
 	log, begun := q.a.log.With("log", s.log, "learner", s.replica), time.Now()
 	log.Info("recovering a log that has no writer")
 	q.a.metrics.recoveries.Inc()
@@ -56,7 +56,7 @@ func yields(err error) bool {
 
 // recover opens the log as a writer and waits until the learner is a member of the replica
 // set, or can't become one.
-func (q *recoveries) recover(ctx context.Context, s *step) error {
+func (q *recoveries) recover(ctx context.Context, s *task) error {
 	if err := q.a.pool.Failure(); err != nil {
 		return fmt.Errorf("can't fill the learner: %w", err)
 	}
@@ -81,7 +81,7 @@ func (q *recoveries) recover(ctx context.Context, s *step) error {
 	return err
 }
 
-func (q *recoveries) open(ctx context.Context, s *step, capacity uint64) (*replog.Writer, error) {
+func (q *recoveries) open(ctx context.Context, s *task, capacity uint64) (*replog.Writer, error) {
 	patience := min(openPatience+time.Duration(capacity/openPace)*time.Second, q.a.opts.RecoverPatience)
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("%w for %v", errNoProgress, patience))
 	defer cancel()

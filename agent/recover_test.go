@@ -76,7 +76,7 @@ func TestARecoveryFillsWhatNeverWas(t *testing.T) {
 	eventually(t, "its daemon is up, and it counts for nothing", func() bool { return lacks() == openapi.LacksAll })
 	worker := f.agents[log.Replicas[0].DaemonID]
 	logID, replica := format.ID(uuid.MustParse(log.LogID)), format.ID(uuid.MustParse(log.Replicas[0].ReplicaID))
-	worker.recoveries.asked([]step{{log: logID, replica: replica}})
+	worker.recoveries.asked([]task{{log: logID, replica: replica}})
 	eventually(t, "it is a copy", func() bool { return lacks() == "" && f.log(log).State == openapi.LogClosed })
 }
 

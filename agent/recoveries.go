@@ -30,7 +30,7 @@ type recoveries struct {
 
 	mu       sync.Mutex
 	running  format.ID // the log; zero for none
-	waiting  []step
+	waiting  []task
 	backoffs map[format.ID]*retry // by learner, which takes part in one replacement only
 }
 
@@ -46,13 +46,13 @@ func newRecoveries(a *Agent) *recoveries {
 
 // asked replaces the queue by the recoveries that the control plane requests now. It never
 // waits.
-func (q *recoveries) asked(now []step) {
+func (q *recoveries) asked(now []task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	same := func(s step) func(step) bool {
-		return func(o step) bool { return o.log == s.log && o.replica == s.replica }
+	same := func(s task) func(task) bool {
+		return func(o task) bool { return o.log == s.log && o.replica == s.replica }
 	}
-	q.waiting = slices.DeleteFunc(q.waiting, func(s step) bool { return !slices.ContainsFunc(now, same(s)) })
+	q.waiting = slices.DeleteFunc(q.waiting, func(s task) bool { return !slices.ContainsFunc(now, same(s)) })
 	for _, s := range now {
 		r := q.backoffs[s.replica]
 		if s.log == q.running || slices.ContainsFunc(q.waiting, same(s)) || r != nil && time.Now().Before(r.until) {
@@ -87,11 +87,11 @@ func (q *recoveries) run(ctx context.Context) error {
 	}
 }
 
-func (q *recoveries) next() (step, bool) {
+func (q *recoveries) next() (task, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) == 0 {
-		return step{}, false
+		return task{}, false
 	}
 	s := q.waiting[0]
 	q.waiting = slices.Delete(q.waiting, 0, 1)
@@ -100,7 +100,7 @@ func (q *recoveries) next() (step, bool) {
 }
 
 // finished starts the backoff.
-func (q *recoveries) finished(s *step, err error) {
+func (q *recoveries) finished(s *task, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.running = format.ID{}

@@ -20,15 +20,15 @@ func TestLaneRests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q := bareRecoveries()
-		s := step{log: newID(), replica: newID()}
+		s := task{log: newID(), replica: newID()}
 		again := func(err error, long time.Duration) (n int) {
 			for begun := time.Now(); time.Since(begun) < long; time.Sleep(100 * time.Millisecond) {
-				q.asked([]step{s})
+				q.asked([]task{s})
 				if next, ok := q.next(); ok {
 					if next != s || !q.busy() {
 						t.Errorf("got %+v, busy %v", next, q.busy())
 					}
-					q.asked([]step{s})
+					q.asked([]task{s})
 					if _, ok := q.next(); ok {
 						t.Error("it is begun while it is under way")
 					}
@@ -57,16 +57,16 @@ func TestLaneRests(t *testing.T) {
 func TestLaneIsBounded(t *testing.T) {
 	t.Parallel()
 	q := bareRecoveries()
-	var steps []step
+	var steps []task
 	for range 2 * maxBackoffs {
-		steps = append(steps, step{log: newID(), replica: newID()})
+		steps = append(steps, task{log: newID(), replica: newID()})
 	}
 	q.asked(steps)
 	if len(q.waiting) != maxWaiting {
 		t.Errorf("%d wait, at most %d", len(q.waiting), maxWaiting)
 	}
-	q.asked([]step{steps[5], steps[2]})
-	for _, want := range []step{steps[2], steps[5]} {
+	q.asked([]task{steps[5], steps[2]})
+	for _, want := range []task{steps[2], steps[5]} {
 		if got, ok := q.next(); !ok || got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}

@@ -12,7 +12,7 @@ import (
 // removal is a replica that the control plane has condemned.
 type removal struct {
 	replica, log format.ID
-	operator     string // the task's ID; empty if the answer to a registration condemned it
+	task         string // the task's ID; empty if the answer to a registration condemned it
 	setVersion   uint64 // of the log's replica set without this replica; 0 if unknown
 }
 
@@ -52,9 +52,9 @@ func (c *jobs) removeNext() bool {
 		c.a.log.Error("can't remove a condemned replica", "replica", r.replica, "log", r.log, "err", err)
 	}
 
-	if r.operator != "" { // before it leaves the queue, so that it is not started again
+	if r.task != "" { // before it leaves the queue, so that it is not started again
 		c.a.result(&openapi.Operator{
-			OperatorID: r.operator, Kind: openapi.OperatorRemoveReplica, ReplicaID: r.replica.String(),
+			OperatorID: r.task, Kind: openapi.OperatorRemoveReplica, ReplicaID: r.replica.String(),
 		}, err)
 	} else if err == nil {
 		signal(c.a.news) // the control plane then creates the task for it

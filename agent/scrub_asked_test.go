@@ -87,7 +87,7 @@ func (a *Agent) isAsked(ids ...string) {
 	for _, id := range ids {
 		ops = append(ops, openapi.Operator{OperatorID: id, Kind: openapi.OperatorScrub})
 	}
-	a.operators(ops)
+	a.takeTasks(ops)
 }
 
 // outcome waits for the only result that there is.

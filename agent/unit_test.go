@@ -53,7 +53,7 @@ func TestOperatorsMayBeRepeated(t *testing.T) {
 	}
 	ops := []openapi.Operator{operator("op1", replica, log), operator("op2", newID(), newID())}
 	for range 3 {
-		a.operators(ops)
+		a.takeTasks(ops)
 		a.jobs.all()
 	}
 	got := a.results.unreported()
@@ -88,7 +88,7 @@ func TestOperatorsInError(t *testing.T) {
 	unknown.Kind = "format-disk"
 	nonsense := operator("op3", replica, log)
 	nonsense.LogID = "x"
-	a.operators([]openapi.Operator{operator("op1", replica, newID()), unknown, nonsense})
+	a.takeTasks([]openapi.Operator{operator("op1", replica, newID()), unknown, nonsense})
 	a.jobs.all()
 	for _, r := range a.results.unreported() {
 		if r.Ok || r.Error == "" {

@@ -138,9 +138,9 @@ func journal(e *store.JournalEntry) *openapi.JournalEntry {
 	return out
 }
 
-func operators(steps []store.Step) []openapi.Operator {
-	out := make([]openapi.Operator, len(steps))
-	for i, s := range steps {
+func assignments(tasks []store.Assignment) []openapi.Operator {
+	out := make([]openapi.Operator, len(tasks))
+	for i, s := range tasks {
 		out[i] = openapi.Operator{
 			OperatorID: s.OperatorID, Kind: openapi.OperatorKind(s.Kind),
 			LogID: s.LogID, ReplicaID: s.ReplicaID, SetVersion: int64(s.SetVersion),
@@ -157,10 +157,10 @@ func newReplicas(rs []store.NewReplica) []openapi.NewReplica {
 	return out
 }
 
-func storeResults(rs []openapi.OperatorResult) []store.StepResult {
-	out := make([]store.StepResult, len(rs))
+func storeResults(rs []openapi.OperatorResult) []store.TaskResult {
+	out := make([]store.TaskResult, len(rs))
 	for i, r := range rs {
-		out[i] = store.StepResult{
+		out[i] = store.TaskResult{
 			OperatorID: r.OperatorID, Kind: string(r.Kind), ReplicaID: r.ReplicaID,
 			Done: r.Ok, Error: r.Error,
 		}

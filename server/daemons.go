@@ -115,7 +115,7 @@ func (s *Server) HeartbeatDaemon(ctx context.Context, r openapi.HeartbeatDaemonR
 	}
 	answer := openapi.HeartbeatDaemon200JSONResponse{
 		LeaseTTLSeconds: wholeSeconds(got.LeaseTTL), RenewEverySeconds: got.RenewEvery.Seconds(),
-		Operators: operators(got.Steps), NewReplicas: newReplicas(got.NewReplicas), Grants: grantRules(&got.Grants), EtcdMark: etcdMark(got.Mark),
+		Operators: assignments(got.Steps), NewReplicas: newReplicas(got.NewReplicas), Grants: grantRules(&got.Grants), EtcdMark: etcdMark(got.Mark),
 		Untried: untried(got.Untried),
 	}
 	if !b.Leaving {

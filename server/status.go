@@ -40,7 +40,7 @@ func (s *Server) GetStatus(context.Context, openapi.GetStatusRequestObject) (ope
 			Closed: all.logs[store.LogClosed], Open: all.logs[store.LogOpen], Degraded: all.logs[store.LogDegraded],
 			Recovering: all.logs[store.LogRecovering], Unavailable: all.logs[store.LogUnavailable],
 		},
-		Bytes: all.bytes, Operators: countOperators(view, all.removals),
+		Bytes: all.bytes, Operators: countTasks(view, all.removals),
 		Hosts: &all.hosts, Volumes: all.countVolumes(),
 		Alarms: make([]openapi.Alarm, min(len(all.found), maxAlarms)), AlarmCount: len(all.found),
 	}
@@ -81,7 +81,7 @@ func (s *Server) survey(now time.Time) *survey {
 		flapping = append(flapping, flappingAlarm(d, now)...)
 	}
 	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificateAlarm(), all.alarms,
-		unavailable, volumeAlarms(view, all.volumes.Notable), weak, flapping, operatorAlarms(view))
+		unavailable, volumeAlarms(view, all.volumes.Notable), weak, flapping, taskAlarms(view))
 	for i := range all.found {
 		if a := &all.found[i]; a.Kind == openapi.AlarmLogUnavailable {
 			a.since = view.UnavailableSince(a.LogID)

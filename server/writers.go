@@ -39,7 +39,7 @@ func (s *Server) RenewLog(ctx context.Context, r openapi.RenewLogRequestObject) 
 	}
 	return openapi.RenewLog200JSONResponse{
 		LeaseTTLSeconds: wholeSeconds(got.LeaseTTL), RenewEverySeconds: got.RenewEvery.Seconds(),
-		SetVersion: int64(got.SetVersion), Replicas: s.endpoints(got.Replicas), Operators: operators(got.Steps),
+		SetVersion: int64(got.SetVersion), Replicas: s.endpoints(got.Replicas), Operators: assignments(got.Steps),
 		Grant: got.Grant,
 	}, nil
 }

@@ -46,7 +46,7 @@ func (s *Store) Heartbeat(ctx context.Context, r HeartbeatRequest) (*HeartbeatAn
 	}
 	return &HeartbeatAnswer{
 		LeaseTTL: ttl, RenewEvery: ttl / 3, Grants: g.rules(s.opts.GrantPeriod, r.KeysVersion),
-		Steps: s.view.t.steps(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.rec.Life), Revision: s.view.revision,
+		Steps: s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.rec.Life), Revision: s.view.revision,
 		Mark: mark, Untried: s.view.t.untried(r.DaemonID, time.Now()),
 	}, nil
 }

@@ -75,7 +75,7 @@ func TestAThousandDaemonsReturn(t *testing.T) {
 	if after := lasting(t, f.etcd.Client); after != before {
 		t.Errorf("logs, books, tombstones or operators have changed:\n%s\nbefore:\n%s", after, before)
 	}
-	if w := changesOf(t, f.etcd.Client, prefixOperators, rev); len(w) != 0 {
+	if w := changesOf(t, f.etcd.Client, prefixTasks, rev); len(w) != 0 {
 		t.Errorf("operators were written %d times, first %s", len(w), w[0])
 	}
 }
@@ -327,7 +327,7 @@ func condemnOn(t *testing.T, s *Store, id string) {
 func lasting(t *testing.T, c *clientv3.Client) string {
 	t.Helper()
 	text := ""
-	for _, p := range []string{prefixLogs, prefixNames, prefixSpace, prefixCondemned, prefixOperators} {
+	for _, p := range []string{prefixLogs, prefixNames, prefixSpace, prefixCondemned, prefixTasks} {
 		resp, err := c.Get(context.WithoutCancel(t.Context()), p, clientv3.WithPrefix())
 		if err != nil {
 			t.Fatal(err)

@@ -81,7 +81,7 @@
 //	                                                                              reports it
 //	/graven/condemned/<daemon>/<replica>   bytes still reserved (condemnedRecord) until the daemon confirms
 //	/graven/operators/<id>                 a task                                 until it ends, and
-//	                                       (operatorRecord)                       OperatorTTL or longer
+//	                                       (taskRecord)                           OperatorTTL or longer
 //	/graven/planner                        paused, limits (plannerRecord)         for ever
 //	/graven/election/<lease>               a server's name; the oldest leads      on the server's lease
 //	/graven/servers/<lease>                what its release protects              on the server's lease
@@ -210,7 +210,7 @@
 //
 // # Tasks
 //
-// In code, API and etcd a task is called an operator. One server, elected through etcd, plans
+// In exported names, the API and etcd, a task is called an operator. One server, elected through etcd, plans
 // tasks (package planner) and starts them. Each of its writes compares the key of its election,
 // so a former leader can't write. The transaction that adds a learner also writes the task of
 // the replacement, and the one that removes the learner from the list ends it, so the two

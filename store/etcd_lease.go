@@ -293,7 +293,7 @@ func (s *Store) shared(ctx context.Context, l *sharedLease, keep time.Duration) 
 // dropLeases makes later writes use new shared leases. It is called after a failed write, because
 // etcd may have lost the lease, and when a new cluster generation starts.
 func (s *Store) dropLeases() {
-	for _, l := range []*sharedLease{&s.idem, &s.journalLease, &s.operatorLease, &s.snapshotLease, &s.activityLease} {
+	for _, l := range []*sharedLease{&s.idem, &s.journalLease, &s.taskLease, &s.snapshotLease, &s.activityLease} {
 		l.mu.Lock()
 		l.id = 0
 		l.mu.Unlock()

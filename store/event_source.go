@@ -181,7 +181,7 @@ func subjectOf(key string) subject {
 	case tableClones:
 		volumeID, _, _ := strings.Cut(id, "/")
 		return subject{kind: EventVolume, id: volumeID}
-	case tableOperators:
+	case tableTasks:
 		return subject{kind: EventOperator, id: id}
 	case tableCondemned:
 		daemonID, replicaID, _ := strings.Cut(id, "/")

@@ -153,7 +153,7 @@ func tellingsOfTheCluster() []telling {
 		}},
 		{kind: JournalOperatorCancelled, stage: func(t *testing.T, s *Store) (acts, string) {
 			o := recovery(makeLog(t, s), planner.Running)
-			if err := handed(s.client.Do(t.Context(), put(prefixOperators+o.OperatorID, operatorRecord{version: current(), Operator: o}))); err != nil {
+			if err := handed(s.client.Do(t.Context(), put(prefixTasks+o.OperatorID, taskRecord{version: current(), Operator: o}))); err != nil {
 				t.Fatal(err)
 			}
 			return func(ctx context.Context) error { return s.CancelOperator(ctx, o.OperatorID) }, o.LogID

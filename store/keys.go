@@ -34,7 +34,7 @@ const (
 	tableCondemned     = "condemned"
 	tableIdem          = "idem"
 	tableEvents        = "events"
-	tableOperators     = "operators"
+	tableTasks         = "operators"
 	tablePlanner       = "planner"
 	tableElection      = "election"
 	tableServers       = "servers"
@@ -74,7 +74,7 @@ const (
 	prefixCondemned     = prefix + tableCondemned + "/"
 	prefixIdem          = prefix + tableIdem + "/"
 	prefixEvents        = prefix + tableEvents + "/"
-	prefixOperators     = prefix + tableOperators + "/"
+	prefixTasks         = prefix + tableTasks + "/"
 	prefixStopped       = prefix + tableStopped + "/"
 	prefixOutages       = prefix + tableOutages + "/"
 	prefixActivity      = prefix + tableActivity + "/"
@@ -99,9 +99,9 @@ func splitKey(key string) (table, rest string) {
 }
 
 var (
-	idPattern       = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
-	operatorPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,127}$`)
-	idemPattern     = regexp.MustCompile(`^[A-Za-z0-9._:-]{1,128}$`)
+	idPattern   = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
+	taskPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,127}$`)
+	idemPattern = regexp.MustCompile(`^[A-Za-z0-9._:-]{1,128}$`)
 )
 
 const idRule = "must match [a-z0-9][a-z0-9._-]{0,62}"

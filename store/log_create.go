@@ -322,5 +322,5 @@ func (t *tables) newReplicas(daemonID string, life uint64) []NewReplica {
 		}
 	}
 	slices.SortFunc(out, func(a, b NewReplica) int { return cmp.Compare(a.ReplicaID, b.ReplicaID) })
-	return out[:min(len(out), stepsPerAnswer)]
+	return out[:min(len(out), removalsPerAnswer)]
 }

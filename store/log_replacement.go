@@ -153,8 +153,8 @@ func (s *Store) placeLearner(rec *logRecord, old *replicaRecord, to string) (str
 
 // addLearner returns the change that reserves the learner's bytes and adds it to the log's record.
 func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old replicaRecord, to string) (*setChange, error) {
-	opID := operatorOf(st.reason, old.ReplicaID)
-	es, _, err := s.read(ctx, prefixDaemons+to, prefixLive+to, prefixSpace+to, prefixOperators+opID)
+	opID := replacingTask(st.reason, old.ReplicaID)
+	es, _, err := s.read(ctx, prefixDaemons+to, prefixLive+to, prefixSpace+to, prefixTasks+opID)
 	if err != nil {
 		return nil, err
 	}
@@ -183,8 +183,8 @@ func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old
 	}, nil
 }
 
-// operatorOf returns the ID of the task that replaces a replica.
-func operatorOf(reason planner.Reason, replicaID string) string {
+// replacingTask returns the ID of the task that replaces a replica.
+func replacingTask(reason planner.Reason, replicaID string) string {
 	if reason == planner.Draining {
 		return string(planner.Drain) + "-" + replicaID
 	}
@@ -193,7 +193,7 @@ func operatorOf(reason planner.Reason, replicaID string) string {
 
 // began returns the write of the task's record when its learner is added.
 func (l *logEntries) began(e entry, st *starting, old, learner *replicaRecord) (clientv3.Op, error) {
-	rec := operatorRecord{version: current(), Operator: Operator{
+	rec := taskRecord{version: current(), Operator: Operator{
 		OperatorID: learner.Operator, Kind: planner.Replace, Reason: st.reason, State: planner.Running, LogID: l.id, LogName: l.rec.Name,
 		ReplicaID: old.ReplicaID, DaemonID: old.DaemonID, LearnerID: learner.ReplicaID, To: learner.DaemonID,
 	}}

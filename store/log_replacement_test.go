@@ -741,7 +741,7 @@ func TestRecoveriesAreBounded(t *testing.T) {
 	}
 	seen := map[string]bool{}
 	for range 200 {
-		steps := tab.steps("d", time.Minute)
+		steps := tab.tasksOf("d", time.Minute)
 		if len(steps) != recoveriesPerAnswer {
 			t.Fatalf("%d steps at once", len(steps))
 		}

@@ -26,7 +26,7 @@ type race struct {
 
 func races() []race {
 	return slices.Concat(daemonRaces(), bookRaces(), createRaces(), writerRaces(), setRaces(), adoptRaces(), deleteRaces(), clusterRaces(),
-		lifeRaces(), keyRaces(), lostRaces(), operatorRaces(), leaderRaces(), volumeRaces(), snapshotRaces(), cloneRaces(), retireRaces(), newLogRaces(), copyRaces(), moveRaces(),
+		lifeRaces(), keyRaces(), lostRaces(), taskRaces(), leaderRaces(), volumeRaces(), snapshotRaces(), cloneRaces(), retireRaces(), newLogRaces(), copyRaces(), moveRaces(),
 		hostRaces(), renameRaces())
 }
 

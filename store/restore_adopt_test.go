@@ -256,7 +256,7 @@ func TestAdoptionAndALearner(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	operator := func(t *testing.T, learner Replica) planner.State {
-		rec, _ := recordOf[operatorRecord](t, prefixOperators+operatorOf(ReasonRequested, learner.Replaces))
+		rec, _ := recordOf[taskRecord](t, prefixTasks+replacingTask(ReasonRequested, learner.Replaces))
 		return rec.State
 	}
 	t.Run("promoted", func(t *testing.T) {

@@ -27,7 +27,7 @@ type Store struct {
 	keeper *keeper   // renews leases
 	late   *keeper   // renews leases that may have expired
 
-	idem, journalLease, operatorLease, snapshotLease, activityLease sharedLease
+	idem, journalLease, taskLease, snapshotLease, activityLease sharedLease
 
 	outages  *Changes // used while this server is the leader
 	activity activity

@@ -75,8 +75,8 @@ func (t *tables) set(e entry, now time.Time) error {
 		return load(e, func(rec *copySetRecord) { t.setCopies(id, rec, e.mod) })
 	case tableUnneeded:
 		t.setUnneeded(id, e.mod)
-	case tableOperators:
-		return load(e, func(rec *operatorRecord) { t.setOperator(id, rec, e.mod) })
+	case tableTasks:
+		return load(e, func(rec *taskRecord) { t.setTask(id, rec, e.mod) })
 	case tablePlanner:
 		return load(e, func(rec *plannerRecord) { t.planner, t.plannerMod = rec, e.mod })
 	case tableElection:
@@ -90,7 +90,7 @@ func (t *tables) set(e entry, now time.Time) error {
 		}
 		return load(e, func(rec *condemnedRecord) {
 			t.row(daemonID).condemned[replicaID], t.condemned[replicaID] = *rec, daemonID
-			t.listOperator(removalID(replicaID))
+			t.listTask(removalID(replicaID))
 			t.daemonChanged(daemonID)
 		})
 	case tableCluster:
@@ -183,8 +183,8 @@ func (t *tables) remove(key string, now time.Time) {
 		t.removeCopies(id)
 	case tableUnneeded:
 		t.removeUnneeded(id)
-	case tableOperators:
-		t.removeOperator(id)
+	case tableTasks:
+		t.removeTask(id)
 	case tablePlanner:
 		t.planner, t.plannerMod = newPlannerRecord(), 0
 	case tableElection:
@@ -195,7 +195,7 @@ func (t *tables) remove(key string, now time.Time) {
 		daemonID, replicaID, _ := strings.Cut(id, "/")
 		delete(t.row(daemonID).condemned, replicaID)
 		delete(t.condemned, replicaID)
-		t.listOperator(removalID(replicaID))
+		t.listTask(removalID(replicaID))
 		t.refresh(daemonID)
 	case tableEvents:
 		t.journal.remove(id)
@@ -220,7 +220,7 @@ func (t *tables) row(id string) *daemonRow {
 		d = &daemonRow{
 			replicas:  make(map[string]string),
 			learners:  make(map[string]string),
-			work:      make(map[string]*operatorRecord),
+			work:      make(map[string]*taskRecord),
 			condemned: make(map[string]condemnedRecord),
 		}
 		t.daemons[id] = d

@@ -63,7 +63,7 @@ func (k *randomKeys) event() *clientv3.Event {
 		key, rec = prefixCondemned+d+"/"+log+"-"+d, condemnedRecord{version: current(), LogID: log, Bytes: k.Int64N(1 << 20)}
 	case 8:
 		o := Operator{Kind: planner.Recover, State: planner.State(k.one("planned", "running", "done")), DaemonID: k.daemon(), LogID: log}
-		key, rec = prefixOperators+"recover-"+log, operatorRecord{version: current(), Operator: o}
+		key, rec = prefixTasks+"recover-"+log, taskRecord{version: current(), Operator: o}
 	}
 	k.rev++
 	ev := &clientv3.Event{Type: mvccpb.PUT, Kv: &mvccpb.KeyValue{Key: []byte(key), ModRevision: k.rev}}
@@ -169,7 +169,7 @@ func (k *keptDaemonsAndLogs) compare(t *testing.T, v *View) {
 		}
 	}
 	operators, _ := v.Operators()
-	want := len(v.t.operators) + len(v.Condemned())
+	want := len(v.t.tasks) + len(v.Condemned())
 	for _, o := range operators {
 		if one, is := v.Operator(o.OperatorID); !is || one != o {
 			t.Fatalf("operator %+v is also %+v", o, one)

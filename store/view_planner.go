@@ -40,7 +40,7 @@ func (p *planCache) update(t *tables) *planner.View {
 	}
 	p.view.Daemons = updateSorted(p.view.Daemons, daemons, func(d *planner.Daemon) string { return d.ID }, t.planDaemon)
 	p.view.Logs = updateSorted(p.view.Logs, logs, func(l *planner.Log) string { return l.ID }, t.planLog)
-	p.view.Operators = t.planOperators()
+	p.view.Operators = t.planTasks()
 	now := p.view
 	return &now
 }
@@ -51,10 +51,10 @@ func (t *tables) planView() *planner.View {
 	return p.update(t)
 }
 
-func (t *tables) planOperators() []planner.Operator {
-	out := make([]planner.Operator, 0, len(t.operators))
-	for _, id := range slices.Sorted(maps.Keys(t.operators)) {
-		o := t.operators[id].rec
+func (t *tables) planTasks() []planner.Operator {
+	out := make([]planner.Operator, 0, len(t.tasks))
+	for _, id := range slices.Sorted(maps.Keys(t.tasks)) {
+		o := t.tasks[id].rec
 		out = append(out, planner.Operator{
 			ID: id, Kind: o.Kind, Reason: o.Reason, State: o.State, LogID: o.LogID, ReplicaID: o.ReplicaID, DaemonID: o.DaemonID,
 			To: o.To, LearnerID: o.LearnerID, WaitsFor: o.WaitsFor, Attempts: o.Attempts,
@@ -63,10 +63,10 @@ func (t *tables) planOperators() []planner.Operator {
 	return out
 }
 
-// operatorMods returns the ModRevisions of the tasks' records.
-func (t *tables) operatorMods() map[string]int64 {
-	mods := make(map[string]int64, len(t.operators))
-	for id, o := range t.operators {
+// taskMods returns the ModRevisions of the tasks' records.
+func (t *tables) taskMods() map[string]int64 {
+	mods := make(map[string]int64, len(t.tasks))
+	for id, o := range t.tasks {
 		mods[id] = o.mod
 	}
 	return mods

@@ -44,16 +44,16 @@ type tables struct {
 	made    time.Time // leases that expired earlier are not known
 	life    uint64    // the cluster generation
 
-	operators map[string]*operatorRow
-	// operatorIDs has the IDs of all tasks, including removals of condemned replicas, sorted.
-	operatorIDs btree.Set[string]
-	liveness    planner.Liveness // of all daemons
-	planner     *plannerRecord
-	plannerMod  int64
-	candidates  map[string]candidate // for the leader election, by key
-	servers     map[string]int       // their levels, by lease
-	ring        *keyRing
-	period      periodRow
+	tasks map[string]*taskRow
+	// taskIDs has the IDs of all tasks, including removals of condemned replicas, sorted.
+	taskIDs    btree.Set[string]
+	liveness   planner.Liveness // of all daemons
+	planner    *plannerRecord
+	plannerMod int64
+	candidates map[string]candidate // for the leader election, by key
+	servers    map[string]int       // their levels, by lease
+	ring       *keyRing
+	period     periodRow
 }
 
 type daemonRow struct {
@@ -62,11 +62,11 @@ type daemonRow struct {
 	live      *liveRow
 	reserved  int64
 	spaceMod  int64
-	replicas  map[string]string          // replica ID to log ID, from the logs' records
-	learners  map[string]string          // the same, for learners only
-	work      map[string]*operatorRecord // tasks that the daemon carries out
-	counted   planner.Liveness           // its part of the tables' liveness
-	session   int64                      // changes whenever the daemon comes up; 0 if it has not since the view was filled
+	replicas  map[string]string      // replica ID to log ID, from the logs' records
+	learners  map[string]string      // the same, for learners only
+	work      map[string]*taskRecord // tasks that the daemon carries out
+	counted   planner.Liveness       // its part of the tables' liveness
+	session   int64                  // changes whenever the daemon comes up; 0 if it has not since the view was filled
 	condemned map[string]condemnedRecord
 	heard     time.Time    // when this server last renewed its lease
 	downAt    time.Time    // when this server saw the lease expire
@@ -128,7 +128,7 @@ func newTables() *tables {
 		diskTables:      newDiskTables(),
 
 		condemned:  make(map[string]string),
-		operators:  make(map[string]*operatorRow),
+		tasks:      make(map[string]*taskRow),
 		planner:    newPlannerRecord(),
 		candidates: make(map[string]candidate),
 		servers:    make(map[string]int),

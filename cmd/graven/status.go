@@ -96,7 +96,7 @@ func statusRows(t *table, s *openapi.Status, now time.Time, each bool) {
 	}
 	t.row("logs", fmt.Sprintf("%d closed, %d open, %d degraded, %d recovering, %d unavailable",
 		s.Logs.Closed, s.Logs.Open, s.Logs.Degraded, s.Logs.Recovering, s.Logs.Unavailable))
-	t.row("tasks", operatorText(&s.Operators))
+	t.row("tasks", taskText(&s.Operators))
 	switch {
 	case len(s.Alarms) == 0:
 		t.row("alarms", "none")
@@ -112,8 +112,8 @@ func statusRows(t *table, s *openapi.Status, now time.Time, each bool) {
 	}
 }
 
-// operatorText counts the tasks of the control plane, and names the server that schedules them.
-func operatorText(o *openapi.OperatorCounts) string {
+// taskText counts the tasks of the control plane, and names the server that schedules them.
+func taskText(o *openapi.OperatorCounts) string {
 	text := fmt.Sprintf("%d running, %d waiting, %d failed", o.Running, o.Planned, o.Failed)
 	if o.Paused {
 		text += ", paused"

@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
 )
 
 func newVolumeResize(a *app) *cobra.Command {

@@ -230,7 +230,7 @@ func (w *watcher) isNew(e *openapi.Event, text string) bool {
 		delete(w.shown, key(e))
 		return !before.over
 	}
-	w.shown[key(e)] = shownLine{text: text, over: e.Operator != nil && operatorEnded(e.Operator)}
+	w.shown[key(e)] = shownLine{text: text, over: e.Operator != nil && taskEnded(e.Operator)}
 	return before.text != text
 }
 
@@ -255,7 +255,7 @@ func eventText(e *openapi.Event) string {
 	case e.Volume != nil:
 		return volumeLine(e.Volume)
 	case e.Operator != nil:
-		return operatorLine(e.Operator)
+		return taskLine(e.Operator)
 	case e.Journal != nil:
 		return journalText(e.Journal)
 	default:

@@ -136,8 +136,8 @@ func watched(t *testing.T, output string, events ...openapi.Event) string {
 	return out.String()
 }
 
-// operatorEvent is one about an operator in some state; in none it is deleted.
-func operatorEvent(state openapi.OperatorState, edit ...func(*openapi.OperatorStatus)) openapi.Event {
+// taskEvent is one about an operator in some state; in none it is deleted.
+func taskEvent(state openapi.OperatorState, edit ...func(*openapi.OperatorStatus)) openapi.Event {
 	e := openapi.Event{Revision: 9, Kind: openapi.EventOperator, ID: "drain-r1", Deleted: state == ""}
 	if !e.Deleted {
 		e.Operator = &openapi.OperatorStatus{
@@ -156,16 +156,16 @@ func TestWatchShowsOperators(t *testing.T) {
 	t.Parallel()
 	begun := func(o *openapi.OperatorStatus) { o.To, o.Attempts = "d4", 1 }
 	lines := watched(t, outputTable,
-		operatorEvent(openapi.OperatorPlanned, func(o *openapi.OperatorStatus) { o.WaitsFor = "a daemon that fits" }),
-		operatorEvent(openapi.OperatorRunning, begun),
-		operatorEvent(openapi.OperatorRunning, begun, func(o *openapi.OperatorStatus) { o.ReplicaID = "r1" }), // nothing that is shown
-		operatorEvent(openapi.OperatorFailed, begun, func(o *openapi.OperatorStatus) { o.Error = "no progress" }),
-		operatorEvent(openapi.OperatorRunning, begun),
-		operatorEvent(openapi.OperatorDone, begun),
-		operatorEvent(""),
-		operatorEvent(openapi.OperatorPlanned, func(o *openapi.OperatorStatus) { o.LogName = "" }),
-		operatorEvent(""),
-		operatorEvent(""), // one that this watch knows nothing of
+		taskEvent(openapi.OperatorPlanned, func(o *openapi.OperatorStatus) { o.WaitsFor = "a daemon that fits" }),
+		taskEvent(openapi.OperatorRunning, begun),
+		taskEvent(openapi.OperatorRunning, begun, func(o *openapi.OperatorStatus) { o.ReplicaID = "r1" }), // nothing that is shown
+		taskEvent(openapi.OperatorFailed, begun, func(o *openapi.OperatorStatus) { o.Error = "no progress" }),
+		taskEvent(openapi.OperatorRunning, begun),
+		taskEvent(openapi.OperatorDone, begun),
+		taskEvent(""),
+		taskEvent(openapi.OperatorPlanned, func(o *openapi.OperatorStatus) { o.LogName = "" }),
+		taskEvent(""),
+		taskEvent(""), // one that this watch knows nothing of
 	)
 	var got []string
 	for line := range strings.Lines(lines) {
@@ -215,7 +215,7 @@ func TestWatchNames(t *testing.T) {
 // With -o json every event is a line, as the API sent it.
 func TestWatchOperatorsAsJSON(t *testing.T) {
 	t.Parallel()
-	sent := []openapi.Event{operatorEvent(openapi.OperatorDone), operatorEvent(openapi.OperatorDone), operatorEvent("")}
+	sent := []openapi.Event{taskEvent(openapi.OperatorDone), taskEvent(openapi.OperatorDone), taskEvent("")}
 	lines := strings.Split(strings.TrimSpace(watched(t, outputJSON, sent...)), "\n")
 	if len(lines) != len(sent) {
 		t.Fatalf("%d lines: %q", len(lines), lines)

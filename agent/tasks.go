@@ -10,16 +10,16 @@ import (
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
-// step is a task of this daemon, with its IDs parsed.
-type step struct {
+// task is a task of this daemon, with its IDs parsed.
+type task struct {
 	op           openapi.Operator
 	replica, log format.ID
 }
 
-// operators queues the tasks that a heartbeat has returned, and never waits. Tasks that are
+// takeTasks queues the tasks that a heartbeat has returned, and never waits. Tasks that are
 // running, or done and not yet reported, are not started again.
-func (a *Agent) operators(ops []openapi.Operator) {
-	var recoveries []step
+func (a *Agent) takeTasks(ops []openapi.Operator) {
+	var recoveries []task
 	for _, op := range ops {
 		if a.results.done(op.OperatorID) {
 			continue
@@ -28,13 +28,13 @@ func (a *Agent) operators(ops []openapi.Operator) {
 			a.scrubs.ask(op)
 			continue
 		}
-		s, err := readStep(op)
+		s, err := readTask(op)
 		switch {
 		case err != nil:
 			a.result(&op, err)
 		case op.Kind == openapi.OperatorRemoveReplica:
 			a.jobs.remove(removal{
-				replica: s.replica, log: s.log, operator: op.OperatorID, setVersion: uint64(max(op.SetVersion, 0)),
+				replica: s.replica, log: s.log, task: op.OperatorID, setVersion: uint64(max(op.SetVersion, 0)),
 			})
 		case op.Kind == openapi.OperatorRecoverLog:
 			recoveries = append(recoveries, s)
@@ -47,8 +47,8 @@ func (a *Agent) operators(ops []openapi.Operator) {
 	a.recoveries.asked(recoveries)
 }
 
-func readStep(op openapi.Operator) (step, error) {
+func readTask(op openapi.Operator) (task, error) {
 	replica, errR := uuid.Parse(op.ReplicaID)
 	log, errL := uuid.Parse(op.LogID)
-	return step{op: op, replica: format.ID(replica), log: format.ID(log)}, errors.Join(errR, errL)
+	return task{op: op, replica: format.ID(replica), log: format.ID(log)}, errors.Join(errR, errL)
 }

@@ -464,9 +464,9 @@ func TestEndedOperatorsAreBounded(t *testing.T) {
 		if i < 3 {
 			ended = ended.Add(24 * time.Hour)
 		}
-		v.t.setOperator(id, &operatorRecord{Operator: Operator{State: planner.Done, EndedAt: ended}}, int64(i+1))
+		v.t.setTask(id, &taskRecord{Operator: Operator{State: planner.Done, EndedAt: ended}}, int64(i+1))
 	}
-	v.t.setOperator("scrub-running", &operatorRecord{Operator: Operator{State: planner.Running}}, 0)
+	v.t.setTask("scrub-running", &taskRecord{Operator: Operator{State: planner.Running}}, 0)
 	if got := tooMany(v); !slices.Equal(got, []string{"scrub-0s", "scrub-1ns", "scrub-2ns"}) {
 		t.Errorf("dropped: %v", got)
 	}

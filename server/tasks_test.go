@@ -8,8 +8,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// awaitOperator polls until the operator is in this state: the leader decides when.
-func (c *cluster) awaitOperator(id string, want openapi.OperatorState) openapi.OperatorStatus {
+// awaitTask polls until the operator is in this state: the leader decides when.
+func (c *cluster) awaitTask(id string, want openapi.OperatorState) openapi.OperatorStatus {
 	c.t.Helper()
 	var o openapi.OperatorStatus
 	eventually(c.t, "operator "+id+" is "+string(want), func() bool {
@@ -39,7 +39,7 @@ func TestOperators(t *testing.T) {
 		t.Errorf("draining: %+v", d)
 	}
 	id := "drain-" + old.ReplicaID
-	if o := c.awaitOperator(id, openapi.OperatorPlanned); o.WaitsFor == "" || o.LogName != "l1" || o.Kind != openapi.PurposeDrain || o.Reason != openapi.ReasonDraining {
+	if o := c.awaitTask(id, openapi.OperatorPlanned); o.WaitsFor == "" || o.LogName != "l1" || o.Kind != openapi.PurposeDrain || o.Reason != openapi.ReasonDraining {
 		t.Errorf("while paused: %+v", o)
 	}
 	s := get[openapi.Status](c, "/v1/status")
@@ -49,7 +49,7 @@ func TestOperators(t *testing.T) {
 	if s := post[openapi.OperatorSettings](c, "/v1/operators/resume", ""); s.Paused {
 		t.Errorf("resumed: %+v", s)
 	}
-	if o := c.awaitOperator(id, openapi.OperatorRunning); o.To != "d4" || o.LearnerID == "" || o.Attempts != 1 || o.StartedAt.IsZero() {
+	if o := c.awaitTask(id, openapi.OperatorRunning); o.To != "d4" || o.LearnerID == "" || o.Attempts != 1 || o.StartedAt.IsZero() {
 		t.Errorf("running: %+v", o)
 	}
 	for query, want := range map[string]int{

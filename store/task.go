@@ -48,27 +48,27 @@ type Operator struct {
 	EndedAt   time.Time `json:"ended_at,omitzero"`
 }
 
-// operatorRecord is the record of a task. Its key has the ID.
-type operatorRecord struct {
+// taskRecord is the record of a task. Its key has the ID.
+type taskRecord struct {
 	version
 	Operator
 }
 
-// operatorRow is a task's record in the view.
-type operatorRow struct {
-	rec *operatorRecord
+// taskRow is a task's record in the view.
+type taskRow struct {
+	rec *taskRecord
 	mod int64
 }
 
 // begin completes the record of a task that starts. The key may have the record of an earlier
 // attempt, or of the planned task.
-func (o *operatorRecord) begin(e entry) error {
+func (o *taskRecord) begin(e entry) error {
 	now := time.Now().UTC()
 	o.CreatedAt, o.StartedAt, o.Attempts = now, now, 1
 	if !e.exists() {
 		return nil
 	}
-	before, err := decode[operatorRecord](e.key, e.value)
+	before, err := decode[taskRecord](e.key, e.value)
 	o.Attempts += before.Attempts
 	if before.State == planner.Planned {
 		o.CreatedAt = before.CreatedAt
@@ -77,7 +77,7 @@ func (o *operatorRecord) begin(e entry) error {
 }
 
 // end completes the record of a task that has ended.
-func (o *operatorRecord) end(state planner.State, why string) {
+func (o *taskRecord) end(state planner.State, why string) {
 	o.State, o.EndedAt, o.WaitsFor = state, time.Now().UTC(), ""
 	if why != "" {
 		o.Error = clipText(why)
@@ -90,27 +90,27 @@ func clipText(text string) string {
 }
 
 // assigned says whether the task is running and its daemon gets it as a step.
-func (o *operatorRecord) assigned() bool {
+func (o *taskRecord) assigned() bool {
 	return o.State == planner.Running && (o.Kind == planner.Recover || o.Kind == planner.Scrub)
 }
 
-func (t *tables) setOperator(id string, rec *operatorRecord, mod int64) {
-	t.removeOperator(id)
+func (t *tables) setTask(id string, rec *taskRecord, mod int64) {
+	t.removeTask(id)
 	rec.OperatorID = id
-	t.operators[id] = &operatorRow{rec: rec, mod: mod}
-	t.listOperator(id)
+	t.tasks[id] = &taskRow{rec: rec, mod: mod}
+	t.listTask(id)
 	if rec.assigned() {
 		t.row(rec.DaemonID).work[id] = rec
 	}
 }
 
-func (t *tables) removeOperator(id string) {
-	o := t.operators[id]
+func (t *tables) removeTask(id string) {
+	o := t.tasks[id]
 	if o == nil {
 		return
 	}
-	delete(t.operators, id)
-	t.listOperator(id)
+	delete(t.tasks, id)
+	t.listTask(id)
 	if d := t.daemons[o.rec.DaemonID]; d != nil {
 		delete(d.work, id)
 		t.refresh(o.rec.DaemonID)
@@ -129,7 +129,7 @@ func (v *View) OperatorsAfter(last string, n int, keep func(*Operator) bool) ([]
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	var out []Operator
-	v.t.operatorIDs.Ascend(last, func(id string) bool {
+	v.t.taskIDs.Ascend(last, func(id string) bool {
 		if o, is := v.t.operator(id); is && id != last && keep(&o) {
 			out = append(out, o)
 		}
@@ -138,13 +138,13 @@ func (v *View) OperatorsAfter(last string, n int, keep func(*Operator) bool) ([]
 	return out, v.revision
 }
 
-// listOperator must be called after a task, or the removal of a condemned replica, was set or
+// listTask must be called after a task, or the removal of a condemned replica, was set or
 // removed.
-func (t *tables) listOperator(id string) {
+func (t *tables) listTask(id string) {
 	if _, is := t.operator(id); is {
-		t.operatorIDs.Insert(id)
+		t.taskIDs.Insert(id)
 	} else {
-		t.operatorIDs.Delete(id)
+		t.taskIDs.Delete(id)
 	}
 }
 
@@ -157,7 +157,7 @@ func (v *View) CountOperators() map[OperatorSort]int {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	n := make(map[OperatorSort]int)
-	for _, o := range v.t.operators {
+	for _, o := range v.t.tasks {
 		n[OperatorSort{string(o.rec.Kind), string(o.rec.State)}]++
 	}
 	return n
@@ -172,7 +172,7 @@ func (v *View) Operator(id string) (Operator, bool) {
 
 // operator returns a recorded task, or the removal of a condemned replica.
 func (t *tables) operator(id string) (Operator, bool) {
-	if o := t.operators[id]; o != nil {
+	if o := t.tasks[id]; o != nil {
 		return o.rec.Operator, true
 	}
 	replicaID, _ := strings.CutPrefix(id, removalID(""))
@@ -189,7 +189,7 @@ func (t *tables) operator(id string) (Operator, bool) {
 func (v *View) operator(id, on string) (Operator, bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	if o := v.t.operators[id]; o != nil {
+	if o := v.t.tasks[id]; o != nil {
 		return o.rec.Operator, true
 	}
 	replicaID, _ := strings.CutPrefix(id, string(OperatorRemoveReplica)+"-")
@@ -221,8 +221,8 @@ func (t *tables) removal(daemonID string, d *daemonRow, replicaID string, c *con
 
 func removalID(replicaID string) string { return StepRemoveReplica + "-" + replicaID }
 
-// tasks returns steps for the tasks that the daemon carries out.
-func (t *tables) tasks(d *daemonRow, after time.Duration) []Step {
+// planned returns steps for the tasks that the daemon carries out.
+func (t *tables) planned(d *daemonRow, after time.Duration) []Step {
 	var steps []Step
 	for _, id := range slices.Sorted(maps.Keys(d.work)) {
 		switch o := d.work[id]; {
@@ -244,13 +244,13 @@ func (l *logRecord) replacing(logID string) []Step {
 		return nil
 	}
 	return []Step{{
-		OperatorID: learner.operatorID(logID), Kind: StepReplaceReplica, LogID: logID, ReplicaID: learner.ReplicaID, SetVersion: l.SetVersion,
+		OperatorID: learner.taskID(logID), Kind: StepReplaceReplica, LogID: logID, ReplicaID: learner.ReplicaID, SetVersion: l.SetVersion,
 	}}
 }
 
-// operatorID returns the ID of the learner's task. Learners of older releases have none in their
+// taskID returns the ID of the learner's task. Learners of older releases have none in their
 // record.
-func (r *replicaRecord) operatorID(logID string) string {
+func (r *replicaRecord) taskID(logID string) string {
 	if r.Operator != "" {
 		return r.Operator
 	}
@@ -258,6 +258,16 @@ func (r *replicaRecord) operatorID(logID string) string {
 }
 
 // replaces says whether the task replaces a replica.
-func (o *operatorRecord) replaces() bool {
+func (o *taskRecord) replaces() bool {
 	return o.Kind == planner.Replace || o.Kind == planner.Drain
 }
+
+// The names of this package's code for what the API calls operators and steps.
+type (
+	// Task is work that the control plane has scheduled.
+	Task = Operator
+	// Assignment is a task as the daemon or the writer gets it that carries it out.
+	Assignment = Step
+	// TaskResult is the outcome that it reports.
+	TaskResult = StepResult
+)

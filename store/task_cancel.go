@@ -18,8 +18,8 @@ import (
 // Errors: ErrNotFound; ErrOperatorEnded, if the task has ended or removes a condemned replica;
 // ErrConflict; ErrUnavailable.
 func (s *Store) CancelOperator(ctx context.Context, id string) error {
-	if !operatorPattern.MatchString(id) {
-		return invalid("operator_id", "must match %s, not %q", operatorPattern, clip(id))
+	if !taskPattern.MatchString(id) {
+		return invalid("operator_id", "must match %s, not %q", taskPattern, clip(id))
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
@@ -30,7 +30,7 @@ func (s *Store) CancelOperator(ctx context.Context, id string) error {
 }
 
 func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
-	es, _, err := s.read(ctx, prefixOperators+id)
+	es, _, err := s.read(ctx, prefixTasks+id)
 	if err != nil {
 		return false, err
 	}
@@ -42,7 +42,7 @@ func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
 		}
 		return false, fmt.Errorf("task %s: %w", id, ErrNotFound)
 	}
-	rec, err := decode[operatorRecord](es[0].key, es[0].value)
+	rec, err := decode[taskRecord](es[0].key, es[0].value)
 	switch {
 	case err != nil:
 		return false, err
@@ -69,7 +69,7 @@ func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
 // ending returns the change that ends a running task and removes its learner from the log. If the
 // learner was promoted or abandoned meanwhile, that transaction has ended the task, and the
 // comparisons fail.
-func (s *Store) ending(ctx context.Context, op entry, rec *operatorRecord, state planner.State, why string) (*setChange, error) {
+func (s *Store) ending(ctx context.Context, op entry, rec *taskRecord, state planner.State, why string) (*setChange, error) {
 	if rec.State == planner.Running && rec.LearnerID != "" {
 		l, err := s.readLog(ctx, rec.LogID)
 		switch {
@@ -96,8 +96,8 @@ type outcome struct {
 }
 
 // putEnded returns the write of an ended task's record, which is kept for a while.
-func (s *Store) putEnded(ctx context.Context, key string, rec *operatorRecord, state planner.State, why string) (clientv3.Op, error) {
-	lease, err := s.shared(ctx, &s.operatorLease, s.opts.OperatorTTL)
+func (s *Store) putEnded(ctx context.Context, key string, rec *taskRecord, state planner.State, why string) (clientv3.Op, error) {
+	lease, err := s.shared(ctx, &s.taskLease, s.opts.OperatorTTL)
 	if err != nil {
 		return clientv3.Op{}, err
 	}
@@ -111,11 +111,11 @@ func (s *Store) settle(ctx context.Context, learner replicaRecord, how outcome) 
 	if learner.Operator == "" {
 		return nil, nil
 	}
-	es, _, err := s.read(ctx, prefixOperators+learner.Operator)
+	es, _, err := s.read(ctx, prefixTasks+learner.Operator)
 	if err != nil || !es[0].exists() {
 		return nil, err
 	}
-	rec, err := decode[operatorRecord](es[0].key, es[0].value)
+	rec, err := decode[taskRecord](es[0].key, es[0].value)
 	if err != nil || rec.State != planner.Running || rec.LearnerID != learner.ReplicaID {
 		return nil, err
 	}

@@ -131,7 +131,7 @@ func (l *leader) look(ctx context.Context) {
 	begun := time.Now()
 	v.mu.RLock()
 	view, set := l.s.plans.update(v.t), *v.t.planner
-	l.mods = v.t.operatorMods()
+	l.mods = v.t.taskMods()
 	v.mu.RUnlock()
 	plan := l.planner.Plan(view, set.Limits.planner(l.s.opts.RecoverAfter), set.Paused, planner.Duration(time.Since(l.begun)))
 	l.rest = restAfter(time.Since(begun)) // without the wait for etcd, which costs no CPU

@@ -16,9 +16,9 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// operatorServer has operators, two on a page, and settings. A refusal is answered
+// taskServer has operators, two on a page, and settings. A refusal is answered
 // instead of all, once it was asked for something that is not a GET if late is set.
-type operatorServer struct {
+type taskServer struct {
 	items    []openapi.OperatorStatus
 	settings openapi.OperatorSettings
 	etag     string
@@ -29,7 +29,7 @@ type operatorServer struct {
 	asked []string // method, path and query, If-Match, body
 }
 
-func (s *operatorServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *taskServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	body, _ := io.ReadAll(r.Body)
@@ -64,7 +64,7 @@ func (s *operatorServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *operatorServer) list(w http.ResponseWriter, r *http.Request) {
+func (s *taskServer) list(w http.ResponseWriter, r *http.Request) {
 	items, next := s.items, ""
 	if r.URL.Query().Get("continue") != "" {
 		items = items[min(2, len(items)):]
@@ -75,7 +75,7 @@ func (s *operatorServer) list(w http.ResponseWriter, r *http.Request) {
 }
 
 // graven runs a command against the server.
-func (s *operatorServer) graven(t *testing.T, args ...string) (status int, stdout, stderr string) {
+func (s *taskServer) graven(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
 	web := httptest.NewServer(s)
 	defer web.Close()
@@ -84,7 +84,7 @@ func (s *operatorServer) graven(t *testing.T, args ...string) (status int, stdou
 	return status, out.String(), errs.String()
 }
 
-func (s *operatorServer) wasAsked(t *testing.T, want ...string) {
+func (s *taskServer) wasAsked(t *testing.T, want ...string) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,8 +95,8 @@ func (s *operatorServer) wasAsked(t *testing.T, want ...string) {
 
 var at = time.Date(2026, 11, 3, 10, 0, 0, 0, time.UTC) //nolint:gochecknoglobals // A constant in all but its type.
 
-func someOperators() *operatorServer {
-	return &operatorServer{
+func someTasks() *taskServer {
+	return &taskServer{
 		items: []openapi.OperatorStatus{
 			{
 				OperatorID: "drain-r1", Kind: openapi.PurposeDrain, State: openapi.OperatorRunning, Reason: openapi.ReasonDraining, LogID: "7f",
@@ -199,7 +199,7 @@ func TestOperatorCommands(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := someOperators()
+			s := someTasks()
 			status, stdout, stderr := s.graven(t, tt.args...)
 			if status != 0 || stderr != "" {
 				t.Errorf("exit status %d\n%s", status, stderr)
@@ -263,7 +263,7 @@ func TestOperatorCommandsAsJSON(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			status, stdout, stderr := someOperators().graven(t, append(tt.args, "-o", "json")...)
+			status, stdout, stderr := someTasks().graven(t, append(tt.args, "-o", "json")...)
 			if status != 0 || stderr != "" {
 				t.Errorf("exit status %d\n%s", status, stderr)
 			}
@@ -276,7 +276,7 @@ func TestOperatorCommandsAsJSON(t *testing.T) {
 func TestNoOperators(t *testing.T) {
 	t.Parallel()
 	for output, want := range map[string]string{"table": "TASK STATE REASON LOG DAEMON TO TRIES NOTE", "json": "{\n\"items\": []\n}"} {
-		status, stdout, stderr := (&operatorServer{items: []openapi.OperatorStatus{}}).graven(t, "ls", "-o", output)
+		status, stdout, stderr := (&taskServer{items: []openapi.OperatorStatus{}}).graven(t, "ls", "-o", output)
 		if status != 0 || squeezed(stdout) != want {
 			t.Errorf("%s: exit status %d\n%s%s", output, status, stdout, stderr)
 		}
@@ -286,7 +286,7 @@ func TestNoOperators(t *testing.T) {
 // Two who are the first to change settings are told of each other, too.
 func TestLimitsOfNobody(t *testing.T) {
 	t.Parallel()
-	s := someOperators()
+	s := someTasks()
 	s.etag = `"0"`
 	if status, _, stderr := s.graven(t, "limits", "--cluster", "7"); status != 0 {
 		t.Errorf("exit status %d\n%s", status, stderr)
@@ -332,7 +332,7 @@ func TestOperatorRefusals(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := someOperators()
+			s := someTasks()
 			s.refusal, s.late = tt.refusal, tt.late
 			status, stdout, stderr := s.graven(t, tt.args...)
 			if status != tt.status || stdout != "" {
@@ -378,7 +378,7 @@ func TestOperatorUsage(t *testing.T) {
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
-			s := someOperators()
+			s := someTasks()
 			status, stdout, stderr := s.graven(t, strings.Fields(args)...)
 			if status != 2 || stdout != "" || !strings.Contains(stderr, want) {
 				t.Errorf("exit status %d, shown %q\n%s", status, stdout, stderr)

@@ -36,11 +36,11 @@ func (l *leader) deposed(t *testing.T) func() error {
 func (l *leader) has(t *testing.T, o Operator) planner.Step {
 	t.Helper()
 	o.CreatedAt = time.Now()
-	key := prefixOperators + o.OperatorID
-	if err := byHand(t.Context(), key, operatorRecord{version: current(), Operator: o}); err != nil {
+	key := prefixTasks + o.OperatorID
+	if err := byHand(t.Context(), key, taskRecord{version: current(), Operator: o}); err != nil {
 		t.Fatal(err)
 	}
-	_, e := recordOf[operatorRecord](t, key)
+	_, e := recordOf[taskRecord](t, key)
 	l.mods[o.OperatorID] = e.mod
 	if err := shared.store.View().WaitRevision(t.Context(), l.mods[o.OperatorID]); err != nil {
 		t.Fatal(err)
@@ -61,7 +61,7 @@ func recovery(l *Log, state planner.State) Operator {
 
 func stateOf(t *testing.T, id string) planner.State {
 	t.Helper()
-	rec, _ := recordOf[operatorRecord](t, prefixOperators+id)
+	rec, _ := recordOf[taskRecord](t, prefixTasks+id)
 	if rec == nil {
 		return ""
 	}
@@ -138,8 +138,8 @@ func lostRaces() []race {
 	}
 }
 
-// operatorRaces are those about operators, for people and for daemons.
-func operatorRaces() []race {
+// taskRaces are those about operators, for people and for daemons.
+func taskRaces() []race {
 	s := shared.store
 	return []race{
 		{"CancelOperator", "promoted meanwhile", tableLogs, func(t *testing.T, p *plan) error {
@@ -156,7 +156,7 @@ func operatorRaces() []race {
 			err := shared.edges.CancelOperator(p.in(t.Context()), "replace-"+l.Replicas[0].ReplicaID)
 			return errors.Join(answered(err, nil), condemnedOn(t, learner.DaemonID, learner.ReplicaID))
 		}},
-		{"CancelOperator", "done meanwhile", tableOperators, func(t *testing.T, p *plan) error {
+		{"CancelOperator", "done meanwhile", tableTasks, func(t *testing.T, p *plan) error {
 			l := makeLog(t, s)
 			o := recovery(l, planner.Running)
 			elected(t).has(t, o)
@@ -164,7 +164,7 @@ func operatorRaces() []race {
 			err := shared.edges.CancelOperator(p.in(t.Context()), o.OperatorID)
 			return errors.Join(answered(err, ErrOperatorEnded), equal("state", stateOf(t, o.OperatorID), planner.Done))
 		}},
-		{"operator result", "cancelled meanwhile", tableOperators, func(t *testing.T, p *plan) error {
+		{"operator result", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
 			l := makeLog(t, s)
 			o := recovery(l, planner.Running)
 			elected(t).has(t, o)
@@ -227,11 +227,11 @@ func beginRaces() []race {
 	}
 	return []race{
 		{"StartReplacement", "planned by a server that leads no more", tableElection, planned(func(t *testing.T, l *leader, _ string) func() error { return l.deposed(t) })},
-		{"StartReplacement", "planned and cancelled meanwhile", tableOperators, planned(func(t *testing.T, _ *leader, id string) func() error { return cancelled(t, id) })},
+		{"StartReplacement", "planned and cancelled meanwhile", tableTasks, planned(func(t *testing.T, _ *leader, id string) func() error { return cancelled(t, id) })},
 		{"begin operator", "another leader", tableElection, func(t *testing.T, p *plan) error {
 			return assigned(t, p, func(l *leader, _ *Log, _ string) func() error { return l.deposed(t) })
 		}},
-		{"begin operator", "cancelled meanwhile", tableOperators, func(t *testing.T, p *plan) error {
+		{"begin operator", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
 			return assigned(t, p, func(_ *leader, _ *Log, id string) func() error { return cancelled(t, id) })
 		}},
 		{"begin operator", "its log deleted", tableLogs, func(t *testing.T, p *plan) error {
@@ -254,7 +254,7 @@ func queueRaces() []race {
 		step.WaitsFor = "something else"
 		p.before = other(lead, o.OperatorID)
 		err := lead.queue(p.in(t.Context()), &planner.View{}, step)
-		rec, _ := recordOf[operatorRecord](t, prefixOperators+o.OperatorID)
+		rec, _ := recordOf[taskRecord](t, prefixTasks+o.OperatorID)
 		return errors.Join(answered(err, nil), equal("state", rec.State, want), equal("rewritten", rec.WaitsFor == step.WaitsFor, false))
 	}
 	dropped := func(t *testing.T, p *plan, other func(*leader, string) func() error) error {
@@ -269,13 +269,13 @@ func queueRaces() []race {
 		{"queue operator", "another leader", tableElection, func(t *testing.T, p *plan) error {
 			return queued(t, p, func(l *leader, _ string) func() error { return l.deposed(t) }, planner.Planned)
 		}},
-		{"queue operator", "cancelled meanwhile", tableOperators, func(t *testing.T, p *plan) error {
+		{"queue operator", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
 			return queued(t, p, func(_ *leader, id string) func() error { return cancelled(t, id) }, planner.Cancelled)
 		}},
 		{"drop operator", "another leader", tableElection, func(t *testing.T, p *plan) error {
 			return dropped(t, p, func(l *leader, _ string) func() error { return l.deposed(t) })
 		}},
-		{"drop operator", "cancelled meanwhile", tableOperators, func(t *testing.T, p *plan) error {
+		{"drop operator", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
 			return dropped(t, p, func(_ *leader, id string) func() error { return cancelled(t, id) })
 		}},
 	}
@@ -306,7 +306,7 @@ func endRaces() []race {
 			err := elected(t).end(p.in(t.Context()), give("replace-"+l.Replicas[0].ReplicaID))
 			return errors.Join(answered(err, nil), condemnedOn(t, learner.DaemonID, learner.ReplicaID))
 		}},
-		{"end operator", "done meanwhile", tableOperators, func(t *testing.T, p *plan) error {
+		{"end operator", "done meanwhile", tableTasks, func(t *testing.T, p *plan) error {
 			l, lead := makeLog(t, s), elected(t)
 			o := recovery(l, planner.Running)
 			lead.has(t, o)

@@ -12,14 +12,14 @@ import (
 // attemptsOf is how often an operator was begun.
 func attemptsOf(t *testing.T, id string) int {
 	t.Helper()
-	rec, _ := recordOf[operatorRecord](t, prefixOperators+id)
+	rec, _ := recordOf[taskRecord](t, prefixTasks+id)
 	if rec == nil {
 		return 0
 	}
 	return rec.Attempts
 }
 
-func lostOfOperators() []lostAnswer {
+func lostOfTasks() []lostAnswer {
 	return []lostAnswer{
 		{action: "CancelOperator", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			o := recovery(makeLog(t, s), planner.Running)
@@ -124,8 +124,8 @@ func lostOfLeaders() []lostAnswer {
 			step := lead.has(t, o)
 			step.WaitsFor = "something else"
 			return led(lead, func(ctx context.Context, l *leader) error { return l.queue(ctx, &planner.View{}, step) }), func() error {
-				rec, _ := recordOf[operatorRecord](t, prefixOperators+o.OperatorID)
-				return errors.Join(equal("waits for", rec.WaitsFor, step.WaitsFor), equal("writes", versionOf(t, s, prefixOperators+o.OperatorID), 2))
+				rec, _ := recordOf[taskRecord](t, prefixTasks+o.OperatorID)
+				return errors.Join(equal("waits for", rec.WaitsFor, step.WaitsFor), equal("writes", versionOf(t, s, prefixTasks+o.OperatorID), 2))
 			}
 		}},
 		{action: "drop operator", stage: func(t *testing.T, s *Store) (lostCall, func() error) {

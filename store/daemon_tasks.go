@@ -13,31 +13,31 @@ import (
 	"github.com/gravenio/graven/planner"
 )
 
-// Limits on the steps in one heartbeat's answer, in the order of the replicas' IDs. The others
+// Limits on the tasks in one heartbeat's answer, in the order of the replicas' IDs. The others
 // follow when these are done.
 const (
-	stepsPerAnswer      = 32
+	removalsPerAnswer   = 32
 	recoveriesPerAnswer = 16
 )
 
-// steps returns what the daemon must do next. It is derived from the records; nothing is written
-// when a step is returned.
-func (t *tables) steps(daemonID string, recoverAfter time.Duration) []Step {
+// tasksOf returns what the daemon must do next. It is derived from the records; nothing is written
+// when a task is returned.
+func (t *tables) tasksOf(daemonID string, recoverAfter time.Duration) []Assignment {
 	d := t.daemons[daemonID]
 	if d == nil {
 		return nil
 	}
-	return append(append(d.removals(), t.recoveries(d, recoverAfter)...), t.tasks(d, recoverAfter)...)
+	return append(append(d.removals(), t.recoveries(d, recoverAfter)...), t.planned(d, recoverAfter)...)
 }
 
-func (d *daemonRow) removals() []Step {
+func (d *daemonRow) removals() []Assignment {
 	ids := slices.Sorted(maps.Keys(d.condemned))
-	if len(ids) > stepsPerAnswer {
-		ids = ids[:stepsPerAnswer]
+	if len(ids) > removalsPerAnswer {
+		ids = ids[:removalsPerAnswer]
 	}
-	var steps []Step
+	var tasks []Assignment
 	for _, id := range ids {
-		steps = append(steps, Step{
+		tasks = append(tasks, Assignment{
 			OperatorID: removalID(id),
 			Kind:       StepRemoveReplica,
 			LogID:      d.condemned[id].LogID,
@@ -45,28 +45,28 @@ func (d *daemonRow) removals() []Step {
 			SetVersion: d.condemned[id].SetVersion,
 		})
 	}
-	return steps
+	return tasks
 }
 
-// recoveries returns steps for the logs that have a learner on this daemon and no writer to fill
+// recoveries returns tasks for the logs that have a learner on this daemon and no writer to fill
 // it. An agent that recovers a log does not count as its writer: it may be this daemon's agent, and
 // a second open would be refused anyway. The order is random, so that logs that can't be opened
 // don't block the others.
-func (t *tables) recoveries(d *daemonRow, after time.Duration) []Step {
+func (t *tables) recoveries(d *daemonRow, after time.Duration) []Assignment {
 	ids := slices.Sorted(maps.Keys(d.learners))
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	var steps []Step
+	var tasks []Assignment
 	for _, id := range ids {
 		logID := d.learners[id]
-		if len(steps) == recoveriesPerAnswer {
+		if len(tasks) == recoveriesPerAnswer {
 			break
 		}
 		if t.recoverable(t.logs[logID], after) {
 			learner := t.logs[logID].rec.replica(id)
-			steps = append(steps, Step{OperatorID: learner.operatorID(logID), Kind: StepRecoverLog, LogID: logID, ReplicaID: id})
+			tasks = append(tasks, Assignment{OperatorID: learner.taskID(logID), Kind: StepRecoverLog, LogID: logID, ReplicaID: id})
 		}
 	}
-	return steps
+	return tasks
 }
 
 // recoverable says whether the log can be recovered without disturbing a writer. A writer that
@@ -88,7 +88,7 @@ func (t *tables) recoverable(l *logRow, after time.Duration) bool {
 // takeTasks records the results of tasks that the daemon carries out. Results of other tasks, or of
 // tasks that don't run, are ignored, so results may be repeated. If the view does not show a task
 // yet, the daemon gets it again and reports again.
-func (s *Store) takeTasks(ctx context.Context, daemonID string, results []StepResult) error {
+func (s *Store) takeTasks(ctx context.Context, daemonID string, results []TaskResult) error {
 	for _, r := range results {
 		if !s.view.worksOn(daemonID, r.OperatorID) {
 			continue
@@ -103,27 +103,27 @@ func (s *Store) takeTasks(ctx context.Context, daemonID string, results []StepRe
 	return nil
 }
 
-func (v *View) worksOn(daemonID, operatorID string) bool {
+func (v *View) worksOn(daemonID, taskID string) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	o := v.t.operators[operatorID]
+	o := v.t.tasks[taskID]
 	return o != nil && o.rec.worker(daemonID)
 }
 
 // worker says whether the task is running and the daemon carries it out.
-func (o *operatorRecord) worker(daemonID string) bool {
+func (o *taskRecord) worker(daemonID string) bool {
 	if o.replaces() {
 		return o.State == planner.Running && o.To == daemonID
 	}
 	return o.assigned() && o.DaemonID == daemonID
 }
 
-func (s *Store) takeTask(ctx context.Context, daemonID string, r StepResult) (bool, error) {
-	es, _, err := s.read(ctx, prefixOperators+r.OperatorID)
+func (s *Store) takeTask(ctx context.Context, daemonID string, r TaskResult) (bool, error) {
+	es, _, err := s.read(ctx, prefixTasks+r.OperatorID)
 	if err != nil || !es[0].exists() {
 		return err == nil, err
 	}
-	rec, err := decode[operatorRecord](es[0].key, es[0].value)
+	rec, err := decode[taskRecord](es[0].key, es[0].value)
 	if err != nil || !rec.worker(daemonID) {
 		return err == nil, err
 	}
@@ -137,7 +137,7 @@ func (s *Store) takeTask(ctx context.Context, daemonID string, r StepResult) (bo
 
 // judgeTask returns the write that a result causes. A replacement ends when its log's record
 // changes, so only its error is recorded here.
-func (s *Store) judgeTask(ctx context.Context, key string, rec *operatorRecord, r StepResult) (clientv3.Op, bool, error) {
+func (s *Store) judgeTask(ctx context.Context, key string, rec *taskRecord, r TaskResult) (clientv3.Op, bool, error) {
 	switch {
 	case !rec.replaces() && r.Done:
 		op, err := s.putEnded(ctx, key, rec, planner.Done, "")

@@ -18,11 +18,11 @@ func newOperator(a *app) *cobra.Command {
 		`Show and control tasks: work that the control plane schedules on its own, such
 as replacing, recovering and scrubbing replicas. In the API they are called
 operators.`,
-		newOperatorLs(a), newOperatorShow(a), newOperatorCancel(a),
-		newOperatorPause(a), newOperatorResume(a), newOperatorLimits(a))
+		newTaskLs(a), newTaskShow(a), newTaskCancel(a),
+		newTaskPause(a), newTaskResume(a), newTaskLimits(a))
 }
 
-func newOperatorLs(a *app) *cobra.Command {
+func newTaskLs(a *app) *cobra.Command {
 	var state, kind, daemon, log string
 	cmd := &cobra.Command{
 		Use:   "ls",
@@ -61,20 +61,20 @@ func newOperatorLs(a *app) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.show(body, func(t *table) { operatorRows(t, list.Items) })
+		return a.show(body, func(t *table) { taskRows(t, list.Items) })
 	}
 	return cmd
 }
 
-func operatorRows(t *table, ops []openapi.OperatorStatus) {
+func taskRows(t *table, ops []openapi.OperatorStatus) {
 	t.row("TASK", "STATE", "REASON", "LOG", "DAEMON", "TO", "TRIES", "NOTE")
 	for _, o := range ops {
-		t.row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID), o.DaemonID, o.To, o.Attempts, operatorNote(&o))
+		t.row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID), o.DaemonID, o.To, o.Attempts, taskNote(&o))
 	}
 }
 
-// operatorNote returns what a task waits for, or its error.
-func operatorNote(o *openapi.OperatorStatus) string {
+// taskNote returns what a task waits for, or its error.
+func taskNote(o *openapi.OperatorStatus) string {
 	switch {
 	case o.State == openapi.OperatorPlanned && o.WaitsFor != "":
 		return "waits for " + o.WaitsFor
@@ -84,10 +84,10 @@ func operatorNote(o *openapi.OperatorStatus) string {
 	return o.Error
 }
 
-// operatorLine is a task as a line.
-func operatorLine(o *openapi.OperatorStatus) string {
+// taskLine is a task as a line.
+func taskLine(o *openapi.OperatorStatus) string {
 	text := fmt.Sprintf("task %s %s (%s)", o.OperatorID, o.State, o.Reason)
-	for _, f := range [][2]string{{" of log ", cmp.Or(o.LogName, o.LogID)}, {" on ", o.DaemonID}, {" to ", o.To}, {": ", operatorNote(o)}} {
+	for _, f := range [][2]string{{" of log ", cmp.Or(o.LogName, o.LogID)}, {" on ", o.DaemonID}, {" to ", o.To}, {": ", taskNote(o)}} {
 		if f[1] != "" {
 			text += f[0] + f[1]
 		}
@@ -95,11 +95,11 @@ func operatorLine(o *openapi.OperatorStatus) string {
 	return text
 }
 
-func operatorEnded(o *openapi.OperatorStatus) bool {
+func taskEnded(o *openapi.OperatorStatus) bool {
 	return o.State != openapi.OperatorPlanned && o.State != openapi.OperatorRunning
 }
 
-func newOperatorShow(a *app) *cobra.Command {
+func newTaskShow(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show TASK",
 		Short:   "Show one task",
@@ -112,18 +112,18 @@ func newOperatorShow(a *app) *cobra.Command {
 			}
 			rsp, err := checked(api.GetOperatorWithResponse(cmd.Context(), args[0]))
 			if err != nil {
-				return operatorHint(err)
+				return taskHint(err)
 			}
 			o, err := decoded[openapi.OperatorStatus](rsp.Body)
 			if err != nil {
 				return err
 			}
-			return a.show(rsp.Body, func(t *table) { operatorDetails(t, &o) })
+			return a.show(rsp.Body, func(t *table) { taskDetails(t, &o) })
 		},
 	}
 }
 
-func operatorDetails(t *table, o *openapi.OperatorStatus) {
+func taskDetails(t *table, o *openapi.OperatorStatus) {
 	t.row("task", o.OperatorID)
 	t.row("kind", o.Kind)
 	t.row("state", o.State)
@@ -152,8 +152,8 @@ func operatorDetails(t *table, o *openapi.OperatorStatus) {
 	}
 }
 
-// operatorHint adds what to do when a task does not exist or can't be cancelled.
-func operatorHint(err error) error {
+// taskHint adds what to do when a task does not exist or can't be cancelled.
+func taskHint(err error) error {
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNotFound):
 		return withHint(err, "list the tasks with `graven operator ls`; those that ended hours ago are no longer listed")
@@ -163,7 +163,7 @@ func operatorHint(err error) error {
 	return err
 }
 
-func newOperatorCancel(a *app) *cobra.Command {
+func newTaskCancel(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "cancel TASK",
 		Short: "Cancel a task that waits or runs",
@@ -179,15 +179,15 @@ tasks.`,
 				return err
 			}
 			if _, err := checked(api.CancelOperatorWithResponse(cmd.Context(), args[0])); err != nil {
-				return operatorHint(err)
+				return taskHint(err)
 			}
 			return a.showValue(map[string]any{"operator_id": args[0], "cancelled": true}, func(t *table) { t.row("cancelled", args[0]) })
 		},
 	}
 }
 
-func newOperatorPause(a *app) *cobra.Command {
-	return newOperatorSwitch(a, "pause", "Start no new tasks", `Start no new tasks until `+"`graven operator resume`"+`. Running tasks go on; you can
+func newTaskPause(a *app) *cobra.Command {
+	return newTaskSwitch(a, "pause", "Start no new tasks", `Start no new tasks until `+"`graven operator resume`"+`. Running tasks go on; you can
 cancel them. Replicas of deleted logs are still removed, and replacements that a
 user or a writer requests are still made.`,
 		func(ctx context.Context, api *openapi.ClientWithResponses) (openapi.Response, error) {
@@ -195,14 +195,14 @@ user or a writer requests are still made.`,
 		})
 }
 
-func newOperatorResume(a *app) *cobra.Command {
-	return newOperatorSwitch(a, "resume", "Start tasks again", "",
+func newTaskResume(a *app) *cobra.Command {
+	return newTaskSwitch(a, "resume", "Start tasks again", "",
 		func(ctx context.Context, api *openapi.ClientWithResponses) (openapi.Response, error) {
 			return api.ResumeOperatorsWithResponse(ctx)
 		})
 }
 
-func newOperatorSwitch(a *app, use, short, long string, call func(context.Context, *openapi.ClientWithResponses) (openapi.Response, error)) *cobra.Command {
+func newTaskSwitch(a *app, use, short, long string, call func(context.Context, *openapi.ClientWithResponses) (openapi.Response, error)) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Long: long,
 		Example: "  graven operator " + use,
@@ -216,7 +216,7 @@ func newOperatorSwitch(a *app, use, short, long string, call func(context.Contex
 			if err != nil {
 				return err
 			}
-			return a.showOperatorSettings(rsp.GetBody())
+			return a.showTaskSettings(rsp.GetBody())
 		},
 	}
 }
@@ -228,7 +228,7 @@ type limitFlags struct {
 	perDaemon, cluster, maxDown int32
 }
 
-func newOperatorLimits(a *app) *cobra.Command {
+func newTaskLimits(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "limits",
 		Short: "Show or change the limits for tasks",
@@ -262,7 +262,7 @@ at once, but not to running tasks.`,
 			return err
 		}
 		if !f.named() {
-			return a.showOperatorSettings(rsp.Body)
+			return a.showTaskSettings(rsp.Body)
 		}
 		set, err := checked(api.SetOperatorLimitsWithResponse(cmd.Context(), unchangedSince(rsp), f.apply(now.Limits)))
 		if openapi.IsProblem(err, openapi.ProblemPreconditionFailed) {
@@ -271,7 +271,7 @@ at once, but not to running tasks.`,
 		if err != nil {
 			return err
 		}
-		return a.showOperatorSettings(set.Body)
+		return a.showTaskSettings(set.Body)
 	}
 	return cmd
 }
@@ -330,7 +330,7 @@ func (f *limitFlags) setters(l *openapi.OperatorLimits) map[string]func() {
 	}
 }
 
-func (a *app) showOperatorSettings(body []byte) error {
+func (a *app) showTaskSettings(body []byte) error {
 	s, err := decoded[openapi.OperatorSettings](body)
 	if err != nil {
 		return err

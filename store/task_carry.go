@@ -46,7 +46,7 @@ func (l *leader) carryOut(ctx context.Context, v *planner.View, plan *planner.Pl
 // asPlanned compares that the task's record is as it was when the plan was made. An operator may
 // have cancelled it since.
 func (l *leader) asPlanned(id string) clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(prefixOperators+id), "=", l.mods[id])
+	return clientv3.Compare(clientv3.ModRevision(prefixTasks+id), "=", l.mods[id])
 }
 
 // end ends a running task and removes its learner.
@@ -88,7 +88,7 @@ func refused(err error) bool {
 // assign starts a task that a daemon carries out. The daemon, and the log if there is one, must
 // still exist.
 func (l *leader) assign(ctx context.Context, step planner.Step) error {
-	keys := []string{prefixOperators + step.ID, prefixDaemons + step.DaemonID}
+	keys := []string{prefixTasks + step.ID, prefixDaemons + step.DaemonID}
 	if step.LogID != "" {
 		keys = append(keys, prefixLogs+step.LogID)
 	}
@@ -96,7 +96,7 @@ func (l *leader) assign(ctx context.Context, step planner.Step) error {
 	if err != nil {
 		return err
 	}
-	rec := operatorOfStep(step)
+	rec := taskOfAssignment(step)
 	rec.State = planner.Running
 	var cmps []clientv3.Cmp
 	for _, e := range es[1:] {
@@ -119,8 +119,8 @@ func (l *leader) assign(ctx context.Context, step planner.Step) error {
 	return err
 }
 
-func operatorOfStep(s planner.Step) operatorRecord {
-	return operatorRecord{version: current(), Operator: Operator{
+func taskOfAssignment(s planner.Step) taskRecord {
+	return taskRecord{version: current(), Operator: Operator{
 		OperatorID: s.ID, Kind: s.Kind, Reason: s.Reason, State: planner.Planned, LogID: s.LogID, ReplicaID: s.ReplicaID,
 		DaemonID: s.DaemonID, WaitsFor: clipText(s.WaitsFor), CreatedAt: time.Now().UTC(),
 	}}
@@ -139,7 +139,7 @@ func (l *leader) queue(ctx context.Context, v *planner.View, s planner.Step) err
 	if err != nil {
 		return err
 	}
-	rec := operatorOfStep(s)
+	rec := taskOfAssignment(s)
 	if log, ok := l.s.view.Log(s.LogID); ok {
 		rec.LogName = log.Name
 	}
@@ -155,7 +155,7 @@ func (l *leader) queue(ctx context.Context, v *planner.View, s planner.Step) err
 
 // drop deletes the record of a planned task that is no longer needed, or of an old one.
 func (l *leader) drop(ctx context.Context, id string) error {
-	_, err := l.commit(ctx, []clientv3.Cmp{l.asPlanned(id)}, []clientv3.Op{clientv3.OpDelete(prefixOperators + id)})
+	_, err := l.commit(ctx, []clientv3.Cmp{l.asPlanned(id)}, []clientv3.Op{clientv3.OpDelete(prefixTasks + id)})
 	return err
 }
 
@@ -165,24 +165,24 @@ func tooMany(v *View) []string {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	var ended []string
-	for id, o := range v.t.operators {
+	for id, o := range v.t.tasks {
 		if o.rec.State.Ended() {
 			ended = append(ended, id)
 		}
 	}
 	slices.SortFunc(ended, func(a, b string) int {
-		return cmp.Or(cmp.Compare(v.t.operators[a].mod, v.t.operators[b].mod), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(v.t.tasks[a].mod, v.t.tasks[b].mod), cmp.Compare(a, b))
 	})
 	return ended[:max(0, len(ended)-maxEnded)]
 }
 
 // read returns a task's key and record; the record is nil if there is none.
-func (l *leader) read(ctx context.Context, id string) (entry, *operatorRecord, error) {
-	es, _, err := l.s.read(ctx, prefixOperators+id)
+func (l *leader) read(ctx context.Context, id string) (entry, *taskRecord, error) {
+	es, _, err := l.s.read(ctx, prefixTasks+id)
 	if err != nil || !es[0].exists() {
-		return entry{key: prefixOperators + id}, nil, err
+		return entry{key: prefixTasks + id}, nil, err
 	}
-	rec, err := decode[operatorRecord](es[0].key, es[0].value)
+	rec, err := decode[taskRecord](es[0].key, es[0].value)
 	return es[0], &rec, err
 }
 

@@ -13,7 +13,7 @@ func (s *Server) ListOperators(_ context.Context, r openapi.ListOperatorsRequest
 	if err != nil {
 		return nil, err
 	}
-	items, rev := s.store.View().OperatorsAfter(last, n+1, func(o *store.Operator) bool { return operatorMatches(o, &r.Params) })
+	items, rev := s.store.View().OperatorsAfter(last, n+1, func(o *store.Operator) bool { return taskMatches(o, &r.Params) })
 	items, next := cut(items, n, func(o *store.Operator) string { return o.OperatorID })
 	body := openapi.OperatorList{Items: make([]openapi.OperatorStatus, len(items)), Continue: next}
 	for i := range items {
@@ -24,8 +24,8 @@ func (s *Server) ListOperators(_ context.Context, r openapi.ListOperatorsRequest
 	}, nil
 }
 
-// operatorMatches reports whether the task passes the request's filters.
-func operatorMatches(o *store.Operator, p *openapi.ListOperatorsParams) bool {
+// taskMatches reports whether the task passes the request's filters.
+func taskMatches(o *store.Operator, p *openapi.ListOperatorsParams) bool {
 	return (p.State == nil || string(*p.State) == string(o.State)) &&
 		(p.Kind == nil || string(*p.Kind) == string(o.Kind)) &&
 		(p.Daemon == nil || *p.Daemon == o.DaemonID || *p.Daemon == o.To) &&
@@ -120,8 +120,8 @@ func settings(s *store.OperatorSettings) openapi.OperatorSettings {
 	}}
 }
 
-// countOperators adds the recorded ones to the removals.
-func countOperators(view *store.View, n openapi.OperatorCounts) openapi.OperatorCounts {
+// countTasks adds the recorded ones to the removals.
+func countTasks(view *store.View, n openapi.OperatorCounts) openapi.OperatorCounts {
 	set, _ := view.OperatorSettings()
 	n.Leader, n.Paused, n.Braked = view.Leader(), set.Paused, view.Brake() != ""
 	for s, count := range view.CountOperators() {
@@ -137,8 +137,8 @@ func countOperators(view *store.View, n openapi.OperatorCounts) openapi.Operator
 	return n
 }
 
-// operatorAlarms returns an alarm for each reason why no new task starts.
-func operatorAlarms(view *store.View) []alarm {
+// taskAlarms returns an alarm for each reason why no new task starts.
+func taskAlarms(view *store.View) []alarm {
 	var out []alarm
 	if brake := view.Brake(); brake != "" {
 		out = append(out, newAlarm(openapi.AlarmOperatorsBraked, "no new task starts: "+brake))
