@@ -38,6 +38,15 @@ func Open(ctx context.Context, c Control, r OpenRequest, o Options) (*Writer, er
 	}
 }
 
+// ReplicasError is the error of an open for which too few replicas have worked. Its text names them, with their daemons.
+type ReplicasError struct{ Err error }
+
+// Error implements error.
+func (e *ReplicasError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the reason.
+func (e *ReplicasError) Unwrap() error { return e.Err }
+
 // opening is one call of Open, through all its attempts.
 type opening struct {
 	control  Control
@@ -142,9 +151,12 @@ func openOnce(ctx context.Context, c Control, r OpenRequest, o Options) (*Writer
 	case <-w.opened:
 		err = w.Err()
 	case err = <-w.refusals:
-		err = fmt.Errorf("open log %s: %w", r.Log, err)
+		err = &ReplicasError{fmt.Errorf("open log %s: %w", r.Log, err)}
 	case <-ctx.Done():
-		err = fmt.Errorf("open log %s: %w: %s", r.Log, context.Cause(ctx), w.Waiting())
+		waiting := w.Waiting()
+		if err = fmt.Errorf("open log %s: %w: %s", r.Log, context.Cause(ctx), waiting); waiting != "" {
+			err = &ReplicasError{err}
+		}
 	}
 	if err == nil {
 		err = w.lossRecorded(ctx)

@@ -38,6 +38,16 @@ func (w *Writer) Routes() []ReplicaRoute {
 	return all
 }
 
+// daemonOf returns the daemon of a replica, or "". The writer's lock is held.
+func (w *Writer) daemonOf(replica format.ID) string {
+	for _, p := range w.peers {
+		if p.id == replica {
+			return p.daemon
+		}
+	}
+	return ""
+}
+
 // noteRoute stores and logs the transport of a session that has fenced its replica.
 func (p *peer) noteRoute(conn rdmaio.Session) {
 	route := rdmaio.Route{Transport: "tcp"}
@@ -103,7 +113,7 @@ func (w *Writer) failIfRefused(p *peer) {
 	if able >= w.grant.AckQuorum {
 		return
 	}
-	why := fmt.Errorf("replica %s: %w", p.id, p.refusal)
+	why := fmt.Errorf("%s: %w", w.core.Title(p.id), p.refusal)
 	select {
 	case w.refusals <- why:
 	default: // the open fails with the first reason

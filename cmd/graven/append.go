@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
@@ -156,11 +155,8 @@ func (a *app) appendLog(ctx context.Context, name string, fl appendFlags, in io.
 	if err != nil {
 		return err
 	}
-	stop := a.explainWait(ctx, api, name)
-	w, err := replog.Open(ctx, daemons.Control(api, "log append"), replog.OpenRequest{Log: name, Takeover: fl.takeover}, daemons.Options(fl.options()))
-	stop()
+	w, err := a.openLog(ctx, logOpenOf(api, daemons, "log append", replog.OpenRequest{Log: name, Takeover: fl.takeover}, fl.options()))
 	if err != nil {
-		err = openFailed(ctx, api, name, err)
 		if ctx.Err() != nil && !fl.framed { // report what is committed: nothing
 			none := appendSummary{Log: name, Replicas: []writtenReplica{}}
 			err = errors.Join(err, a.showValue(none, none.rows))
@@ -194,21 +190,12 @@ func (a *app) appendLog(ctx context.Context, name string, fl appendFlags, in io.
 	if why := w.Waiting(); err != nil && ctx.Err() != nil && why != "" {
 		err = fmt.Errorf("%w: %s", err, why)
 	}
-	if cerr := w.Close(); cerr != nil {
-		note(a.err, "note: %v; the writer's lease will expire", cerr)
-	}
-	err, _ = onDaemons(ctx, api, w.Grant(), err)
+	a.closeLog(w)
 	err = appendFailed(name, err, &sum)
 	if fl.framed { // standard output has only answers
 		return err
 	}
 	return errors.Join(err, a.showValue(sum, sum.rows))
-}
-
-func settle(ctx context.Context, w *replog.Writer) {
-	ctx, cancel := context.WithTimeout(ctx, settleBound)
-	defer cancel()
-	_ = w.Settle(ctx) // a replica that needs longer is brought up to date at the next open
 }
 
 // appendFailed adds to an error how much is committed, and what to do next.
@@ -231,23 +218,4 @@ func appendFailed(name string, err error, s *appendSummary) error {
 	default:
 		return fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err)
 	}
-}
-
-// laneHint is for errors with --via verbs.
-const laneHint = "without --via verbs, replicas without RDMA are written by TCP; `graven agent --check-rdma` on a host shows what is missing"
-
-// openFailed adds to the error of an open the daemons of the replicas that it names, and what to
-// do next.
-func openFailed(ctx context.Context, api *openapi.ClientWithResponses, log string, err error) error {
-	if errors.Is(err, replog.ErrInUse) {
-		return withHint(err, "wait until that writer has closed the log (if it crashed, until its lease expires), or fence it with --takeover")
-	}
-	err, named := onDaemons(ctx, api, replog.Grant{Name: log}, err)
-	if errors.Is(err, rdmaio.ErrLane) {
-		return withHint(err, laneHint)
-	}
-	if !named {
-		return err
-	}
-	return withHint(err, "restart those daemons; if they are lost for good, see `graven log recover --help`")
 }

@@ -99,21 +99,15 @@ func (r *reader) read(ctx context.Context, name string, takeover bool) error {
 	if r.daemons, err = r.app.reach(r.way); err != nil {
 		return err
 	}
-	stop := r.app.explainWait(ctx, r.api, name)
-	request := replog.OpenRequest{Log: name, Takeover: takeover, Reading: true}
-	w, err := replog.Open(ctx, r.daemons.Control(r.api, "log read"), request, r.daemons.Options(replog.Options{}))
-	stop()
+	w, err := r.app.openLog(ctx, logOpenOf(r.api, r.daemons, "log read", replog.OpenRequest{Log: name, Takeover: takeover, Reading: true}, replog.Options{}))
 	if errors.Is(err, replog.ErrInUse) || !takeover && (errors.Is(err, replog.ErrSuperseded) || errors.Is(err, replog.ErrFenced)) {
 		return r.beside(ctx, name, err)
 	}
 	if err != nil {
-		return openFailed(ctx, r.api, name, err)
+		return err
 	}
-	err = r.recovered(ctx, w)
-	if cerr := w.Close(); cerr != nil {
-		note(r.app.err, "note: %v; the reader's lease will expire", cerr)
-	}
-	return err
+	defer r.app.closeLog(w)
+	return r.recovered(ctx, w)
 }
 
 // recovered reads a log that this process has opened and recovered.

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/core"
 )
 
 // recoverFlags are the flags of `log recover`.
@@ -132,9 +133,7 @@ func (r *recovery) run(ctx context.Context) error {
 	r.names.lookUp(ctx, r.api, r.log)
 	result := r.result(w)
 	r.notes.mute()
-	if cerr := w.Close(); cerr != nil {
-		note(r.err, "note: %v; the writer's lease will expire", cerr)
-	}
+	r.closeLog(w)
 	if err != nil {
 		err = fmt.Errorf("log %s is recovered up to LSN %d, but: %s", r.log, result.CommitLSN, r.names.explain(err.Error()))
 	} else if away := result.away(); len(away) > 0 {
@@ -151,32 +150,18 @@ func (r *recovery) open(ctx context.Context) (*replog.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	stop := r.explainWait(ctx, r.api, r.log)
-	defer stop()
-	opening, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	o := daemons.Options(replog.Options{Log: slog.New(r.notes)})
+	o := logOpenOf(r.api, daemons, "log recover", replog.OpenRequest{Log: r.log, Takeover: r.takeover}, replog.Options{Log: slog.New(r.notes)})
 	if r.acceptLoss {
-		q := &lossQuestion{recovery: r, refuse: end, before: stop}
-		o.AcceptLoss = q.ask
+		o.acceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
+			return (&lossQuestion{recovery: r, refuse: refuse, before: quiet}).ask
+		}
 	}
-	w, err := replog.Open(opening, daemons.Control(r.api, "log recover"), replog.OpenRequest{Log: r.log, Takeover: r.takeover}, o)
-	stop()
-	var refused *refusedLoss
-	switch {
-	case err == nil:
-		return w, nil
-	case errors.As(context.Cause(opening), &refused):
-		return nil, refused
-	}
-	r.names.lookUp(ctx, r.api, r.log)
-	err = openFailed(ctx, r.api, r.log, err)
-	var named *explainedError
-	if errors.As(err, &named) && !r.acceptLoss {
-		return nil, withHint(named, "restart those daemons; if too many are lost for good, --accept-data-loss continues with the best replica "+
+	w, err := r.openLog(ctx, o)
+	if lacksReplicas(err) && !r.acceptLoss {
+		return nil, withHint(err, "restart those daemons; if too many are lost for good, --accept-data-loss continues with the best replica "+
 			"that answers, and gives up the records that only the others had")
 	}
-	return nil, err
+	return w, err
 }
 
 // wait waits until no replica is being brought up to date or replaced. After a loss, it also waits

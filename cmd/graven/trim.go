@@ -47,11 +47,9 @@ writer trims its log itself.`,
 		if err != nil {
 			return err
 		}
-		stop := a.explainWait(ctx, api, args[0])
-		w, err := replog.Open(ctx, daemons.Control(api, "log trim"), replog.OpenRequest{Log: args[0]}, daemons.Options(replog.Options{}))
-		stop()
+		w, err := a.openLog(ctx, logOpenOf(api, daemons, "log trim", replog.OpenRequest{Log: args[0]}, replog.Options{}))
 		if err != nil {
-			return openFailed(ctx, api, args[0], err)
+			return err
 		}
 		if all {
 			to = w.Commit()

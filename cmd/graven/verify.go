@@ -56,7 +56,7 @@ fences the writer instead.`,
 		rep, err := replog.Verify(ctx, daemons.Control(api, "log verify"), l, takeover, daemons.Options(replog.Options{}))
 		stop()
 		if rep == nil {
-			return openFailed(ctx, api, args[0], err)
+			return openFailed(err)
 		}
 		if !rep.Agree && err == nil {
 			err = disagreement(rep)

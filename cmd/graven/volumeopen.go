@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/core"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
@@ -39,12 +39,6 @@ func (g *gateway) openLog(ctx context.Context) error {
 	if o.ReplaceAfter <= 0 {
 		o.ReplaceAfter = -1
 	}
-	stop := g.explainWait(ctx, g.api, log)
-	if g.recovery != nil {
-		opening, end := context.WithCancelCause(ctx)
-		defer end(nil)
-		ctx, o.AcceptLoss = opening, g.recovery.acceptLoss(g, stop, end)
-	}
 	who := control.GatewayName
 	switch {
 	case g.tending != "":
@@ -52,28 +46,19 @@ func (g *gateway) openLog(ctx context.Context) error {
 	case g.brief:
 		who = "volume command"
 	}
-	w, err := replog.Open(ctx, recordedOpen{g.reach.Control(g.api, who), g}, r, g.reach.Options(o))
-	stop()
-	if refused := (*refusedLoss)(nil); errors.As(context.Cause(ctx), &refused) {
-		return refused
+	open := logOpenOf(g.api, g.reach, who, r, o)
+	open.control = recordedOpen{open.control, g}
+	if g.recovery != nil {
+		open.acceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
+			return g.recovery.acceptLoss(g, quiet, refuse)
+		}
 	}
-	if openapi.IsProblem(err, openapi.ProblemOtherHost) {
-		return err
-	}
-	if errors.Is(err, replog.ErrInUse) {
+	g.writer, err = g.app.openLog(ctx, open)
+	switch {
+	case errors.Is(err, replog.ErrInUse):
 		return g.inUse(ctx, err)
-	}
-	if err != nil {
-		return g.notReached(openFailed(ctx, g.api, log, err))
-	}
-	g.writer = w
-	return nil
-}
-
-// notReached adds what to do if the error names replicas that did not answer.
-func (g *gateway) notReached(err error) error {
-	if named := (*explainedError)(nil); errors.As(err, &named) && !errors.Is(err, rdmaio.ErrLane) {
-		return withHint(named, "restart those daemons; if too many are lost for good, run `graven volume recover %s`, and add --new-log if all are", g.record.Name)
+	case lacksReplicas(err):
+		return withHint(err, "restart those daemons; if too many are lost for good, run `graven volume recover %s`, and add --new-log if all are", g.record.Name)
 	}
 	return err
 }

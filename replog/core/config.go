@@ -54,6 +54,9 @@ type Config struct {
 	// The driver reads the boundaries from the mirror; from is one. Required.
 	Cut      func(from, to, max uint64) uint64
 	MaxBatch uint64 // bytes in one send; default 512 KiB
+
+	// Daemon returns the daemon of a replica, or "", for texts. It may be nil.
+	Daemon func(replica format.ID) string
 }
 
 // Defaults of Config.

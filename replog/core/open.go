@@ -17,7 +17,7 @@ func (c *Core) Reported(p Peer, rep format.Report) {
 		return
 	}
 	if s, ok := rep.NewestSeal(); ok && s.SetVersion > c.cfg.SetVersion { // rule: a newer set in a seal stops the writer
-		c.stop(fmt.Errorf("%w: replica %s has version %d, the control plane granted %d", ErrSetBehind, r.ID, s.SetVersion, c.cfg.SetVersion))
+		c.stop(fmt.Errorf("%w: %s has version %d, the control plane granted %d", ErrSetBehind, c.Title(r.ID), s.SetVersion, c.cfg.SetVersion))
 		return
 	}
 	r.stage, r.reason, r.report = reported, nil, rep

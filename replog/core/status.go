@@ -157,5 +157,13 @@ func (c *Core) problem(r *replica) string {
 	case r.stage == reported:
 		what = fmt.Sprintf("answers, its log ends at %v (epoch/LSN)", r.report.Last)
 	}
-	return fmt.Sprintf("replica %s: %s", r.ID, what)
+	return fmt.Sprintf("%s: %s", c.Title(r.ID), what)
+}
+
+// Title names a replica in texts, with its daemon if that is known.
+func (c *Core) Title(id format.ID) string {
+	if c.cfg.Daemon == nil || c.cfg.Daemon(id) == "" {
+		return "replica " + id.String()
+	}
+	return "replica " + id.String() + " on " + c.cfg.Daemon(id)
 }

@@ -9,11 +9,10 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/replog"
 )
 
-// names maps replica IDs to daemons: errors name replicas by their IDs, but users know daemons. It
-// is safe for concurrent use.
+// names maps replica IDs to daemons, for the notes and the result of a recovery, which also name replicas that have left the set. It is
+// safe for concurrent use.
 type names struct {
 	mu     sync.Mutex
 	daemon map[string]string // by replica ID; a log has few
@@ -46,13 +45,14 @@ func (n *names) of(replica string) string {
 	return replica
 }
 
-// explain adds the daemon to each replica ID in a text.
+// explain adds the daemon to each replica ID in a text that lacks it.
 func (n *names) explain(text string) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var pairs []string
 	for _, id := range slices.Sorted(maps.Keys(n.daemon)) {
-		pairs = append(pairs, id, id+" on "+n.daemon[id])
+		named := id + " on " + n.daemon[id]
+		pairs = append(pairs, named, named, id, named)
 	}
 	return strings.NewReplacer(pairs...).Replace(text)
 }
@@ -69,30 +69,3 @@ func (n *names) lookUp(ctx context.Context, api *openapi.ClientWithResponses, lo
 		n.addLog(rsp.JSON200)
 	}
 }
-
-// onDaemons adds the daemons to the replicas that an error names. named reports whether there are
-// any. g has the log's name, and the replicas in case the API does not answer.
-func onDaemons(ctx context.Context, api *openapi.ClientWithResponses, g replog.Grant, err error) (explained error, named bool) {
-	if err == nil || !strings.Contains(err.Error(), "replica ") {
-		return err, false
-	}
-	var n names
-	for _, r := range g.Replicas {
-		n.add(r.ID.String(), r.Daemon)
-	}
-	n.lookUp(ctx, api, g.Name)
-	text := n.explain(err.Error())
-	if text == err.Error() {
-		return err, false
-	}
-	return &explainedError{err: err, text: text}, true
-}
-
-// explainedError is an error with another text.
-type explainedError struct {
-	err  error
-	text string
-}
-
-func (e *explainedError) Error() string { return e.text }
-func (e *explainedError) Unwrap() error { return e.err }
