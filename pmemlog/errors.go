@@ -116,3 +116,9 @@ func (e *LentError) Error() string {
 
 // Unwrap returns ErrLent and the cause.
 func (e *LentError) Unwrap() []error { return []error{ErrLent, e.Err} }
+
+// Advice for damage, at the end of error texts.
+const (
+	removePool    = "remove the pool and have its replicas replaced elsewhere"
+	deleteReplica = "delete the replica; a new one is filled from the others"
+)

@@ -219,17 +219,6 @@ func (d *dev) command(c *devAgent) string {
 	return strings.Join(words, " ")
 }
 
-// shellWord quotes a word for the shell if it needs that.
-func shellWord(s string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-./:=,@%+", r)
-	}
-	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
 // announce says that the cluster is ready, how durable its medium is, and what to try next.
 func (d *dev) announce(up int) {
 	media, honestly := d.truth()

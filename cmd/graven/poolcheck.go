@@ -165,11 +165,3 @@ func (c *poolChecker) finish() error {
 	}
 	return err
 }
-
-// count formats a number with its noun.
-func count(n uint64, thing string) string {
-	if n == 1 {
-		return "1 " + thing
-	}
-	return fmt.Sprintf("%d %ss", n, thing)
-}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/core"
@@ -105,12 +104,4 @@ func (res *recoverResult) rows(t *table) {
 		}
 	}
 	t.row(fmt.Sprintf("recovered; %d of %d replicas take part", part, len(res.Replicas)))
-}
-
-// listed joins names for a sentence.
-func listed(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return strings.Join(names, "")
 }
