@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/core"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/nbd"
@@ -50,14 +51,16 @@ func (g *gateway) openServed(ctx context.Context, o serving.Opening, current *cu
 	return &servedVolume{Volume: one.vol, g: one, current: current, stopTasks: one.doTasks(context.WithoutCancel(ctx), waits.Run), closeRest: closeRest}, nil
 }
 
-// lacking returns the daemons whose replicas lack the newest records, with the reason for each, if there is one.
-func (g *gateway) lacking() map[string]error {
-	lacking, _ := g.writer.Lacking(g.writer.Tail())
-	daemons := map[string]error{}
-	for _, r := range lacking {
-		daemons[r.Daemon] = r.Reason
+// lacking returns the daemons whose replicas don't work or lack the newest records, and whether too few work.
+func (g *gateway) lacking() (daemons map[string]error, stalled bool) {
+	daemons = map[string]error{}
+	status := g.writer.Status()
+	for i, r := range g.writer.Routes() { // in the order of status
+		if i < len(status) && status[i].ID == r.Replica && status[i].State != core.Learner && (!status[i].Counts || status[i].Lag > 0) {
+			daemons[r.Daemon] = status[i].Reason
+		}
 	}
-	return daemons
+	return daemons, len(daemons) > 0 && g.writer.Waiting() != ""
 }
 
 // Confirm implements serving.Volume.

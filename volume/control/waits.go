@@ -22,7 +22,7 @@ const (
 // Waits notices when a volume's writes wait or fail, and logs that. Make it with NewWaits.
 type Waits struct {
 	flow    func() volume.Flow
-	lacking func() map[string]error
+	lacking func() (daemons map[string]error, stalled bool)
 	log     *slog.Logger
 
 	commit uint64
@@ -40,9 +40,9 @@ type wait struct {
 	fail  bool
 }
 
-// NewWaits returns an observer of flow, such as a volume's method of this name. lacking returns the daemons whose replicas lack the newest
-// records, each with the reason or nil.
-func NewWaits(flow func() volume.Flow, lacking func() map[string]error, log *slog.Logger) *Waits {
+// NewWaits returns an observer of flow, such as a volume's method of this name. lacking returns the daemons whose replicas don't work or lack the
+// newest records, each with the reason or nil, and whether too few work. Then reads wait, too, and a guest may never get to its next write.
+func NewWaits(flow func() volume.Flow, lacking func() (daemons map[string]error, stalled bool), log *slog.Logger) *Waits {
 	return &Waits{flow: flow, lacking: lacking, log: log}
 }
 
@@ -75,12 +75,14 @@ func (w *Waits) set(now wait) {
 
 func (w *Waits) look(now time.Time) {
 	f, before := w.flow(), w.now()
+	lacking, stalled := w.lacking()
+	f.Pending = f.Pending || stalled
 	// In a full log, the heads of checkpoints are committed although writes wait.
 	if f.Commit != w.commit && (!f.Full || before.since.IsZero()) || !f.Pending && !f.Full {
 		w.moved = now
 	}
 	w.commit = f.Commit
-	is, why := w.reason(f, now)
+	is, why := w.reason(f, lacking, now)
 	if is != (wait{}) {
 		if is.since = before.since; is.since.IsZero() {
 			is.since = w.moved
@@ -101,7 +103,7 @@ func (w *Waits) look(now time.Time) {
 }
 
 // reason returns why writes don't go on, without a time, and attributes for the log.
-func (w *Waits) reason(f volume.Flow, now time.Time) (is wait, why []any) {
+func (w *Waits) reason(f volume.Flow, lacking map[string]error, now time.Time) (is wait, why []any) {
 	switch {
 	case f.Refusing:
 		return wait{fail: true}, nil
@@ -110,12 +112,14 @@ func (w *Waits) reason(f volume.Flow, now time.Time) (is wait, why []any) {
 	case !f.Pending:
 		return wait{what: "the store, because the log is full"}, nil
 	}
-	lacking := w.lacking()
 	daemons := slices.Sorted(maps.Keys(lacking))
 	for _, id := range daemons {
 		if lacking[id] != nil {
 			why = append(why, id, lacking[id])
 		}
+	}
+	if len(daemons) == 0 {
+		return wait{what: "replicas of the log"}, nil
 	}
 	return wait{what: fmt.Sprintf("replicas of the log (on %s)", strings.Join(daemons, ", "))}, why
 }

@@ -14,8 +14,11 @@ import (
 func TestWaits(t *testing.T) {
 	t.Parallel()
 	var flow volume.Flow
+	var stalled bool
 	var log bytes.Buffer
-	w := NewWaits(func() volume.Flow { return flow }, func() map[string]error { return map[string]error{"d3": errors.New("connection refused"), "d2": nil} },
+	w := NewWaits(func() volume.Flow { return flow }, func() (map[string]error, bool) {
+		return map[string]error{"d3": errors.New("connection refused"), "d2": nil}, stalled
+	},
 		slog.New(slog.NewTextHandler(&log, nil)))
 	r := New(&api{}, Gateway{}, func() volume.Stats { return volume.Stats{} }, slog.New(slog.DiscardHandler))
 	r.Waiting(w)
@@ -24,6 +27,7 @@ func TestWaits(t *testing.T) {
 	for _, step := range []struct {
 		flow     volume.Flow
 		commits  bool
+		stalled  bool
 		seconds  int
 		lines    int
 		logged   string
@@ -40,13 +44,15 @@ func TestWaits(t *testing.T) {
 		{flow: volume.Flow{Full: true}, seconds: 5, lines: 1, logged: "writes wait for the store", waitsFor: "the store, because the log is full"},
 		{flow: volume.Flow{Full: true, Refusing: true}, commits: true, seconds: 5, lines: 1, logged: "writes fail", fail: true},
 		{seconds: 1, lines: 1, logged: `"writes go on" after=11s`},
+		{stalled: true, seconds: 3, lines: 1, logged: "writes wait for replicas", waitsFor: "replicas of the log (on d2, d3)"}, // a read was first
+		{seconds: 1, lines: 1, logged: `"writes go on" after=4s`},
 	} {
 		log.Reset()
 		for range step.seconds {
 			if step.flow.Commit = flow.Commit; step.commits {
 				step.flow.Commit++
 			}
-			flow, now = step.flow, now.Add(time.Second)
+			flow, stalled, now = step.flow, step.stalled, now.Add(time.Second)
 			w.look(now)
 		}
 		report := r.report()
