@@ -91,6 +91,9 @@ func TestSupport(t *testing.T) {
 	if !strings.Contains(files["settings.txt"], "AWS_REGION=north") || !strings.Contains(files["settings.txt"], "GRAVEN_VIA=tcp") {
 		t.Error(files["settings.txt"])
 	}
+	if strings.Contains(files["metrics/server-1.txt"], leftOut) {
+		t.Error("the name of a metric was taken for a token")
+	}
 	if out := s.run("support", file); !strings.Contains(out, "already exists") {
 		t.Error(out)
 	}

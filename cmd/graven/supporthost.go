@@ -41,6 +41,9 @@ func (b *bundle) collectHost(ctx context.Context) {
 	defer cancel()
 	units, err := exec.CommandContext(ctx, "journalctl", "--no-pager", "--output=short-iso-precise", "--unit=graven-*", "--lines="+maxLogLines,
 		fmt.Sprintf("--since=@%d", max(0, b.now.Add(-b.since).Unix()))).Output()
+	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("journalctl: %w: %.200s", err, strings.Join(strings.Fields(string(failed.Stderr)), " "))
+	}
 	b.add("logs/units.log", units, err)
 	logs := b.logs
 	if dev := (&devFolder{path: defaultDevData}).logs(); len(logs) == 0 && isFolder(dev) {
@@ -167,12 +170,20 @@ func lastLines(path string, most int64) ([]byte, error) {
 	return data, err
 }
 
-var (
-	secretName = regexp.MustCompile(`TOKEN|SECRET|PASSWORD|KEY`)
-	// secretText matches tokens, JWTs, private keys, and signatures of requests to S3.
-	secretText = regexp.MustCompile(identity.TokenPrefix + `[A-Za-z0-9_-]{32,}|eyJ[\w-]+\.[\w-]+\.[\w-]+|(?s:-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:PRIVATE KEY-----|$))|Signature=[0-9a-f]{16,}`)
-	userInURL  = regexp.MustCompile(`://[^/\s"]+@`)
-)
+var secretName = regexp.MustCompile(`TOKEN|SECRET|PASSWORD|KEY`)
+
+// secretTexts is read-only. It has what replaces tokens, JWTs, private keys, signatures of requests to S3, and the user in a URL. Each pattern begins
+// with a fixed text, which is found quickly in a large log.
+var secretTexts = []struct {
+	pattern *regexp.Regexp
+	instead string
+}{
+	{regexp.MustCompile(identity.TokenPrefix + `[a-z0-9_-]*[A-Z][\w-]*`), leftOut}, // names of metrics have no capitals
+	{regexp.MustCompile(`eyJ[\w-]+\.[\w-]+\.[\w-]+`), leftOut},
+	{regexp.MustCompile(`-----BEGIN [A-Z ]*PRIVATE KEY-----(?s:.*?)(?:PRIVATE KEY-----|$)`), leftOut},
+	{regexp.MustCompile(`Signature=[0-9a-f]{16,}`), leftOut},
+	{regexp.MustCompile(`://[^/\s"]+@`), "://" + leftOut + "@"},
+}
 
 // withoutSecrets replaces the known secrets, and what looks like one. A short value would also match harmless text.
 func withoutSecrets(data []byte, known []string) []byte {
@@ -182,5 +193,8 @@ func withoutSecrets(data []byte, known []string) []byte {
 			data = bytes.ReplaceAll(data, []byte(secret), []byte(leftOut))
 		}
 	}
-	return userInURL.ReplaceAllLiteral(secretText.ReplaceAllLiteral(data, []byte(leftOut)), []byte("://"+leftOut+"@"))
+	for _, secret := range secretTexts {
+		data = secret.pattern.ReplaceAllLiteral(data, []byte(secret.instead))
+	}
+	return data
 }
