@@ -1,6 +1,8 @@
 package store
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -121,34 +123,59 @@ func TestOutageAcrossLeaders(t *testing.T) {
 	awaitEntry(t, s, JournalDaemonDown, 1, "")
 }
 
-// A leader whose view lags tells nothing twice.
-func TestOutageIsToldOnce(t *testing.T) {
-	t.Parallel()
-	s, stop, err := start(own(t, t.TempDir()), Options{})
-	if err != nil {
+// toldOutage is a daemon that is on record as away, and is back.
+type toldOutage struct {
+	back []*absence
+	rows map[string]outageRow
+}
+
+func newToldOutage(t *testing.T) *toldOutage {
+	t.Helper()
+	id, key := daemonReq(t).DaemonID, prefixOutages+uuid.NewString()
+	if err := byHand(t.Context(), key, outageRecord{current(), outageDaemon, map[string]int64{id: 1}}); err != nil {
 		t.Fatal(err)
 	}
-	defer stop()
-	l, rev := leader{s: s}, s.view.Revision()
-	gone := []*absence{{absentee: absentee{outageDaemon, "d1"}, about: about{name: "d1"}, after: about{name: "d1"}}}
-	for range 2 {
-		if err := l.tellGone(t.Context(), gone, rev); err != nil {
-			t.Fatal(err)
-		}
+	rec, e := recordOf[outageRecord](t, key)
+	is := about{name: id}
+	return &toldOutage{[]*absence{{absentee: absentee{outageDaemon, id}, about: is, after: is}}, map[string]outageRow{key: {rec, e.mod}}}
+}
+
+// entries checks how many the journal has about it.
+func (o *toldOutage) entries(t *testing.T, want int) error {
+	t.Helper()
+	s := shared.store
+	if err := s.view.WaitRevision(t.Context(), etcdRevision(t, s)); err != nil {
+		return err
 	}
-	awaitEntry(t, s, JournalDaemonDown, 1, "")
-	rows := map[string]outageRow{}
-	s.view.mu.RLock()
-	for key, row := range s.view.t.outages.rows {
-		rows[key] = row
+	all, _ := s.view.Journal(JournalFilter{Daemon: o.back[0].id})
+	return equal("entries", len(all), want)
+}
+
+func outageRaces() []race {
+	return []race{
+		{"tell outages", "told meanwhile", tableOutages, func(t *testing.T, p *plan) error {
+			rev := etcdRevision(t, shared.store)
+			o := newToldOutage(t)
+			return errors.Join(answered((&leader{s: shared.edges}).tellGone(p.in(t.Context()), o.back, rev), nil), o.entries(t, 0))
+		}},
+		{"tell outages", "ended meanwhile", tableOutages, func(t *testing.T, p *plan) error {
+			o := newToldOutage(t)
+			p.before = func() error { return (&leader{s: shared.store}).tellBack(t.Context(), o.back, o.rows) }
+			return errors.Join(answered((&leader{s: shared.edges}).tellBack(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 1))
+		}},
+		{"tell outages", "another leader", tableElection, func(t *testing.T, p *plan) error {
+			o, lead := newToldOutage(t), elected(t)
+			p.before = lead.deposed(t)
+			return errors.Join(answered(lead.tellBack(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 0))
+		}},
 	}
-	s.view.mu.RUnlock()
-	for range 2 {
-		if err := l.tellBack(t.Context(), gone, rows); err != nil {
-			t.Fatal(err)
-		}
-	}
-	awaitEntry(t, s, JournalDaemonUp, 1, "")
+}
+
+func lostOfOutages() []lostAnswer {
+	return []lostAnswer{{action: "tell outages", stage: func(t *testing.T, _ *Store) (lostCall, func() error) {
+		o := newToldOutage(t)
+		return led(elected(t), func(ctx context.Context, l *leader) error { return l.tellBack(ctx, o.back, o.rows) }), func() error { return o.entries(t, 1) }
+	}}}
 }
 
 func TestLostGateway(t *testing.T) {

@@ -193,7 +193,8 @@ func (r *released) checkStatus() {
 		out, _, _ := graven(r.t, nil, "status", "--api", r.api, "-o", "json") // it fails while there are alarms
 		r.ok(json.Unmarshal([]byte(out), &s))
 		return s.Bytes.Condemned == 0 && !slices.ContainsFunc(s.Alarms, func(a openapi.Alarm) bool {
-			return a.Kind != openapi.AlarmVolatileMedia && a.Kind != openapi.AlarmDaemonDown // d7, which has ended
+			stopped := a.Kind == openapi.AlarmGatewayLost && strings.Contains(a.Detail, "was stopped")   // under this process, their client
+			return a.Kind != openapi.AlarmVolatileMedia && a.Kind != openapi.AlarmDaemonDown && !stopped // d7, which has ended
 		})
 	})
 }

@@ -152,7 +152,7 @@ func TestVolumeCannotBeOpened(t *testing.T) {
 		}
 		alarm := func() string {
 			for line := range strings.Lines(must(t, "status", "--api", c.api)) {
-				if strings.Contains(line, string(openapi.AlarmVolumeDamaged)) {
+				if strings.Contains(line, string(openapi.AlarmVolumeDamaged)+": ") {
 					return line
 				}
 			}
