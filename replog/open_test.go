@@ -30,11 +30,11 @@ func TestOpenSaysWhatItWaitsFor(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()
 	_, err := Open(ctx, c, OpenRequest{Log: "vm-1"}, c.options())
-	if !errors.Is(err, context.DeadlineExceeded) {
+	if _, named := errors.AsType[*ReplicasError](err); !named || !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("open: %v", err)
 	}
 	for _, want := range []string{
-		"vm-1", "2 of 3 replicas needed", c.log.Replicas[0].ID.String() + ": answers, its log ends at 1/",
+		"vm-1", "2 of 3 replicas needed", c.log.Replicas[0].ID.String() + " on d0: answers, its log ends at 1/",
 		c.log.Replicas[1].ID.String(), "refused", c.log.Replicas[2].ID.String(), "region can't be found",
 	} {
 		if !strings.Contains(err.Error(), want) {
