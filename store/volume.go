@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/hostlist"
-	"github.com/gravenio/graven/volume/format"
 )
 
 // VolumeState is the state of a volume.
@@ -22,7 +21,7 @@ const (
 const (
 	VolumeBlock = 4096
 	// MaxVolumeBytes is the size up to which one checkpoint can hold a volume's map.
-	MaxVolumeBytes = format.MaxSize
+	MaxVolumeBytes = 16 << 40
 	// MinVolumeLog is the smallest log that a gateway can work with.
 	MinVolumeLog = 64 << 20
 

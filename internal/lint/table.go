@@ -65,7 +65,7 @@ func Table() []Package {
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
 		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
 		{Path: "server", Imports: []string{"openapi", "store", "history", "hostlist", "placement", "identity", "web", "textfile", "httplog"}, Tests: []string{"grant"}},
-		{Path: "store", Imports: []string{"history", "hostlist", "placement", "planner", "grant", "identity", "volume/format"}},
+		{Path: "store", Imports: []string{"history", "hostlist", "placement", "planner", "grant", "identity"}},
 		{Path: "history"},
 		{Path: "hostlist", Pure: true},
 		{Path: "planner", Imports: []string{"placement"}, Pure: true},
