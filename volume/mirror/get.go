@@ -185,18 +185,19 @@ func (s *Store) Fetch(text string, off int64, p []byte) objects.Fetched {
 }
 
 // here returns the complete copy on this host if the object is one of the volume's own; nil if there is none that works. Most reads need nothing else.
-func (s *Store) here(text string) *local {
+// Of several it is always the same one, so that the system's cache has each object once.
+func (s *Store) here(text string) (first *local) {
 	if !strings.HasPrefix(text, s.prefix) {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.members {
-		if f := m.folder.Load(); f != nil && !f.hangs() && m.is().Complete {
-			return f
+		if f := m.folder.Load(); f != nil && !f.hangs() && m.is().Complete && (first == nil || f.dir < first.dir) {
+			first = f
 		}
 	}
-	return nil
+	return first
 }
 
 // near returns the copies of a volume on this host.
