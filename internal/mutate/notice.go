@@ -14,7 +14,7 @@ func Notice(t *testing.T, root string, all []Mutation, play []string, signs ...s
 	if testing.Short() {
 		t.Skip("builds a simulation for every rule")
 	}
-	args := slices.Concat(play, []string{"-test.timeout", "10m"})
+	args := slices.Concat(play, []string{"-test.timeout", "10m", "-test.failfast"})
 	for _, m := range all {
 		t.Run(strings.ReplaceAll(m.Rule, " ", "-"), func(t *testing.T) {
 			t.Parallel()

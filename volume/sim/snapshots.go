@@ -68,17 +68,23 @@ func (w *world) snapshotRequest(ctx context.Context, v *volume.Volume) {
 		_ = v.DeleteSnapshot(ctx, one.ID)
 		return
 	}
-	w.readSnapshot(v, one.Name, known)
+	w.readSnapshot(v, one.Name, known, func() {
+		if w.oneIn(3) { // a slow backup, whose snapshot is deleted under it
+			_ = v.DeleteSnapshot(ctx, one.ID)
+			w.pause(time.Minute)
+		}
+	})
 }
 
-// readSnapshot compares a snapshot with the log's history.
-func (w *world) readSnapshot(v *volume.Volume, name string, all []taken) {
+// readSnapshot compares a snapshot with the log's history. It calls opened before it reads.
+func (w *world) readSnapshot(v *volume.Volume, name string, all []taken, opened func()) {
 	breaks := func(text string, args ...any) {
 		w.ledger.fail("snapshot %s: "+text, append([]any{name}, args...)...)
 	}
 	s, err := v.OpenSnapshot(context.Background(), name)
 	if err == nil {
 		defer s.Close()
+		opened()
 	}
 	at := slices.IndexFunc(all, func(t taken) bool { return t.Name == name })
 	got := make([]byte, w.disk)
@@ -135,7 +141,7 @@ func (w *world) checkSnapshots(v *volume.Volume, upto uint64) string {
 		}
 	}
 	if len(known) > 0 && w.oneIn(2) {
-		w.readSnapshot(v, known[w.n(len(known))].Name, want)
+		w.readSnapshot(v, known[w.n(len(known))].Name, want, func() {})
 	}
 	return w.broken()
 }
