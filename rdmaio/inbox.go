@@ -16,11 +16,11 @@ import (
 
 // Inbox lets a caller that waits for an answer of one of several sessions receive for all of them.
 // Then no goroutine has to be woken that would only wake the caller. That pays while one caller
-// waits at a time. The sessions' goroutines lend their sockets to the inbox then, and take them
+// waits at a time. The sessions' goroutines hand their sockets over to the inbox then, and take them
 // back when several callers wait, or none. All methods may be called from any goroutine, and on a
-// nil Inbox, which borrows nothing.
+// nil Inbox, which takes no socket.
 type Inbox struct {
-	epoll *os.File // the lent sockets and the bell; it lies in Go's own poller
+	epoll *os.File // the sockets that were handed over and the bell; it lies in Go's own poller
 	raw   syscall.RawConn
 	bell  int // an eventfd that interrupts the caller that receives
 	ended chan struct{}
@@ -34,21 +34,21 @@ type Inbox struct {
 	events [8]unix.EpollEvent
 	step   func(fd uintptr) bool
 
-	lending  atomic.Bool   // callers receive
+	active   atomic.Bool   // callers receive
 	waiting  atomic.Int32  // callers that wait while another goroutine receives
 	alone    atomic.Int32  // so many of them in a row were the only one
 	handling atomic.Bool   // what has arrived is being handled; Over is asked afterwards
 	leads    atomic.Bool   // a caller is receiving
 	led      atomic.Bool   // a caller has received since the last look
-	needed   chan struct{} // ends the lending
+	needed   chan struct{} // ends the hand-over
 
 	mu      sync.Mutex
 	closed  bool
-	begun   chan struct{}   // gets an element when the lending begins
-	back    chan struct{}   // closed when the lending ends
+	begun   chan struct{}   // gets an element when the hand-over begins
+	back    chan struct{}   // closed when the hand-over ends
 	leader  context.Context // of the caller that receives, or nil
 	watched bool            // the inbox's goroutine waits for that caller to leave
-	lent    map[int32]*lent
+	sockets map[int32]*handed
 	lastID  int32
 }
 
@@ -58,7 +58,7 @@ type Awaited interface {
 	Over() bool
 }
 
-type lent struct {
+type handed struct {
 	mu      sync.Mutex       // held while receive runs
 	receive func(ended bool) // nil once the socket was taken back
 }
@@ -80,7 +80,7 @@ func NewInbox() (*Inbox, error) {
 	err = unix.SetNonblock(fd, true) // has os.NewFile put it into Go's poller
 	i := &Inbox{
 		epoll: os.NewFile(uintptr(fd), "epoll"), bell: -1, ended: make(chan struct{}),
-		needed: make(chan struct{}, 1), begun: make(chan struct{}, 1), lent: map[int32]*lent{},
+		needed: make(chan struct{}, 1), begun: make(chan struct{}, 1), sockets: map[int32]*handed{},
 	}
 	i.step = i.once
 	if err == nil {
@@ -120,7 +120,7 @@ func (i *Inbox) closeFiles() {
 	}
 }
 
-// Close ends the lending for good. Nobody may wait any more.
+// Close ends the hand-over for good. Nobody may wait any more.
 func (i *Inbox) Close() {
 	if i == nil {
 		return
@@ -142,11 +142,11 @@ func (i *Inbox) Wait(ctx context.Context, a Awaited, alone bool) bool {
 	if i == nil {
 		return false
 	}
-	others := i.waiting.Add(1) - 1 // before lending is read: see Lends
+	others := i.waiting.Add(1) - 1 // before active is read: see CallersReceive
 	switch {
 	case !alone || others > 0:
 		i.alone.Store(0)
-	case !i.lending.Load():
+	case !i.active.Load():
 		i.alone.Add(1)
 		return false
 	case i.turn.TryLock():
@@ -154,10 +154,10 @@ func (i *Inbox) Wait(ctx context.Context, a Awaited, alone bool) bool {
 		if i.lead(ctx, a) {
 			return true
 		}
-		i.waiting.Add(1) // the lending has ended
+		i.waiting.Add(1) // the hand-over has ended
 		return false
 	}
-	if i.lending.Load() {
+	if i.active.Load() {
 		i.need()
 	}
 	return false
@@ -190,7 +190,7 @@ func (i *Inbox) lead(ctx context.Context, a Awaited) bool {
 	i.until, i.ctx = nil, nil
 	i.leads.Store(false)
 	i.noLeader()
-	if !i.lending.Load() && !a.Over() && ctx.Err() == nil {
+	if !i.active.Load() && !a.Over() && ctx.Err() == nil {
 		return false
 	}
 	if i.vain++; !i.rung {
@@ -228,7 +228,7 @@ func (i *Inbox) once(epoll uintptr) bool {
 			i.deliver(e.Fd, e.Events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0)
 		}
 		i.handling.Store(false)
-		if i.until.Over() || i.ctx.Err() != nil || !i.lending.Load() {
+		if i.until.Over() || i.ctx.Err() != nil || !i.active.Load() {
 			return true
 		}
 		if n == 0 || n < len(i.events) && spin == 0 {
@@ -252,7 +252,7 @@ func (i *Inbox) deliver(id int32, ended bool) {
 		return
 	}
 	i.mu.Lock()
-	l := i.lent[id]
+	l := i.sockets[id]
 	i.mu.Unlock()
 	if l == nil {
 		return

@@ -81,10 +81,10 @@ func (l *line) run() {
 		l.got.Add(int64(n))
 		l.arrived(context.Background())
 		l.inbox.Check()
-		if !l.inbox.Lends() {
+		if !l.inbox.CallersReceive() {
 			continue
 		}
-		if back, take, err := l.inbox.Lend(l.raw, l.receive); err == nil {
+		if back, take, err := l.inbox.HandOver(l.raw, l.receive); err == nil {
 			<-back
 			take()
 		}
@@ -143,8 +143,8 @@ func openInbox(tb testing.TB) *Inbox {
 	return i
 }
 
-// lend sends single bytes that one caller awaits, until callers receive them.
-func (l *line) lend() {
+// handOver sends single bytes that one caller awaits, until callers receive them.
+func (l *line) handOver() {
 	l.tb.Helper()
 	for before := l.led.Load(); l.led.Load() == before; {
 		want := &count{l, l.got.Load() + 1}
@@ -157,8 +157,8 @@ func TestInboxCallersReceive(t *testing.T) {
 	t.Parallel()
 	i := openInbox(t)
 	a, b := newLine(t, i), newLine(t, i)
-	a.lend()
-	b.lend()
+	a.handOver()
+	b.handOver()
 	before := a.led.Load() + b.led.Load()
 	const rounds = 2000
 	for range rounds {
@@ -185,7 +185,7 @@ func TestInboxGoesBack(t *testing.T) {
 			t.Parallel()
 			i := openInbox(t)
 			l := newLine(t, i)
-			l.lend()
+			l.handOver()
 			end(i)
 			led, want := l.led.Load(), &count{l, l.got.Load() + 1}
 			l.send(1) // nobody waits for it
@@ -205,13 +205,13 @@ func TestInboxInterrupts(t *testing.T) {
 	i := openInbox(t)
 	l := newLine(t, i)
 	ctx, cancel := context.WithCancel(t.Context())
-	l.lend()
+	l.handOver()
 	time.AfterFunc(5*absence, cancel) // by then the inbox's goroutine watches the caller
 	if (&count{l, 1 << 40}).await(ctx, i); ctx.Err() == nil {
 		t.Error("the wait ended before its context")
 	}
 	for range 3 * vainEnough {
-		l.lend()
+		l.handOver()
 		done := &flag{}
 		time.AfterFunc(absence/2, func() {
 			done.Store(true)
@@ -255,16 +255,16 @@ func TestInboxClosed(t *testing.T) {
 	t.Parallel()
 	i := openInbox(t)
 	l := newLine(t, i)
-	l.lend()
+	l.handOver()
 	i.Close()
-	if _, _, err := i.Lend(l.raw, l.receive); err == nil {
-		t.Error("a closed inbox borrows a socket")
+	if _, _, err := i.HandOver(l.raw, l.receive); err == nil {
+		t.Error("a closed inbox takes a socket")
 	}
 	var none *Inbox // each session receives for itself
 	none.Need()
 	none.Check()
 	none.Close()
-	if none.Lends() || none.Wait(t.Context(), &flag{}, true) {
+	if none.CallersReceive() || none.Wait(t.Context(), &flag{}, true) {
 		t.Error("callers receive for an inbox that does not exist")
 	}
 	none.Left()

@@ -11,10 +11,10 @@ import (
 	"github.com/gravenio/graven/rdmaio"
 )
 
-// lendAll appends one record after the other, until the callers receive the acknowledgements.
-func lendAll(t *testing.T, w *Writer) {
+// handAllOver appends one record after the other, until the callers receive the acknowledgements.
+func handAllOver(t *testing.T, w *Writer) {
 	t.Helper()
-	for n := 0; !w.slab.inbox.Lends(); n++ {
+	for n := 0; !w.slab.inbox.CallersReceive(); n++ {
 		if _, err := w.Append(testContext(t), format.Record{Payload: []byte("alone")}); err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +72,7 @@ func TestAppendThatReceivesEnds(t *testing.T) {
 	for _, p := range c.proxies {
 		defer p.Hold(false)
 	}
-	lendAll(t, w)
+	handAllOver(t, w)
 	for _, p := range c.proxies {
 		p.Hold(true)
 	}

@@ -15,23 +15,23 @@ func (c *Conn) receive() error {
 		if err := c.handle(h, body); err != nil {
 			return err
 		}
-		if plain && c.ev.Inbox.Lends() && !c.in.ready() {
-			if err := c.lend(s); err != nil {
+		if plain && c.ev.Inbox.CallersReceive() && !c.in.ready() {
+			if err := c.handOver(s); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// lend has callers receive until they return the socket, or until the session has ended.
-func (c *Conn) lend(s *socket) error {
+// handOver has callers receive until they return the socket, or until the session has ended.
+func (c *Conn) handOver(s *socket) error {
 	if c.asked() { // no caller may be there to receive the answer
 		return nil
 	}
 	s.setNoWait(true)
 	defer s.setNoWait(false)
 	var ended error
-	if back, take, err := c.ev.Inbox.Lend(s.raw, c.arrived); err == nil {
+	if back, take, err := c.ev.Inbox.HandOver(s.raw, c.arrived); err == nil {
 		select {
 		case <-back:
 		case ended = <-c.stopped:

@@ -11,7 +11,7 @@ import (
 
 // Need has the sessions' goroutines receive, because something is awaited for which no caller does.
 func (i *Inbox) Need() {
-	if i != nil && i.lending.Load() {
+	if i != nil && i.active.Load() {
 		i.need()
 	}
 }
@@ -23,13 +23,13 @@ func (i *Inbox) need() {
 	}
 }
 
-// Lends reports whether callers receive from now on. A session's goroutine asks this before it
-// waits for more, and then calls Lend.
-func (i *Inbox) Lends() bool {
+// CallersReceive reports whether callers receive from now on. A session's goroutine asks this before it
+// waits for more, and then calls HandOver.
+func (i *Inbox) CallersReceive() bool {
 	if i == nil {
 		return false
 	}
-	if i.lending.Load() {
+	if i.active.Load() {
 		return true
 	}
 	if i.alone.Load() < aloneEnough || i.waiting.Load() > 0 {
@@ -48,29 +48,29 @@ func (i *Inbox) begin() {
 	if i.back == nil {
 		i.back = make(chan struct{})
 		i.alone.Store(0)
-		i.lending.Store(true)
+		i.active.Store(true)
 		i.begun <- struct{}{}
 	}
 }
 
-// Lend has callers receive for a socket. They call receive when something has arrived, which has to
+// HandOver has callers receive for a socket. They call receive when something has arrived, which has to
 // take everything without waiting; ended says that the connection has ended. The session's
 // goroutine waits until back is closed, or until it wants the socket back, and then calls take. Once
 // take has returned, receive is not called any more; receive must not call take.
-func (i *Inbox) Lend(socket syscall.RawConn, receive func(ended bool)) (back <-chan struct{}, take func(), err error) {
-	l := &lent{receive: receive}
+func (i *Inbox) HandOver(socket syscall.RawConn, receive func(ended bool)) (back <-chan struct{}, take func(), err error) {
+	l := &handed{receive: receive}
 	i.mu.Lock()
 	if i.lastID++; i.lastID == bellID {
 		i.lastID++
 	}
 	id := i.lastID
-	i.lent[id] = l
+	i.sockets[id] = l
 	back = i.back
 	i.mu.Unlock()
 	take = func() {
 		_ = socket.Control(func(fd uintptr) { i.forget(fd) }) // fails if the socket is closed, which forgets it, too
 		i.mu.Lock()
-		delete(i.lent, id)
+		delete(i.sockets, id)
 		i.mu.Unlock()
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -83,24 +83,24 @@ func (i *Inbox) Lend(socket syscall.RawConn, receive func(ended bool)) (back <-c
 	}
 	if err != nil {
 		take()
-		return nil, nil, fmt.Errorf("rdmaio: lend a socket: %w", err)
+		return nil, nil, fmt.Errorf("rdmaio: hand a socket over: %w", err)
 	}
 	return back, take, nil
 }
 
-var errTakenBack = errors.New("the lending has ended")
+var errTakenBack = errors.New("the hand-over has ended")
 
 func (i *Inbox) forget(fd uintptr) {
 	_ = i.raw.Control(func(epoll uintptr) { _ = unix.EpollCtl(int(epoll), unix.EPOLL_CTL_DEL, int(fd), nil) })
 }
 
-// run is the inbox's goroutine: it ends each lending.
+// run is the inbox's goroutine: it ends each hand-over.
 func (i *Inbox) run() {
 	defer close(i.ended)
 	for range i.begun {
 		i.standBy()
 		i.mu.Lock()
-		i.lending.Store(false)
+		i.active.Store(false)
 		select {
 		case <-i.needed: // several callers have asked for this end
 		default:
@@ -144,4 +144,16 @@ func (i *Inbox) standBy() {
 			return
 		}
 	}
+}
+
+// Lends is CallersReceive.
+//
+// Deprecated: use CallersReceive.
+func (i *Inbox) Lends() bool { return i.CallersReceive() }
+
+// Lend is HandOver.
+//
+// Deprecated: use HandOver.
+func (i *Inbox) Lend(socket syscall.RawConn, receive func(ended bool)) (back <-chan struct{}, take func(), err error) {
+	return i.HandOver(socket, receive)
 }
