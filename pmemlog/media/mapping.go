@@ -160,11 +160,7 @@ func (m *mapping) Short() int {
 }
 
 // Expect implements [Memory].
-func (m *mapping) Expect(off, n int64) {
-	if off >= 0 && off+n <= m.size {
-		persist.Expect(m.data[off : off+n])
-	}
-}
+func (m *mapping) Expect(int64, int64) {}
 
 // Bytes returns the mapped memory, which is valid until Close.
 func (m *mapping) Bytes() []byte { return m.data }

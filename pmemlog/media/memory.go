@@ -38,9 +38,7 @@ type Memory interface {
 	// Short is the largest write, in bytes, for which Store and Flush are faster than
 	// Stream. It never changes.
 	Short() int
-	// Expect says that [off, off+n) will probably be stored to next, so that the CPU can
-	// fetch its cache lines. The range may lie outside Size. Expect changes nothing and
-	// never faults.
+	// Deprecated: Expect is not called.
 	Expect(off, n int64)
 	// Size returns the size in bytes, which never changes.
 	Size() int64
@@ -217,14 +215,12 @@ func (m *PMem) PersistFeed(p []byte, f Feed) (err error) {
 	if m.closed {
 		return ErrClosed
 	}
-	var last Span
 	for s, ok := f.Next(p); ok; s, ok = f.Next(p) {
 		if err := m.feed(p, s, f); err != nil {
 			return err
 		}
-		last = s
 	}
-	return m.arrive(p, last.Off+int64(len(last.Bytes)))
+	return m.mem.Fence()
 }
 
 // PersistOne is Persist of one span.
@@ -234,20 +230,9 @@ func (m *PMem) PersistOne(p []byte, off int64) error {
 	return m.Persist([]Span{{Off: off, Bytes: p}})
 }
 
-// arrive completes an append of p: it returns when all that was flushed and streamed is
-// persistent. It has the CPU fetch the lines from end on, where the next append will
-// probably begin.
-func (m *PMem) arrive(p []byte, end int64) error {
-	if err := m.mem.Fence(); err != nil || len(p) > m.short {
-		return err
-	}
-	m.mem.Expect(end, int64(len(p))) // after the fence, so that it doesn't delay it
-	return nil
-}
 
-// feed starts to persist a span of p. A short append goes entirely through the cache,
-// because the CPU has fetched its lines before. To mix stores and streams in one append
-// would cost more than either.
+// feed starts to persist a span of p. A short append goes entirely through the cache:
+// to mix stores and streams in one append would cost more than either.
 func (m *PMem) feed(p []byte, s Span, f Feed) error {
 	switch {
 	case len(p) <= m.short:

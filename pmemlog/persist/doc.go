@@ -21,7 +21,7 @@
 // the registers that are stored, this takes one pass over the bytes instead of two.
 //
 // [CPU.Short] returns the largest write, in bytes, for which a copy and a Flush are faster
-// than a Stream, if [Expect] has fetched the lines before.
+// than a Stream.
 //
 // # What it assumes
 //

@@ -125,16 +125,14 @@ func (c *CPU) Stream(dst, src []byte) {
 }
 
 // Short returns the largest write, in bytes, for which a copy and a Flush are faster than
-// Stream, if [Expect] has fetched its lines before; 0 if Stream is always faster.
+// Stream; 0 if Stream is always faster.
 func (c *CPU) Short() int { return c.short }
 
-// Expect has the CPU fetch the cache lines of b, if it can, because they will be stored to
-// next. b begins at the start of a line. Expect changes nothing and can't fault.
-func Expect(b []byte) {
-	if len(b) > 0 {
-		expect(b)
-	}
-}
+
+// Expect does nothing.
+//
+// Deprecated: leave it out.
+func Expect([]byte) {}
 
 // Fence returns when all that this goroutine has flushed or streamed is persistent.
 func (c *CPU) Fence() { fence() }

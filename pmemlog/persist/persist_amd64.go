@@ -55,9 +55,6 @@ func shortStores(m Method) int {
 	return 0
 }
 
-func expect(b []byte) {
-	prefetchw(unsafe.Pointer(unsafe.SliceData(b)), uintptr(len(b)+Line-1)/Line)
-}
 
 func flush(m Method, b []byte, _ uintptr) {
 	start := uintptr(unsafe.Pointer(unsafe.SliceData(b)))
@@ -99,8 +96,6 @@ func clflushopt(p unsafe.Pointer, lines uintptr)
 //go:noescape
 func clflush(p unsafe.Pointer, lines uintptr)
 
-//go:noescape
-func prefetchw(p unsafe.Pointer, lines uintptr)
 
 //go:noescape
 func stream128(dst, src unsafe.Pointer, lines uintptr)

@@ -110,26 +110,6 @@ func TestFlushStaysWithinItsLines(t *testing.T) {
 	}
 }
 
-// TestExpectTouchesNothing: Expect doesn't fault on inaccessible lines, and doesn't change
-// accessible ones.
-func TestExpectTouchesNothing(t *testing.T) {
-	t.Parallel()
-	for _, atEnd := range []bool{false, true} {
-		b := guarded(t, 4096, atEnd)
-		for n := range 5 * persist.Line {
-			persist.Expect(b[:n])
-			persist.Expect(b[len(b)-n:])
-		}
-		if !bytes.Equal(b, make([]byte, len(b))) {
-			t.Error("what is expected has changed")
-		}
-	}
-	gone := guarded(t, 4096, false)
-	if err := unix.Mprotect(gone, unix.PROT_NONE); err != nil {
-		t.Fatal(err)
-	}
-	persist.Expect(gone)
-}
 
 func TestShortIsWholeLines(t *testing.T) {
 	t.Parallel()
