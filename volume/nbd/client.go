@@ -129,12 +129,16 @@ func (c *Client) do(ctx context.Context, command uint16, off uint64, n uint32, a
 	return asked.err
 }
 
-func (c *Client) send(command uint16, cookie, off uint64, n uint32) error {
-	b := binary.BigEndian.AppendUint32(make([]byte, 0, headerSize), magicRequest)
+func appendRequest(b []byte, command uint16, cookie, off uint64, n uint32) []byte {
+	b = binary.BigEndian.AppendUint32(b, magicRequest)
 	b = binary.BigEndian.AppendUint16(append(b, 0, 0), command)
 	b = binary.BigEndian.AppendUint64(b, cookie)
 	b = binary.BigEndian.AppendUint64(b, off)
-	b = binary.BigEndian.AppendUint32(b, n)
+	return binary.BigEndian.AppendUint32(b, n)
+}
+
+func (c *Client) send(command uint16, cookie, off uint64, n uint32) error {
+	b := appendRequest(make([]byte, 0, headerSize), command, cookie, off, n)
 	c.sending.Lock()
 	defer c.sending.Unlock()
 	_, err := c.net.Write(b)

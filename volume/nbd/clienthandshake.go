@@ -18,8 +18,8 @@ var (
 	ErrNoContext = errors.New("the NBD server can't tell the state of parts in")
 )
 
-// negotiate chooses an export and its contexts.
-func (c *Client) negotiate(export, older string) error {
+// greet answers the server's greeting.
+func (c *Client) greet() error {
 	var hello [18]byte
 	if _, err := io.ReadFull(c.net, hello[:]); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoServer, err)
@@ -28,7 +28,13 @@ func (c *Client) negotiate(export, older string) error {
 		return fmt.Errorf("the server begins with %q, and does not speak NBD's newstyle", hello)
 	}
 	flags := uint32(binary.BigEndian.Uint16(hello[16:]) & (flagFixedNewstyle | flagNoZeroes))
-	if _, err := c.net.Write(binary.BigEndian.AppendUint32(nil, flags)); err != nil {
+	_, err := c.net.Write(binary.BigEndian.AppendUint32(nil, flags))
+	return err
+}
+
+// negotiate chooses an export and its contexts.
+func (c *Client) negotiate(export, older string) error {
+	if err := c.greet(); err != nil {
 		return err
 	}
 	if err := c.ask(optStructured, nil, func(uint32, []byte) error { return nil }); err != nil {
@@ -37,12 +43,19 @@ func (c *Client) negotiate(export, older string) error {
 	if err := c.chooseContexts(export, older); err != nil {
 		return err
 	}
-	return c.ask(optGo, append(appendText(nil, export), 0, 0), func(kind uint32, data []byte) error {
+	_, err := c.choose(export)
+	return err
+}
+
+// choose ends the negotiation, and returns the export's flags.
+func (c *Client) choose(export string) (flags uint16, err error) {
+	err = c.ask(optGo, append(appendText(nil, export), 0, 0), func(kind uint32, data []byte) error {
 		if kind == repInfo && len(data) == 12 && binary.BigEndian.Uint16(data) == infoExport {
-			c.size = binary.BigEndian.Uint64(data[2:])
+			c.size, flags = binary.BigEndian.Uint64(data[2:]), binary.BigEndian.Uint16(data[10:])
 		}
 		return nil
 	})
+	return flags, err
 }
 
 func (c *Client) chooseContexts(export, older string) error {

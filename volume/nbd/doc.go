@@ -37,5 +37,6 @@
 //
 // # The client
 //
-// A [Client] reads exports of this server, and of others that have structured replies and base:allocation, such as qemu-nbd.
+// A [Client] reads exports of this server, and of others that have structured replies and base:allocation, such as qemu-nbd. A [Link] is a
+// connection for Linux, or for a [Forwarder], which also writes and outlasts servers.
 package nbd

@@ -24,6 +24,9 @@ type Memory struct {
 	Alone bool `json:"alone,omitempty"`
 	// Joined is 1 more than the cluster generation in which the host is the second, and 0 if it is not.
 	Joined uint64 `json:"joined,omitempty"`
+	// Departures rises when the volume has left this host, also without clients. A client whose knowledge of the disk outlasts its process, such as
+	// a disk of the kernel, was left behind if the number has changed.
+	Departures uint64 `json:"departures,omitempty"`
 	// Clients are connected, or were until a gateway ended their connection.
 	Clients []Process `json:"clients,omitempty"`
 }

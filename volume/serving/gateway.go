@@ -40,6 +40,7 @@ type Gateway struct {
 	fenced   error  // why the last volume has ended, until the control plane has said what that means
 	state    *State // the newest; nil if there are no lists
 	listedIn uint64 // 1 more than the cluster generation in which the host was listed last
+	away     bool   // clients were left behind, or would have been, at the last look
 	said     string // what was logged last about where the volume is
 	pair     pair
 }

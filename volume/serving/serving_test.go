@@ -271,6 +271,26 @@ func TestLostHostComesBack(t *testing.T) {
 	}
 }
 
+// A kernel's disk outlasts its client's process, so a departure counts also without clients. A restart of the gateway is none.
+func TestDeparturesAreCounted(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a, b := w.start("a"), w.start("b")
+	a.connect(0)(true)
+	a = a.restart()
+	a.connect(0)(true)
+	before := a.clients.recall().Departures
+	w.takeOver("b")
+	b.connect(0)(true)
+	b.stop()
+	w.takeOver("a")
+	a = a.restart()
+	a.connect(0)(true)
+	if after := a.clients.recall().Departures; before != 0 || after == 0 {
+		t.Errorf("%d departures before the volume has left, and %d after it", before, after)
+	}
+}
+
 // The host is cut off while the volume leaves and comes back.
 func TestLeftBehindUnseen(t *testing.T) {
 	t.Parallel()

@@ -87,7 +87,11 @@ func (g *Gateway) facts(s *State, asked bool) hostlist.Gateway {
 		Host: g.o.Host, Entry: m.Entry, Alone: m.Alone, Starting: g.starting, Open: g.own != nil, Used: g.clients.any(), Asked: asked,
 		Released: g.listedIn == generation, Joined: m.Joined != 0 && m.Joined != generation,
 	}
-	if f.Used && f.LeftBehind(s.List, s.Writer) {
+	left := f.LeftBehind(s.List, s.Writer)
+	if left && !g.away {
+		g.clients.change(func(m *Memory) { m.Departures++ })
+	}
+	if g.away = left; left && f.Used {
 		g.o.Logger.Info("the volume has left this host: its clients here get errors from now on", "other_host", s.Last)
 		g.clients.leaveBehind()
 		f.Used = false
