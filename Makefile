@@ -115,11 +115,11 @@ CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peer
 
 .PHONY: test
 test: ## what CI runs before a merge, with seconds per stage
-	@tools/stages $(CHECKS) unit packages-test hosts-test vmtest-if-changed guesttest-if-changed
+	@tools/stages $(CHECKS) unit packages-test hosts-test vmtest-if-changed guesttest-if-changed disktest-if-changed
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
-	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 tools/stages $(CHECKS) unit-full packages-test hosts-test fuzz sim vmtest guesttest soak
+	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 DISKFLAGS='-kills=25 -whole' tools/stages $(CHECKS) unit-full packages-test hosts-test fuzz sim vmtest guesttest disktest soak
 
 .PHONY: prereqs
 prereqs: ## find (as root: install) what the full tests need
@@ -217,6 +217,21 @@ guesttest-if-changed: ## the shortest of guesttest, unless nothing that it tests
 	@if tools/unchanged | grep -x guesttest >/dev/null; then \
 		echo "left out: nothing that it tests has changed in the last day's commits; make guesttest runs it"; \
 	else $(MAKE) --no-print-directory guesttest POWERCUTS=1 MIGRATIONS=6 GUESTFLAGS='-skip S3'; fi
+
+DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs mkfs.xfs xfs_repair xfs_growfs blkid)
+
+.PHONY: disktest
+disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure
+	@mkdir -p $(TEST_RESULTS)
+	@VM_LIMIT=1800 VM_FILES='$(DISK_FILES) $(if $(findstring -speed,$(DISKFLAGS)),/usr/bin/fio)' \
+		tools/vm/test $(LINUX) <(echo internal/disktest $(DISKFLAGS)) $(BIN)/graven | \
+		$(GOTESTSUM) --format standard-verbose --jsonfile $(TEST_RESULTS)/disktest.json --raw-command -- cat
+
+.PHONY: disktest-if-changed
+disktest-if-changed: ## disktest, unless nothing that it tests has changed since yesterday
+	@if tools/unchanged | grep -x disktest >/dev/null; then \
+		echo "left out: nothing that it tests has changed in the last day's commits; make disktest runs it"; \
+	else $(MAKE) --no-print-directory disktest; fi
 
 ##### Tools
 

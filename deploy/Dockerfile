@@ -1,7 +1,7 @@
 # The package's program in an image: make packages && docker build -f deploy/Dockerfile -t graven .
 FROM debian:12-slim
-# With these, it trusts the certificates of S3.
-RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates && \
+# The certificates are for S3, the tools of file systems for the CSI driver.
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates e2fsprogs xfsprogs && \
     rm -rf /var/lib/apt/lists/*
 # The number of the user is fixed, since it owns the pools.
 RUN --mount=type=bind,source=bin/packages,target=/packages \

@@ -184,7 +184,11 @@ func (h *libvirtHook) release(ctx context.Context) (failed error) {
 }
 
 func systemctl(ctx context.Context, verb, volume string, flags ...string) error {
-	out, err := exec.CommandContext(ctx, "systemctl", append([]string{verb, "graven-volume@" + volume + ".service"}, flags...)...).CombinedOutput()
+	return runSystemctl(ctx, verb, "graven-volume@"+volume+".service", flags...)
+}
+
+func runSystemctl(ctx context.Context, verb, unit string, flags ...string) error {
+	out, err := exec.CommandContext(ctx, "systemctl", append([]string{verb, unit}, flags...)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("systemctl %s: %w: %s", verb, err, strings.Join(strings.Fields(string(out)), " "))
 	}
@@ -224,10 +228,16 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 		err = json.Unmarshal(out, &r)
 		return r.EntryID, err
 	}
-	var p hookProblem
-	lines := bytes.Split(bytes.TrimSpace(said.Bytes()), []byte("\n"))
-	if json.Unmarshal(lines[len(lines)-1], &p) != nil {
+	p, ok := lastProblem(said.Bytes())
+	if !ok {
 		return "", fmt.Errorf("graven volume %s %s: %w: %s", args[0], volume, err, said.String())
 	}
 	return "", withHint(&p, "%s", p.Hint)
+}
+
+// lastProblem returns the error that a command with -o json has printed.
+func lastProblem(stderr []byte) (p hookProblem, ok bool) {
+	lines := bytes.Split(bytes.TrimSpace(stderr), []byte("\n"))
+	ok = json.Unmarshal(lines[len(lines)-1], &p) == nil
+	return p, ok
 }

@@ -28,11 +28,12 @@ func TestMain(m *testing.M) {
 // programs are what this binary is when it is started by another name.
 func programs() map[string]func() {
 	return map[string]func(){
-		"graven":  main,
-		"etcd":    func() { etcdmain.Main(os.Args) },
-		"etcdctl": ctlv3.MustStart,
-		"etcdutl": etcdutlMain,
-		"sitectl": sitectl,
+		"graven":     main,
+		"etcd":       func() { etcdmain.Main(os.Args) },
+		"etcdctl":    ctlv3.MustStart,
+		"etcdutl":    etcdutlMain,
+		"sitectl":    sitectl,
+		"csi-sanity": csiSanity,
 	}
 }
 

@@ -81,7 +81,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	f.BoolVar(&a.localTime, "local-time", false, "show times in this machine's time zone, not in UTC; JSON always has UTC")
 	f.StringVar(&a.config, "config", "", "YAML `FILE` with settings")
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%s", err) })
-	addGroup(root, "Volumes", newVolume(a))
+	addGroup(root, "Volumes", newVolume(a), newCSI(a))
 	addGroup(root, "Logs", newLog(a), newPlace(a))
 	addGroup(root, "Look at a cluster", newStatus(a), newEvents(a), newWatch(a), newDoctor(a), newSupport(a))
 	addGroup(root, "Run a cluster", newDev(a), newServer(a), newAgent(a), newDaemon(a), newOperator(a), newPool(a), newStoreCommand(a), newCA(a), newToken(a), newKey(a))

@@ -147,9 +147,10 @@ func (a *app) warnOfVariables(cmd *cobra.Command, env map[string]settings.Value,
 	}
 }
 
-// runsForLong reports whether the command is a server: server, agent, dev or a volume's gateway.
+// runsForLong reports whether the command is a server: server, agent, dev, a volume's gateway or the CSI driver.
 func runsForLong(cmd *cobra.Command) bool {
-	return cmd.Name() == "serve" || cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev"}, cmd.Name())
+	return cmd.Name() == "serve" || cmd.HasParent() && cmd.Parent().Name() == "csi" ||
+		cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev"}, cmd.Name())
 }
 
 // settingNames are the flags of any command that are settings.

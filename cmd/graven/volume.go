@@ -19,7 +19,7 @@ import (
 
 func newVolume(a *app) *cobra.Command {
 	return group("volume", "Create block volumes and serve them as disks", "",
-		newVolumeCreate(a), newVolumeServe(a), newVolumeLs(a), newVolumeShow(a), newVolumeTakeover(a), newVolumeJoin(a), newVolumeRelease(a),
+		newVolumeCreate(a), newVolumeServe(a), newVolumeAttach(a), newVolumeDetach(a), newVolumeLs(a), newVolumeShow(a), newVolumeTakeover(a), newVolumeJoin(a), newVolumeRelease(a),
 		newVolumeSet(a), newVolumeRename(a), newVolumeMove(a), newVolumeResize(a), newVolumeUpgrade(a), newSnapshot(a),
 		newVolumeExport(a), newVolumeImport(a), newVolumeCheck(a), newVolumeRecover(a), newVolumeRm(a))
 }

@@ -36,9 +36,8 @@ func (e export) clients() string {
 	return fmt.Sprintf(`
 QEMU      -blockdev %s \
           -device virtio-blk-pci,drive=%s,physical_block_size=4096,werror=stop
-kernel    nbd-client -unix %s /dev/nbd0 -name %s -b 4096 -timeout 0
-          mkfs.ext4 /dev/nbd0
+kernel    graven volume attach %s --socket %s
 copy      qemu-img convert -n -O raw IMAGE %s
           nbdcopy %s disk.raw
-`, shellWord(disk), e.node(), socket, e.volume, uri, uri)
+`, shellWord(disk), e.node(), e.volume, socket, uri, uri)
 }

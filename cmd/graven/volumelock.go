@@ -39,6 +39,7 @@ type gatewayRecord struct {
 	VolumeID string `json:"volume_id,omitempty"`
 	WriterID string `json:"writer_id,omitempty"`
 	PID      int    `json:"pid"`
+	Gone     bool   `json:"gone,omitempty"` // the last gateway has not found the volume
 	serving.Memory
 }
 
@@ -134,7 +135,7 @@ func (l *socketLock) record(volumeID string, change func(*gatewayRecord)) error 
 	if l.last.VolumeID != volumeID {
 		l.last = gatewayRecord{VolumeID: volumeID}
 	}
-	l.last.PID = os.Getpid()
+	l.last.PID, l.last.Gone = os.Getpid(), false
 	change(&l.last)
 	b, err := json.Marshal(l.last)
 	if err != nil {
@@ -145,6 +146,23 @@ func (l *socketLock) record(volumeID string, change func(*gatewayRecord)) error 
 		return fmt.Errorf("write %s: %w", l.file.Name(), err)
 	}
 	return nil
+}
+
+// isSocketOf reports whether a socket is named after a volume. With any other, the user may have mistyped the volume's name.
+func isSocketOf(socket, volume string) bool {
+	return filepath.Base(socket) == volume+".sock" || socket == unitSocket(volume)
+}
+
+// noteGone tells a disk of the kernel, which would wait for ever, that the volume on a socket no longer exists.
+func noteGone(socket string) error {
+	if _, err := os.Stat(socket + ".lock"); err != nil {
+		return nil //nolint:nilerr // nothing was served there
+	}
+	l, err := lockSocket(socket, false)
+	if err != nil {
+		return nil //nolint:nilerr // another volume is served there
+	}
+	return errors.Join(l.record(l.last.VolumeID, func(r *gatewayRecord) { r.Gone = true }), l.release())
 }
 
 // listen makes the socket, which only this user can connect to.

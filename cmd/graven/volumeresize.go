@@ -26,7 +26,9 @@ Then enlarge the partition and the file system in the guest.
 Clients that connect from then on see the new size. To tell a running guest, run
 the command on its host, with --qmp or --domain; a guest that libvirt has
 started with Graven's hook is found without them. Its disk must have a
-reconnect-delay, because QEMU learns a size only when it connects.
+reconnect-delay, because QEMU learns a size only when it connects. A disk
+of the kernel learns it if you run this command or ` + "`graven volume attach`" + ` on its
+host.
 
 With --shrink, the disk can become smaller: what lies beyond the new end is
 lost, except in snapshots. Shrink the file system first, and stop the guest and
@@ -131,7 +133,11 @@ func (c *snapshots) resizeFor(ctx context.Context, vm *guestFlags, to size) erro
 		note(c.err, "Volume %s has %s already. Nothing was changed.", c.volume.Name, humanSize(to))
 		return nil
 	}
-	if err = c.resize(ctx, to, false); err == nil && c.volume.State == openapi.VolumeServed {
+	if err := c.resize(ctx, to, false); err != nil {
+		return err
+	}
+	attached, err := c.growAttached(ctx, c.volume.Name, c.volume.VolumeID)
+	if !attached && c.volume.State == openapi.VolumeServed {
 		note(c.err, "Clients that connect from now on see the new size. To tell a running guest, repeat the command on its host with --qmp or --domain: QEMU learns a size only when it connects.")
 	}
 	return err

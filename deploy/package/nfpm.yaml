@@ -20,6 +20,7 @@ contents:
   - {src: deploy/systemd/graven-server.service, dst: /usr/lib/systemd/system/graven-server.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-agent.service, dst: /usr/lib/systemd/system/graven-agent.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-volume@.service, dst: /usr/lib/systemd/system/graven-volume@.service, file_info: {mode: 0644}}
+  - {src: deploy/systemd/graven-disk@.service, dst: /usr/lib/systemd/system/graven-disk@.service, file_info: {mode: 0644}}
   - {src: deploy/libvirt/hook, dst: /etc/libvirt/hooks/qemu.d/graven, file_info: {mode: 0755}}
   - {src: "${FILES}/etc/server.yaml", dst: /etc/graven/server.yaml, type: config|noreplace, file_info: {mode: 0640, group: graven}, expand: true}
   - {src: "${FILES}/etc/agent.yaml", dst: /etc/graven/agent.yaml, type: config|noreplace, file_info: {mode: 0640, group: graven}, expand: true}

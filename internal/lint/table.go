@@ -41,6 +41,8 @@ func Table() []Package {
 		{Path: "agent", Imports: []string{
 			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "httplog", "volume/copies",
 		}, Tests: []string{"server", "store", "placement", "identity"}},
+		{Path: "csi", Imports: []string{"openapi"}},
+		{Path: "volume/kernel", Imports: []string{"volume/nbd"}},
 		{Path: "volume/control", Imports: []string{"apiclient", "hostlist", "openapi", "volume", "volume/format", "volume/mirror", "volume/serving"}},
 		{Path: "volume/serving", Imports: []string{"hostlist", "volume/nbd", "volume/relay"}, Tests: []string{"rdmaio/tcp"}},
 		{Path: "volume/relay", Imports: []string{"grant", "httplog"}, Tests: []string{"rdmaio/tcp"}},
@@ -91,6 +93,7 @@ func Table() []Package {
 		{Path: "textfile", Pure: true},
 		{Path: "openapi"},
 		{Path: "web"},
+		{Path: "internal/disktest", Harness: true},
 		{Path: "internal/vmtest", Harness: true},
 		{Path: "internal/fleet", Imports: []string{"internal/subprocess"}, Harness: true},
 		{Path: "internal/miniotest", Imports: []string{"internal/subprocess"}, Harness: true},

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/csi"
+	"github.com/gravenio/graven/volume/kernel"
+)
+
+func newCSI(a *app) *cobra.Command {
+	return group("csi", "Run the driver for Kubernetes", "", newCSIController(a), newCSINode(a))
+}
+
+// csiFlags are those of both parts of the driver.
+type csiFlags struct{ endpoint, cluster string }
+
+var labelValue = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
+
+func (fl *csiFlags) register(f *pflag.FlagSet) {
+	f.StringVar(&fl.endpoint, "endpoint", "/csi/csi.sock", "`PATH` of the unix socket for Kubernetes")
+	f.StringVar(&fl.cluster, "cluster", "graven", "`NAME` of the Graven cluster in the nodes' topology")
+}
+
+// serveCSI answers Kubernetes until ctx ends.
+func (a *app) serveCSI(ctx context.Context, fl csiFlags, o csi.Options) (err error) {
+	if !labelValue.MatchString(fl.cluster) {
+		return usagef("--cluster is %.80q: must be up to 63 letters, digits and ._-", fl.cluster)
+	}
+	path := strings.TrimPrefix(fl.endpoint, "unix://")
+	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
+		_ = os.Remove(path) // the last driver has left it; else Listen says what is wrong
+	}
+	ln, err := net.Listen("unix", path)
+	if err != nil {
+		return withHint(fmt.Errorf("--endpoint: %w", err), "name a socket in a folder that exists")
+	}
+	o.Version = version
+	o.Logger.Info("the CSI driver is ready", "endpoint", path)
+	return csi.Serve(ctx, ln, o)
+}
+
+func newCSINode(a *app) *cobra.Command {
+	var fl csiFlags
+	var host string
+	var disks hostDisks
+	cmd := &cobra.Command{
+		Use:   "node",
+		Short: "Attach and mount volumes for the pods of this node",
+		Long: `Attach and mount volumes for the pods of this node. Gateways and disks are
+services of the host, so the host needs Graven's package and its
+/etc/graven/volume.env. This process can be restarted at any time.`,
+		Example: `  graven csi node --endpoint /csi/csi.sock --in-container`,
+		Args:    exactly(),
+	}
+	f := cmd.Flags()
+	fl.register(f)
+	hostnameFlag(f, &host)
+	f.StringSliceVar(&disks.drivers, "driver", []string{kernel.NBD, kernel.Ublk}, "the kernel's `DRIVERS` to try, in this order; before Linux 6.16, only nbd can grow a disk that is in use")
+	f.BoolVar(&disks.enter, "in-container", false, "attach disks with the host's graven, in the namespaces of process 1")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		host, badHost := thisHost(host)
+		log, err := newLogger(a.logTo(), "info")
+		if err := cmp.Or(checkDrivers(disks.drivers), badHost, err); err != nil {
+			return err
+		}
+		return a.serveCSI(cmd.Context(), fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.cluster, Disks: disks, Mounts: csi.Linux{}}})
+	}
+	return cmd
+}
+
+// hostDisks runs `graven volume attach` and `detach`.
+type hostDisks struct {
+	drivers []string
+	enter   bool
+}
+
+func (h hostDisks) Attach(ctx context.Context, volume string) (string, int64, error) {
+	var disk attached
+	err := h.run(ctx, &disk, "attach", volume, "--driver", strings.Join(h.drivers, ","))
+	return disk.Device, int64(disk.Size), err
+}
+
+func (h hostDisks) Detach(ctx context.Context, volume string) error {
+	return h.run(ctx, &struct{}{}, "detach", volume)
+}
+
+func (h hostDisks) run(ctx context.Context, answer any, args ...string) error {
+	program := []string{"graven"}
+	if h.enter {
+		program = []string{"nsenter", "--target", "1", "--mount", "--net", "--", "graven"}
+	}
+	cmd := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], []string{"volume"}, args, []string{"-o", "json"})...)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
+	var said bytes.Buffer
+	cmd.Stderr = &said
+	out, err := cmd.Output()
+	if err == nil {
+		return json.Unmarshal(out, answer)
+	}
+	if p, ok := lastProblem(said.Bytes()); ok {
+		return errors.New(strings.TrimSuffix(p.Detail+": "+p.Hint, ": "))
+	}
+	return fmt.Errorf("graven volume %s, for which the host needs Graven's package: %w: %s", args[0], err, bytes.TrimSpace(said.Bytes()))
+}

@@ -1,0 +1,158 @@
+package csi
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	spec "github.com/container-storage-interface/spec/lib/go/csi"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// clonePrefix begins the name of a snapshot that is taken only to clone a volume.
+const clonePrefix = "csi-clone-"
+
+// parameters are the flags of `graven volume create` that a StorageClass can set.
+const parameters = "ack capacity failure-domain label media min-copies replicas store transport"
+
+// source is what a new volume begins as.
+type source struct {
+	volume   *openapi.Volume // nil for an empty disk
+	snapshot string
+	size     int64
+	brief    bool // the snapshot is taken for the clone
+}
+
+// CreateVolume implements the CSI.
+func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeRequest) (*spec.CreateVolumeResponse, error) {
+	flags, err := flagsOf(r)
+	if err := cmp.Or(need("name", r.GetName()), checkCapabilities(r.GetVolumeCapabilities()...), err, c.checkTopology(r.GetAccessibilityRequirements())); err != nil {
+		return nil, err
+	}
+	name := volumeName(r.GetName())
+	v, err := c.find(ctx, name)
+	if err == nil && v != nil && (v.State == openapi.VolumeDeleting || v.ClonedFrom != nil && !v.ClonedFrom.Held) { // an earlier call was cut off
+		v, err = nil, c.Run(ctx, "rm", v.VolumeID, "--yes")
+	}
+	if err == nil && v == nil {
+		v, err = c.create(ctx, name, r, flags)
+	}
+	if err == nil {
+		err = c.complete(ctx, v, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	made := c.describe(v)
+	made.ContentSource = r.GetVolumeContentSource()
+	return &spec.CreateVolumeResponse{Volume: made}, nil
+}
+
+func flagsOf(r *spec.CreateVolumeRequest) (flags []string, err error) {
+	if len(r.GetMutableParameters()) > 0 {
+		return nil, status.Error(codes.InvalidArgument, "volumes have no mutable parameters: remove the VolumeAttributesClass")
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.GetParameters())) {
+		switch {
+		case strings.HasPrefix(key, "csi.storage.k8s.io/"), key == "store" && r.GetVolumeContentSource() != nil: // a clone is in its origin's store
+		case slices.Contains(strings.Fields(parameters), key):
+			flags = append(flags, "--"+key+"="+strings.TrimSpace(r.GetParameters()[key]))
+		default:
+			return nil, status.Errorf(codes.InvalidArgument, "the StorageClass has the parameter %.80q: must be one of %s", key, parameters)
+		}
+	}
+	return flags, nil
+}
+
+func (c *Controller) checkTopology(r *spec.TopologyRequirement) error {
+	ours := func(t *spec.Topology) bool { return t.GetSegments()[clusterKey] == c.Cluster }
+	if len(r.GetRequisite()) > 0 && !slices.ContainsFunc(r.GetRequisite(), ours) {
+		return status.Errorf(codes.ResourceExhausted, "none of the nodes has the label %s=%s: give controller and nodes the same --cluster", clusterKey, c.Cluster)
+	}
+	return nil
+}
+
+func cloneSnapshot(clone string) string {
+	return fmt.Sprintf("%s%.16x", clonePrefix, sha256.Sum256([]byte(clone)))
+}
+
+func (c *Controller) sourceOf(ctx context.Context, name string, from *spec.VolumeContentSource) (source, error) {
+	switch {
+	case from.GetSnapshot() != nil:
+		v, s, err := c.snapshot(ctx, from.GetSnapshot().GetSnapshotId())
+		if err != nil {
+			return source{}, err
+		}
+		return source{volume: v, snapshot: s.Name, size: s.SizeBytes}, nil
+	case from.GetVolume() != nil:
+		v, err := c.volume(ctx, from.GetVolume().GetVolumeId())
+		if err != nil {
+			return source{}, err
+		}
+		return source{volume: v, snapshot: cloneSnapshot(name), size: v.SizeBytes, brief: true}, nil
+	}
+	return source{}, nil
+}
+
+func (c *Controller) create(ctx context.Context, name string, r *spec.CreateVolumeRequest, flags []string) (*openapi.Volume, error) {
+	from, err := c.sourceOf(ctx, name, r.GetVolumeContentSource())
+	if err != nil {
+		return nil, err
+	}
+	size, err := c.sizeFor(r.GetCapacityRange(), from.size)
+	if err != nil {
+		return nil, err
+	}
+	if from.brief {
+		if err := c.removeSnapshot(ctx, from.volume.VolumeID, from.snapshot); err != nil { // of an earlier call
+			return nil, err
+		}
+		if err := c.Run(ctx, "snapshot", "create", from.volume.Name+"@"+from.snapshot); err != nil {
+			return nil, err
+		}
+	}
+	if from.volume != nil {
+		flags = append(flags, "--from="+from.volume.Name+"@"+from.snapshot)
+	}
+	if err := c.Run(ctx, append([]string{"create", name, "--size=" + strconv.FormatInt(size, 10)}, flags...)...); err != nil {
+		if from.brief { // Kubernetes may not ask again
+			_ = c.removeSnapshot(ctx, from.volume.VolumeID, from.snapshot)
+		}
+		return nil, err
+	}
+	return c.volume(ctx, name)
+}
+
+// complete checks that a volume is what a call wants, and does what an earlier call may have left undone.
+func (c *Controller) complete(ctx context.Context, v *openapi.Volume, r *spec.CreateVolumeRequest) error {
+	from, want, sizes := v.ClonedFrom, r.GetVolumeContentSource(), r.GetCapacityRange()
+	switch {
+	case (from == nil) != (want == nil),
+		want.GetSnapshot() != nil && want.GetSnapshot().GetSnapshotId() != from.VolumeID+"@"+from.Snapshot,
+		want.GetVolume() != nil && (from.Snapshot != cloneSnapshot(v.Name) || want.GetVolume().GetVolumeId() != strings.TrimPrefix(from.Volume, deletedPrefix)):
+		return status.Errorf(codes.AlreadyExists, "volume %s exists, and has another source", v.Name)
+	case from == nil && v.SizeBytes < sizes.GetRequiredBytes(), sizes.GetLimitBytes() > 0 && v.SizeBytes > sizes.GetLimitBytes():
+		return status.Errorf(codes.AlreadyExists, "volume %s exists, and has %d bytes", v.Name, v.SizeBytes)
+	}
+	if v.SizeBytes < sizes.GetRequiredBytes() { // a clone grows after it is made
+		size, err := c.sizeFor(sizes, 0)
+		if err == nil {
+			v.SizeBytes, err = size, c.Run(ctx, "resize", v.VolumeID, strconv.FormatInt(size, 10))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if want.GetVolume() != nil {
+		return c.removeSnapshot(ctx, from.VolumeID, from.Snapshot)
+	}
+	return nil
+}

@@ -1,0 +1,26 @@
+// Package csi is Graven's driver for Kubernetes, by the Container Storage Interface.
+//
+// # What it promises
+//
+// Each call can be repeated after a crash at any step: the driver keeps no state. A call goes on when its caller gives up, and another one for the same
+// volume gets ABORTED meanwhile.
+//
+// A volume is published to a node when a command has pinned it to that host. Publishing takes it from any host to which it is not published, and the gateway
+// that opens it then fences the old one. A raw disk for several nodes is on two during a live migration; the first write on the second fences the first.
+//
+// Snapshots outlast their volume: that gets another name, and is deleted with the last one.
+//
+// A [Node] formats a disk only if it begins with zeroes, or if its own mkfs was interrupted.
+//
+// # What it assumes
+//
+// Gateways and disks are services of the nodes, and gateways know their host by the name in the node's ID.
+//
+// # Concurrency
+//
+// One [Controller] gets calls at a time, as the sidecars' elections see to. Its methods, and those of a Node, run concurrently.
+//
+// # On the wire
+//
+// gRPC on a unix socket. A volume's ID is its name; a snapshot's is the volume's UUID, "@" and its name; a node's is "host/" and its host's name.
+package csi

@@ -1,0 +1,142 @@
+package csi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	outOfService = "node.kubernetes.io/out-of-service"
+	taintValue   = "graven" // tells our taint from an operator's
+	lookEvery    = 10 * time.Second
+)
+
+// LostNodes marks nodes as out of service, so that Kubernetes starts their pods elsewhere. Without that, those of a StatefulSet wait for an operator. It
+// marks only a node whose attached volumes are all Graven's, since other drivers may not fence it.
+type LostNodes struct {
+	Controller *Controller
+	Kubernetes string // the URL of its API
+	HTTP       *http.Client
+	Token      func() (string, error)
+	After      time.Duration // for which Kubernetes has not heard of the node
+	Logger     *slog.Logger
+
+	silentSince map[string]time.Time
+}
+
+// kubeNode is what counts here of a Node of Kubernetes.
+type kubeNode struct {
+	Metadata struct{ Name, ResourceVersion string }
+	Spec     struct{ Taints []map[string]any }
+	Status   struct {
+		Conditions      []struct{ Type, Status string }
+		VolumesAttached []struct{ Name string }
+	}
+}
+
+func (n *kubeNode) isReady(status string) bool {
+	return slices.Contains(n.Status.Conditions, struct{ Type, Status string }{"Ready", status})
+}
+
+// Run looks at the nodes until ctx ends.
+func (l *LostNodes) Run(ctx context.Context) {
+	for {
+		if err := l.Look(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			l.Logger.Warn("lost nodes can't be marked", "err", err)
+		}
+		select {
+		case <-time.After(lookEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Look marks the nodes that are lost, and unmarks those that are back.
+func (l *LostNodes) Look(ctx context.Context, now time.Time) error {
+	var nodes struct{ Items []kubeNode }
+	before := l.silentSince
+	l.silentSince = map[string]time.Time{}
+	err := l.ask(ctx, http.MethodGet, "?resourceVersion=0", nil, &nodes) // from the server's cache; a change compares the version
+	for _, n := range nodes.Items {
+		if name := n.Metadata.Name; n.isReady("Unknown") {
+			if l.silentSince[name] = before[name]; before[name].IsZero() {
+				l.silentSince[name] = now
+			}
+		}
+	}
+	most := 2*len(l.silentSince) > len(nodes.Items) // then the fault is more likely Kubernetes' own
+	for _, n := range nodes.Items {
+		since, silent := l.silentSince[n.Metadata.Name]
+		switch i := slices.IndexFunc(n.Spec.Taints, func(t map[string]any) bool { return t["key"] == outOfService }); {
+		case i >= 0 && n.Spec.Taints[i]["value"] == taintValue && n.isReady("True"):
+			err = errors.Join(err, l.setTaints(ctx, &n, slices.Delete(n.Spec.Taints, i, i+1), "a node is back in service"))
+		case i < 0 && silent && !most && now.Sub(since) >= l.After:
+			err = errors.Join(err, l.mark(ctx, &n))
+		}
+	}
+	return err
+}
+
+// mark marks a silent node, unless one of its volumes is another driver's, or still has a gateway.
+func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
+	if len(n.Status.VolumesAttached) == 0 {
+		return nil
+	}
+	for _, attached := range n.Status.VolumesAttached {
+		name, ours := strings.CutPrefix(attached.Name, "kubernetes.io/csi/"+Name+"^")
+		if !ours {
+			return nil
+		}
+		if v, err := l.Controller.find(ctx, name); err != nil || v != nil && v.Log.Writer != nil {
+			return err
+		}
+	}
+	return l.setTaints(ctx, n, append(n.Spec.Taints, map[string]any{"key": outOfService, "value": taintValue, "effect": "NoExecute"}), "a node is lost, and is marked as out of service")
+}
+
+func (l *LostNodes) setTaints(ctx context.Context, n *kubeNode, taints []map[string]any, news string) error {
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"resourceVersion": n.Metadata.ResourceVersion}, "spec": map[string]any{"taints": taints}})
+	if err == nil {
+		err = l.ask(ctx, http.MethodPatch, "/"+url.PathEscape(n.Metadata.Name), patch, &struct{}{})
+	}
+	if err == nil {
+		l.Logger.Warn(news, "node", n.Metadata.Name)
+	}
+	return err
+}
+
+func (l *LostNodes) ask(ctx context.Context, method, path string, body []byte, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	token, err := l.Token()
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, method, l.Kubernetes+"/api/v1/nodes"+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Authorization", "Bearer "+token)
+	req.Header.Set("Content-Type", "application/merge-patch+json")
+	rsp, err := l.HTTP.Do(req)
+	if err != nil {
+		return err
+	}
+	defer rsp.Body.Close()
+	if rsp.StatusCode != http.StatusOK {
+		text, _ := io.ReadAll(io.LimitReader(rsp.Body, 500))
+		return fmt.Errorf("%s %s: %s: %s", method, req.URL.Path, rsp.Status, text)
+	}
+	return json.NewDecoder(rsp.Body).Decode(answer)
+}

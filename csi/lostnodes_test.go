@@ -1,0 +1,79 @@
+package csi
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+func TestLostNodes(t *testing.T) {
+	t.Parallel()
+	node := func(ready, taint string, volumes ...string) string {
+		for i, v := range volumes {
+			volumes[i] = fmt.Sprintf(`{"name":"kubernetes.io/csi/%s"}`, v)
+		}
+		return fmt.Sprintf(`{"metadata":{"name":"n1","resourceVersion":"5"},"spec":{"taints":[{"key":"own"}%s]},"status":{"conditions":[{"type":"Ready","status":%q}],"volumesAttached":[%s]}}`,
+			taint, ready, strings.Join(volumes, ","))
+	}
+	const taint, idle, served = `,{"effect":"NoExecute","key":"node.kubernetes.io/out-of-service","value":"graven"}`, Name + "^idle", Name + "^served"
+	patch := func(taint string) string {
+		return `{"metadata":{"resourceVersion":"5"},"spec":{"taints":[{"key":"own"}` + taint + `]}}`
+	}
+	for name, c := range map[string]struct {
+		node  string
+		after time.Duration
+		want  string
+	}{
+		"lost":                {node("Unknown", "", idle), time.Minute, patch(taint)},
+		"not for long":        {node("Unknown", "", idle), 59 * time.Second, ""},
+		"only not ready":      {node("False", "", idle), time.Hour, ""},
+		"a gateway runs":      {node("Unknown", "", idle, served), time.Hour, ""},
+		"another driver":      {node("Unknown", "", idle, "other^idle"), time.Hour, ""},
+		"no volumes":          {node("Unknown", ""), time.Hour, ""},
+		"most are silent":     {node("Unknown", "", idle) + "," + strings.Replace(node("Unknown", ""), "n1", "n2", 1), time.Hour, ""},
+		"still away":          {node("Unknown", taint, idle), time.Hour, ""},
+		"back":                {node("True", taint), 0, patch("")},
+		"an operator's taint": {node("True", strings.Replace(taint, "graven", "mine", 1)), 0, ""},
+	} {
+		patches := make(chan string, 9)
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			answer := "{}"
+			switch r.URL.Path {
+			case "/api/v1/nodes":
+				answer = `{"items":[{},` + c.node + `]}`
+			case "/api/v1/nodes/n1":
+				body, _ := io.ReadAll(r.Body)
+				patches <- string(body)
+			case "/v1/volumes/served":
+				answer = `{"log":{"writer":{}}}`
+			}
+			_, _ = io.WriteString(w, answer)
+		}))
+		api, err := openapi.NewClientWithResponses(s.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l := LostNodes{
+			Controller: &Controller{API: api}, Kubernetes: s.URL, HTTP: s.Client(), After: time.Minute,
+			Token: func() (string, error) { return "t", nil }, Logger: slog.New(slog.DiscardHandler),
+		}
+		for _, now := range []time.Time{time.Unix(1, 0), time.Unix(1, 0).Add(c.after)} {
+			if err := l.Look(t.Context(), now); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		s.Close()
+		close(patches)
+		if got := <-patches; got != c.want {
+			t.Errorf("%s: the patch is %q, want %q", name, got, c.want)
+		}
+	}
+}

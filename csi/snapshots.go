@@ -1,0 +1,171 @@
+package csi
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	spec "github.com/container-storage-interface/spec/lib/go/csi"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// allSnapshots returns those of a volume, the oldest first.
+func (c *Controller) allSnapshots(ctx context.Context, v *openapi.Volume) ([]openapi.Snapshot, error) {
+	rsp, err := checked(c.API.ListSnapshotsWithResponse(ctx, v.VolumeID))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return rsp.JSON200.Items, nil
+}
+
+// snapshotsOf leaves out those that were taken for clones.
+func (c *Controller) snapshotsOf(ctx context.Context, v *openapi.Volume) ([]openapi.Snapshot, error) {
+	all, err := c.allSnapshots(ctx, v)
+	return slices.DeleteFunc(all, func(s openapi.Snapshot) bool { return strings.HasPrefix(s.Name, clonePrefix) }), err
+}
+
+// snapshot returns one by its ID, and its volume.
+func (c *Controller) snapshot(ctx context.Context, id string) (*openapi.Volume, *openapi.Snapshot, error) {
+	volume, name, _ := strings.Cut(id, "@")
+	v, err := c.find(ctx, volume)
+	var all []openapi.Snapshot
+	if v != nil {
+		all, err = c.allSnapshots(ctx, v)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	i := slices.IndexFunc(all, func(s openapi.Snapshot) bool { return s.Name == name })
+	if i < 0 {
+		return nil, nil, status.Errorf(codes.NotFound, "there is no snapshot %.130q", id)
+	}
+	return v, &all[i], nil
+}
+
+func describeSnapshot(v *openapi.Volume, s *openapi.Snapshot) *spec.Snapshot {
+	return &spec.Snapshot{
+		SnapshotId: v.VolumeID + "@" + s.Name, SourceVolumeId: strings.TrimPrefix(v.Name, deletedPrefix),
+		SizeBytes: s.SizeBytes, CreationTime: timestamppb.New(s.CreatedAt), ReadyToUse: true,
+	}
+}
+
+// everySnapshot returns those of a volume, or of all if that is "".
+func (c *Controller) everySnapshot(ctx context.Context, of string) (out []*spec.Snapshot, err error) {
+	volumes, err := c.volumes(ctx)
+	for i := range volumes {
+		v := &volumes[i]
+		if v.SnapshotCount == 0 || of != "" && strings.TrimPrefix(v.Name, deletedPrefix) != of {
+			continue
+		}
+		all, err := c.snapshotsOf(ctx, v)
+		if err != nil {
+			return nil, err
+		}
+		for j := range all {
+			out = append(out, describeSnapshot(v, &all[j]))
+		}
+	}
+	return out, err
+}
+
+// snapshotName is like volumeName.
+func snapshotName(name string) string {
+	if id, ok := strings.CutPrefix(name, "snapshot-"); ok && plainName.MatchString(id) {
+		return name
+	}
+	return volumeName(name)
+}
+
+// CreateSnapshot implements the CSI.
+func (c *Controller) CreateSnapshot(ctx context.Context, r *spec.CreateSnapshotRequest) (*spec.CreateSnapshotResponse, error) {
+	if err := need("name", r.GetName(), "source_volume_id", r.GetSourceVolumeId()); err != nil {
+		return nil, err
+	}
+	name := snapshotName(r.GetName())
+	all, err := c.everySnapshot(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range all {
+		switch {
+		case !strings.HasSuffix(s.GetSnapshotId(), "@"+name):
+		case s.GetSourceVolumeId() == r.GetSourceVolumeId():
+			return &spec.CreateSnapshotResponse{Snapshot: s}, nil
+		default:
+			return nil, status.Errorf(codes.AlreadyExists, "snapshot %s exists, and is one of volume %s", name, s.GetSourceVolumeId())
+		}
+	}
+	v, err := c.volume(ctx, r.GetSourceVolumeId())
+	if err != nil {
+		return nil, err
+	}
+	if err := c.Run(ctx, "snapshot", "create", v.Name+"@"+name); err != nil {
+		return nil, err
+	}
+	_, s, err := c.snapshot(ctx, v.VolumeID+"@"+name)
+	if err != nil {
+		return nil, status.Errorf(codes.Unavailable, "snapshot %s was taken, and is not listed yet: %v", name, err)
+	}
+	return &spec.CreateSnapshotResponse{Snapshot: describeSnapshot(v, s)}, nil
+}
+
+func (c *Controller) removeSnapshot(ctx context.Context, volume, name string) error {
+	v, s, err := c.snapshot(ctx, volume+"@"+name)
+	if status.Code(err) == codes.NotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return c.Run(ctx, "snapshot", "rm", v.Name+"@"+s.Name)
+}
+
+// DeleteSnapshot implements the CSI.
+func (c *Controller) DeleteSnapshot(ctx context.Context, r *spec.DeleteSnapshotRequest) (*spec.DeleteSnapshotResponse, error) {
+	if err := need("snapshot_id", r.GetSnapshotId()); err != nil {
+		return nil, err
+	}
+	volume, name, _ := strings.Cut(r.GetSnapshotId(), "@")
+	if err := c.removeSnapshot(ctx, volume, name); err != nil {
+		return nil, err
+	}
+	return &spec.DeleteSnapshotResponse{}, c.reap(ctx, volume)
+}
+
+// ListSnapshots implements the CSI.
+func (c *Controller) ListSnapshots(ctx context.Context, r *spec.ListSnapshotsRequest) (*spec.ListSnapshotsResponse, error) {
+	all, err := c.listed(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	out := &spec.ListSnapshotsResponse{}
+	all, out.NextToken, err = page(all, (*spec.Snapshot).GetSnapshotId, r.GetStartingToken(), r.GetMaxEntries())
+	for _, s := range all {
+		out.Entries = append(out.Entries, &spec.ListSnapshotsResponse_Entry{Snapshot: s})
+	}
+	return out, err
+}
+
+func (c *Controller) listed(ctx context.Context, r *spec.ListSnapshotsRequest) ([]*spec.Snapshot, error) {
+	if r.GetSnapshotId() == "" {
+		return c.everySnapshot(ctx, r.GetSourceVolumeId())
+	}
+	v, s, err := c.snapshot(ctx, r.GetSnapshotId())
+	if status.Code(err) == codes.NotFound {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if one := describeSnapshot(v, s); r.GetSourceVolumeId() == "" || r.GetSourceVolumeId() == one.GetSourceVolumeId() {
+		return []*spec.Snapshot{one}, nil
+	}
+	return nil, nil
+}
