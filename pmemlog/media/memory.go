@@ -230,7 +230,6 @@ func (m *PMem) PersistOne(p []byte, off int64) error {
 	return m.Persist([]Span{{Off: off, Bytes: p}})
 }
 
-
 // feed starts to persist a span of p. A short append goes entirely through the cache:
 // to mix stores and streams in one append would cost more than either.
 func (m *PMem) feed(p []byte, s Span, f Feed) error {

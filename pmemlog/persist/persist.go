@@ -128,7 +128,6 @@ func (c *CPU) Stream(dst, src []byte) {
 // Stream; 0 if Stream is always faster.
 func (c *CPU) Short() int { return c.short }
 
-
 // Expect does nothing.
 //
 // Deprecated: leave it out.

@@ -55,7 +55,6 @@ func shortStores(m Method) int {
 	return 0
 }
 
-
 func flush(m Method, b []byte, _ uintptr) {
 	start := uintptr(unsafe.Pointer(unsafe.SliceData(b)))
 	lines := (start%Line + uintptr(len(b)) + Line - 1) / Line
@@ -95,7 +94,6 @@ func clflushopt(p unsafe.Pointer, lines uintptr)
 
 //go:noescape
 func clflush(p unsafe.Pointer, lines uintptr)
-
 
 //go:noescape
 func stream128(dst, src unsafe.Pointer, lines uintptr)

@@ -17,7 +17,6 @@ func wideStores() bool { return false }
 // shortStores is 0: on arm64 Stream itself is a copy and a flush.
 func shortStores(Method) int { return 0 }
 
-
 func aligned(b []byte) bool { return uintptr(unsafe.Pointer(unsafe.SliceData(b)))%Line == 0 }
 
 func flush(_ Method, b []byte, line uintptr) {

@@ -10,7 +10,6 @@ func wideStores() bool { return false }
 
 func shortStores(Method) int { return 0 }
 
-
 func aligned([]byte) bool { return true }
 
 func flush(Method, []byte, uintptr) {}

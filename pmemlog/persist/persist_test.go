@@ -110,7 +110,6 @@ func TestFlushStaysWithinItsLines(t *testing.T) {
 	}
 }
 
-
 func TestShortIsWholeLines(t *testing.T) {
 	t.Parallel()
 	for _, c := range methods(t) {
