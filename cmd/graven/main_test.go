@@ -1,10 +1,12 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -53,6 +55,9 @@ type leakChecked struct{ m *testing.M }
 
 func (l leakChecked) Run() int {
 	disk.Temp()
+	if parallel := flag.Lookup("test.parallel"); runtime.GOMAXPROCS(0) < 4 { // most tests here wait for leases; the command line still wins
+		_ = parallel.Value.Set("4")
+	}
 	if err := plainPrograms(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1

@@ -54,7 +54,14 @@ func mutations() []mutate.Mutation {
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
 	unchanged.Skip(t, "volume")
-	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim(Large)?$", "-seeds", "300"}, "violated", "deadlock", "panic")
+	for _, m := range mutations() {
+		worlds := "^TestSim(Large)?$"
+		if m.Rule == "a request stays within an object" { // small worlds have no full ones
+			worlds = "^TestSimLarge$"
+		}
+		// A run ends with the first world that notices, so the number costs time only where luck is bad.
+		mutate.Notice(t, "../..", []mutate.Mutation{m}, []string{"-test.run", worlds, "-seeds", "1500"}, "violated", "deadlock", "panic")
+	}
 }
 
 // TestCopiesMutation is TestMutation for the rules of stores that are spread over agents.
