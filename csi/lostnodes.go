@@ -36,9 +36,12 @@ type LostNodes struct {
 
 // kubeNode is what counts here of a Node of Kubernetes.
 type kubeNode struct {
-	Metadata struct{ Name, ResourceVersion string }
-	Spec     struct{ Taints []map[string]any }
-	Status   struct {
+	Metadata struct {
+		Name, ResourceVersion string
+		Annotations           map[string]string
+	}
+	Spec   struct{ Taints []map[string]any }
+	Status struct {
 		Conditions      []struct{ Type, Status string }
 		VolumesAttached []struct{ Name string }
 	}
@@ -88,9 +91,11 @@ func (l *LostNodes) Look(ctx context.Context, now time.Time) error {
 	return err
 }
 
-// mark marks a silent node, unless one of its volumes is another driver's, or still has a gateway.
+// mark marks a silent node, unless one of its volumes is another driver's, or still has a gateway there.
 func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
-	if len(n.Status.VolumesAttached) == 0 {
+	var ids map[string]string // by driver
+	_ = json.Unmarshal([]byte(n.Metadata.Annotations["csi.volume.kubernetes.io/nodeid"]), &ids)
+	if len(n.Status.VolumesAttached) == 0 || ids[Name] == "" {
 		return nil
 	}
 	for _, attached := range n.Status.VolumesAttached {
@@ -98,7 +103,7 @@ func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
 		if !ours {
 			return nil
 		}
-		if v, err := l.Controller.find(ctx, name); err != nil || v != nil && v.Log.Writer != nil {
+		if v, err := l.Controller.find(ctx, name); err != nil || v != nil && v.Log.Writer != nil && nodePrefix+v.Log.Writer.Host == ids[Name] {
 			return err
 		}
 	}

@@ -19,7 +19,7 @@ func TestLostNodes(t *testing.T) {
 		for i, v := range volumes {
 			volumes[i] = fmt.Sprintf(`{"name":"kubernetes.io/csi/%s"}`, v)
 		}
-		return fmt.Sprintf(`{"metadata":{"name":"n1","resourceVersion":"5"},"spec":{"taints":[{"key":"own"}%s]},"status":{"conditions":[{"type":"Ready","status":%q}],"volumesAttached":[%s]}}`,
+		return fmt.Sprintf(`{"metadata":{"name":"n1","resourceVersion":"5","annotations":{"csi.volume.kubernetes.io/nodeid":"{\"csi.graven.io\":\"host/h1\"}"}},"spec":{"taints":[{"key":"own"}%s]},"status":{"conditions":[{"type":"Ready","status":%q}],"volumesAttached":[%s]}}`,
 			taint, ready, strings.Join(volumes, ","))
 	}
 	const taint, idle, served = `,{"effect":"NoExecute","key":"node.kubernetes.io/out-of-service","value":"graven"}`, Name + "^idle", Name + "^served"
@@ -31,7 +31,7 @@ func TestLostNodes(t *testing.T) {
 		after time.Duration
 		want  string
 	}{
-		"lost":                {node("Unknown", "", idle), time.Minute, patch(taint)},
+		"lost":                {node("Unknown", "", idle, Name+"^migrated"), time.Minute, patch(taint)},
 		"not for long":        {node("Unknown", "", idle), 59 * time.Second, ""},
 		"only not ready":      {node("False", "", idle), time.Hour, ""},
 		"a gateway runs":      {node("Unknown", "", idle, served), time.Hour, ""},
@@ -53,7 +53,9 @@ func TestLostNodes(t *testing.T) {
 				body, _ := io.ReadAll(r.Body)
 				patches <- string(body)
 			case "/v1/volumes/served":
-				answer = `{"log":{"writer":{}}}`
+				answer = `{"log":{"writer":{"host":"h1"}}}`
+			case "/v1/volumes/migrated":
+				answer = `{"log":{"writer":{"host":"h2"}}}`
 			}
 			_, _ = io.WriteString(w, answer)
 		}))

@@ -192,11 +192,14 @@ func (n *Node) staged(ctx context.Context, r *spec.NodePublishVolumeRequest) (*M
 		device, _, err := n.attach(ctx, r.GetVolumeId())
 		return &Mount{Path: device, Device: device}, err
 	}
-	m, err := n.at(r.GetStagingTargetPath())
-	if err == nil && m == nil { // else the pod would write to the node's own disk
-		err = status.Errorf(codes.FailedPrecondition, "volume %s is not staged at %s", r.GetVolumeId(), r.GetStagingTargetPath())
+	// Kubelet does not stage again what it takes for staged, although the disk may be lost since.
+	_, err := n.NodeStageVolume(ctx, &spec.NodeStageVolumeRequest{
+		VolumeId: r.GetVolumeId(), StagingTargetPath: r.GetStagingTargetPath(), VolumeCapability: r.GetVolumeCapability(),
+	})
+	if err != nil {
+		return nil, err
 	}
-	return m, err
+	return n.published(r.GetVolumeId(), r.GetStagingTargetPath())
 }
 
 // NodeUnpublishVolume implements the CSI.
@@ -243,6 +246,8 @@ func (n *Node) NodeExpandVolume(ctx context.Context, r *spec.NodeExpandVolumeReq
 	device, size, err := n.attach(ctx, r.GetVolumeId())
 	switch {
 	case err != nil:
+	case device != m.Device:
+		err = status.Errorf(codes.FailedPrecondition, "%s was lost when another node had the volume: start its pod again", m.Device)
 	case size < r.GetCapacityRange().GetRequiredBytes():
 		err = status.Errorf(codes.FailedPrecondition, "%s still has %d bytes: before Linux 6.16, a disk of ublk grows when its pod is started again", device, size)
 	case m.FS != "":

@@ -98,6 +98,9 @@ func (c *snapshots) remove(ctx context.Context, names []string, removed func(nam
 
 // mayRollBack returns an error while a gateway serves the volume: its guest would go on with what it has in memory.
 func (c *snapshots) mayRollBack() error {
+	if err := notAttached(&c.volume); err != nil {
+		return err
+	}
 	if c.volume.State != openapi.VolumeServed || c.volume.Log.Writer == nil {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
@@ -255,6 +256,9 @@ func (t *attachment) keep(ctx context.Context) error {
 		return err
 	}
 	becomeFlusher(log)
+	if r, _ := t.disk.Record(); r.Device != "" { // the restart of the service does not wait for a gateway
+		notifyReady()
+	}
 	return kernel.Keep(ctx, t.disk, kernel.Options{
 		Name: t.name, Socket: t.socket, Drivers: t.drivers, Logger: log,
 		Identify: func() (id kernel.Identity, err error) {
@@ -266,7 +270,7 @@ func (t *attachment) keep(ctx context.Context) error {
 			if r.Gone {
 				return id, err
 			}
-			return kernel.Identity{VolumeID: r.VolumeID, Departures: r.Departures}, err
+			return kernel.Identity{VolumeID: r.VolumeID, Memory: uint64(r.MemoryID), Departures: r.Departures}, err
 		},
 		Ready: func(r kernel.Record) {
 			_ = t.show(r) // the disk works without a reader
@@ -277,6 +281,14 @@ func (t *attachment) keep(ctx context.Context) error {
 			return strings.TrimSpace(string(out)) == "stopping"
 		},
 	})
+}
+
+// notAttached refuses a command that changes a volume's contents under a disk of this host, whose cache would then damage them.
+func notAttached(v *openapi.Volume) error {
+	if r, _ := diskOf(v.Name).Record(); r.VolumeID != v.VolumeID || r.Lost != "" {
+		return nil
+	}
+	return withHint(fmt.Errorf("volume %s is attached to this host", v.Name), "unmount it, and run `graven volume detach %s` first; add --force if it hangs", v.Name)
 }
 
 // growAttached tells the kernel of a new size, if the volume is attached here. It reports whether it is.

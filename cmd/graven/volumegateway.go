@@ -116,6 +116,9 @@ func (g *gateway) find(ctx context.Context, name string) (err error) {
 	if g.record, err = findVolume(ctx, g.api, name); err == nil && g.record.State == openapi.VolumeDeleting {
 		return withHint(fmt.Errorf("volume %s is being deleted", g.record.Name), "`graven volume rm %s` completes that", g.record.Name)
 	}
+	if err == nil && g.recovery != nil {
+		return notAttached(&g.record)
+	}
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -39,7 +40,8 @@ type gatewayRecord struct {
 	VolumeID string `json:"volume_id,omitempty"`
 	WriterID string `json:"writer_id,omitempty"`
 	PID      int    `json:"pid"`
-	Gone     bool   `json:"gone,omitempty"` // the last gateway has not found the volume
+	Gone     bool   `json:"gone,omitempty"`      // the last gateway has not found the volume
+	MemoryID uint32 `json:"memory_id,omitempty"` // tells this record from one that was lost
 	serving.Memory
 }
 
@@ -133,7 +135,7 @@ func (l *socketLock) record(volumeID string, change func(*gatewayRecord)) error 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.last.VolumeID != volumeID {
-		l.last = gatewayRecord{VolumeID: volumeID}
+		l.last = gatewayRecord{VolumeID: volumeID, MemoryID: rand.Uint32()}
 	}
 	l.last.PID, l.last.Gone = os.Getpid(), false
 	change(&l.last)

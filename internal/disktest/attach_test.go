@@ -148,6 +148,7 @@ func survives(t *testing.T, driver string) {
 				w.more(t)
 			}
 			fails(t, "graven volume detach "+driver, "it is mounted")
+			fails(t, "graven volume snapshot rollback "+driver+"@any --yes", "is attached to this host")
 		}
 		w.stop.Store(true)
 		must(t, <-w.ended)
@@ -157,6 +158,7 @@ func survives(t *testing.T, driver string) {
 	}
 	sh(t, "blkdiscard -o 104857600 -l 4096 "+device+" && head -c 8192 /bin/graven | dd of="+device+" bs=4096 seek=25600 oflag=direct && blkdiscard -o 104857600 -l 8192 "+device+
 		" && dd if="+device+" bs=4096 skip=25600 count=2 iflag=direct | cmp -n 8192 - /dev/zero")
+	fails(t, "cp -a "+device+" /dev/other && exec 7</dev/other && rm /dev/other && graven volume detach "+driver, "has it open")
 	grows(t, driver, device)
 	isLeftBehind(t, driver)
 	shutsDown(t, driver)

@@ -70,11 +70,10 @@ func csiNode(t *testing.T) {
 		Name: "pvc", CapacityRange: &spec.CapacityRange{RequiredBytes: 320 << 20}, Parameters: parameters, VolumeCapabilities: []*spec.VolumeCapability{capability("xfs")},
 	}))
 	ok(controller.ControllerPublishVolume(ctx, &spec.ControllerPublishVolumeRequest{VolumeId: "pvc", NodeId: "host/h1", VolumeCapability: capability("xfs")}))
-	refused("not staged")(publish("xfs"))
 	for i, fs := range []string{"xfs", "ext4"} {
 		for range 2 {
+			ok(publish(fs)) // it stages, too
 			ok(stage(fs))
-			ok(publish(fs))
 			killed()
 		}
 		w, size := write("/mnt/pod"), &spec.CapacityRange{RequiredBytes: int64(500+200*i) << 20}

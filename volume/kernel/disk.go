@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,7 @@ type Record struct {
 // Identity says whose disk a gateway serves. A kernel's disk is lost when it changes.
 type Identity struct {
 	VolumeID   string `json:"volume_id,omitempty"`
+	Memory     uint64 `json:"memory_id,omitempty"`  // of the place in which departures are counted
 	Departures uint64 `json:"departures,omitempty"` // of the volume from this host
 }
 
@@ -199,20 +201,20 @@ func (r *Record) removeDevice() error {
 	return d.remove(index)
 }
 
-// CheckUnused returns ErrBusy, with the user, while the device is mounted or open.
+// CheckUnused returns ErrBusy, with the user, while the device is mounted or open. Otherwise it writes what the kernel still has for it.
 func (r *Record) CheckUnused(ctx context.Context) (err error) {
 	if _, index, err := r.find(); r.Device == "" || index == noDevice && err == nil { // another disk may have its name by now
 		return nil
 	}
 	for range 20 { // udev opens it for a moment after each change
-		if err = user(r.Device); err == nil || pause(ctx) != nil {
+		if err = user(ctx, r.Device); err == nil || pause(ctx) != nil {
 			break
 		}
 	}
 	return err
 }
 
-func user(device string) error {
+func user(ctx context.Context, device string) error {
 	f, err := os.OpenFile(device, os.O_RDONLY|unix.O_EXCL, 0)
 	if errors.Is(err, unix.EBUSY) {
 		return fmt.Errorf("%s is %w: it is mounted, or another device stands on it", device, ErrBusy)
@@ -220,14 +222,38 @@ func user(device string) error {
 	if err != nil {
 		return nil // a disk that is lost can't be opened
 	}
-	_ = f.Close()
+	defer f.Close()
+	own := fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd())
 	all, _ := filepath.Glob("/proc/[0-9]*/fd/*")
 	for _, fd := range all {
-		if to, _ := os.Readlink(fd); to == device || strings.HasPrefix(to, device+"p") {
+		if fd != own && isOn(fd, device) {
 			return fmt.Errorf("%s is %w: process %s has it open", device, ErrBusy, strings.Split(fd, "/")[2])
 		}
 	}
-	return nil
+	loops, _ := filepath.Glob("/sys/block/loop*/loop/backing_file")
+	for _, file := range loops {
+		if path, _ := os.ReadFile(file); isOn(strings.TrimSpace(string(path)), device) {
+			return fmt.Errorf("%s is %w: %s stands on it", device, ErrBusy, strings.Split(file, "/")[3])
+		}
+	}
+	synced := make(chan struct{})
+	go func() { _ = f.Sync(); close(synced) }() // it fails for a disk that is lost
+	select {
+	case <-synced:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%s is %w: writes wait for its gateway", device, ErrBusy)
+	}
+}
+
+// isOn reports whether a path leads to a device, or to one of its partitions. A container has other names for them.
+func isOn(path, device string) bool {
+	var s unix.Statx_t
+	if unix.Statx(unix.AT_FDCWD, path, unix.AT_STATX_DONT_SYNC, unix.STATX_TYPE, &s) != nil || s.Mode&unix.S_IFMT != unix.S_IFBLK {
+		return false
+	}
+	at, _ := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", s.Rdev_major, s.Rdev_minor))
+	return slices.Contains(strings.Split(at, "/"), filepath.Base(device))
 }
 
 // pause waits before something is tried again.

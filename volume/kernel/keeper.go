@@ -20,7 +20,8 @@ import (
 
 const (
 	firstTime = time.Minute      // for which a new disk, or a refresh, waits for the gateway
-	syncTime  = 20 * time.Second // for which file systems may write when the host shuts down
+	graceTime = 10 * time.Second // for which programs may go on when the host shuts down
+	syncTime  = 20 * time.Second // for which file systems may write after that
 	remind    = time.Minute      // between warnings that there is no gateway
 )
 
@@ -46,6 +47,7 @@ type keeper struct {
 	Options
 	disk    Disk
 	driver  driver
+	asked   bool // a command has started the keeper for a new disk, and waits for an answer
 	lose    context.CancelCauseFunc
 	settled chan struct{} // closed when the device works, or has been removed
 	settle  func()
@@ -105,6 +107,7 @@ func Keep(ctx context.Context, d Disk, o Options) (err error) {
 // begin finds the device, or prepares the record of a new one.
 func (k *keeper) begin() (err error) {
 	r := &k.record
+	k.asked = r.Driver != "" && r.Token == 0
 	if r.Driver == "" {
 		if r.Driver, err = Choose(k.Drivers); err != nil {
 			return err
@@ -139,6 +142,12 @@ func (k *keeper) whyEnd(serving context.Context) error {
 	if serving.Err() != nil || !k.ShutsDown() {
 		return context.Canceled
 	}
+	r, _ := k.now()
+	grace, cancel := context.WithTimeout(serving, graceTime)
+	defer cancel()
+	for r.CheckUnused(grace) != nil && grace.Err() == nil { // containers are stopped at the same time
+		continue
+	}
 	synced := make(chan struct{})
 	go func() { unix.Sync(); close(synced) }()
 	select {
@@ -153,7 +162,7 @@ func (k *keeper) serve(ctx context.Context) error {
 	if r.Lost != "" {
 		return lost(r.Lost)
 	}
-	first, err := k.connect(ctx, index == noDevice)
+	first, err := k.connect(ctx, k.asked)
 	if err != nil {
 		return err
 	}
@@ -253,6 +262,8 @@ func (k *keeper) compare(now Identity) error {
 	case r.VolumeID == "":
 	case now.VolumeID != r.VolumeID:
 		return lost("its volume was deleted or renamed")
+	case now.Memory != r.Memory:
+		return lost("its gateway's lock file was replaced, so another host may have had the volume")
 	case now.Departures != r.Departures:
 		return lost("another host has had the volume")
 	}

@@ -5,7 +5,6 @@ spec:
   attachRequired: true # a lost node is fenced where its volume is published anew
   podInfoOnMount: false
   fsGroupPolicy: File
-  seLinuxMount: true
 ---
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
