@@ -73,30 +73,30 @@ func TestOnlyChangesOfTheLastDayCount(t *testing.T) {
 	}
 	r.write("docs/a", "new")
 	r.commit("2026-01-03T12:00:00Z")
-	if got, want := r.unchanged(), "pmemlog replog/sim vmtest volume guesttest"; got != want {
+	if got, want := r.unchanged(), "pmemlog replog/sim vmtest volume guesttest disktest"; got != want {
 		t.Errorf("after a change of docs %q is left out, want %q", got, want)
 	}
 	r.write("rdmaio/a", "new")
-	if got, want := r.unchanged(), "pmemlog replog/sim volume"; got != want {
+	if got, want := r.unchanged(), "pmemlog replog/sim volume disktest"; got != want {
 		t.Errorf("with rdmaio changed and not committed %q is left out, want %q", got, want)
 	}
 	r.commit("2026-01-03T13:00:00Z")
 	r.write("pmemlog/b", "new")
-	if got := r.unchanged(); got != "volume" {
+	if got := r.unchanged(); got != "volume disktest" {
 		t.Errorf("with a new file in pmemlog %q is left out", got)
 	}
 	r.commit("2026-01-03T14:00:00Z")
 	r.write("docs/a", "newer")
 	r.commit("2026-01-05T14:00:00Z")
-	if got, want := r.unchanged(), "pmemlog replog/sim vmtest volume guesttest"; got != want {
+	if got, want := r.unchanged(), "pmemlog replog/sim vmtest volume guesttest disktest"; got != want {
 		t.Errorf("two days later %q is left out, want %q", got, want)
 	}
 	r.write("internal/fleet/a", "new")
-	if got, want := r.unchanged(), "pmemlog replog/sim volume"; got != want {
+	if got, want := r.unchanged(), "pmemlog replog/sim volume disktest"; got != want {
 		t.Errorf("with a changed harness of vmtest and guesttest %q is left out, want %q", got, want)
 	}
 	r.write("internal/mutate/mutate.go", "new")
-	if got := r.unchanged(); got != "pmemlog" {
+	if got := r.unchanged(); got != "pmemlog disktest" {
 		t.Errorf("with a changed harness of mutations, too, %q is left out", got)
 	}
 }
