@@ -221,10 +221,10 @@ guesttest-if-changed: ## the shortest of guesttest, unless nothing that it tests
 DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs mkfs.xfs xfs_repair xfs_growfs blkid)
 
 .PHONY: disktest
-disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure
+disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure; OTHER is a release's program to upgrade from
 	@mkdir -p $(TEST_RESULTS)
 	@VM_LIMIT=1800 VM_FILES='$(DISK_FILES) $(if $(findstring -speed,$(DISKFLAGS)),/usr/bin/fio)' \
-		tools/vm/test $(LINUX) <(echo internal/disktest $(DISKFLAGS)) $(BIN)/graven | \
+		tools/vm/test $(LINUX) <(echo internal/disktest -other=$(notdir $(OTHER)) $(DISKFLAGS)) $(BIN)/graven $(OTHER) | \
 		$(GOTESTSUM) --format standard-verbose --jsonfile $(TEST_RESULTS)/disktest.json --raw-command -- cat
 
 .PHONY: disktest-if-changed

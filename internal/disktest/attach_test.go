@@ -147,6 +147,9 @@ func survives(t *testing.T, driver string) {
 				restart(t, keeper, signal)
 				w.more(t)
 			}
+			if *other != "" {
+				changesRelease(t, w, gateway, keeper)
+			}
 			fails(t, "graven volume detach "+driver, "it is mounted")
 			fails(t, "graven volume snapshot rollback "+driver+"@any --yes", "is attached to this host")
 		}
@@ -162,6 +165,23 @@ func survives(t *testing.T, driver string) {
 	grows(t, driver, device)
 	isLeftBehind(t, driver)
 	shutsDown(t, driver)
+}
+
+// changesRelease replaces the gateway and the keeper by those of the other release, and then by today's.
+func changesRelease(t *testing.T, w *writer, gateway, keeper string) {
+	units := []string{gateway}
+	if strings.Contains(sh(t, *other+" volume --help"), "  attach ") {
+		units = append(units, keeper)
+	}
+	for _, program := range []string{*other, "graven"} {
+		for _, unit := range units {
+			must(t, os.WriteFile("/run/units/"+unit+".program", []byte(program), 0o600))
+			restart(t, unit, syscall.SIGTERM)
+			w.more(t)
+			eventually(t, fmt.Sprintf("[ $(readlink /proc/$(cat /run/units/%s.pid)/exe) = /bin/%s ]", unit, program))
+			w.more(t)
+		}
+	}
 }
 
 func grows(t *testing.T, driver, device string) {
