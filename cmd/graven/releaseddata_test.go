@@ -199,13 +199,16 @@ func (r *released) compareDisk(name string, content []byte) {
 	}
 }
 
+// releasedBytes is how much of a volume is written and compared, from its start.
+const releasedBytes = 64 << 20
+
 // disk returns a volume's content, after the requests.
 func (r *released) disk(v openapi.Volume, before ...*nbdRequest) (all []byte) {
 	r.t.Helper()
 	gateway, client := r.gateway(v.Name)
 	defer client.Close()
 	const step = 1 << 20 / sector
-	for at := uint64(0); at < uint64(v.SizeBytes)/sector; at += step {
+	for at := uint64(0); at < uint64(min(v.SizeBytes, releasedBytes))/sector; at += step {
 		before = append(before, &nbdRequest{command: nbdRead, sectors: sectors{at, at + step}})
 	}
 	for _, request := range before {

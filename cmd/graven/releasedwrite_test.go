@@ -58,6 +58,7 @@ func TestWriteReleased(t *testing.T) {
 	w.writeControl()
 	w.writeVolumes()
 	w.writeHistory()
+	w.writeLarge()
 	w.writeFiles()
 	w.writeWithout4()
 	w.crash()
@@ -200,9 +201,8 @@ func (w *releaseWriter) writeVolumes() {
 
 func (w *releaseWriter) createVolume(name, store string) *diskModel {
 	w.t.Helper()
-	const size = 64 << 20
-	w.run("volume", "create", name, "--size", fmt.Sprint(size), "--capacity", "64MiB", "--store", store, "--exclude", "d4")
-	return newDiskModel(size / sector)
+	w.run("volume", "create", name, "--size", fmt.Sprint(releasedBytes), "--capacity", "64MiB", "--store", store, "--exclude", "d4")
+	return newDiskModel(releasedBytes / sector)
 }
 
 // expectDisk notes what a volume or a snapshot has.
@@ -231,6 +231,19 @@ func (w *releaseWriter) writeHistory() {
 	}
 	w.writeDisk("history", disk, syscall.SIGKILL)
 	w.expectDisk("history", disk)
+}
+
+// writeLarge leaves a volume that is large enough for short checkpoints, with one of them.
+func (w *releaseWriter) writeLarge() {
+	w.t.Helper()
+	if !w.can("csi") { // which came with the same release
+		return
+	}
+	w.run("volume", "create", "large", "--size", "2TiB", "--capacity", "64MiB", "--store", filepath.Join(w.dir, "store"), "--exclude", "d4")
+	disk := newDiskModel(releasedBytes / sector)
+	w.writeDisk("large", disk, syscall.SIGTERM)
+	w.run("volume", "snapshot", "create", "large@monday") // which makes a checkpoint
+	w.expectDisk("large", disk)
 }
 
 // writeDisk writes to a volume, and ends its gateway.
