@@ -28,8 +28,13 @@ TSC := $(CLIENT)/node_modules/.bin/tsc
 
 # What go test said in each stage.
 export TEST_RESULTS := $(TOOLS)/results
+# Programs of earlier releases, which tests build once.
+export GRAVEN_RELEASES := $(TOOLS)/releases
 export REDOCLY_TELEMETRY := off
 export REDOCLY_SUPPRESS_UPDATE_NOTICE := true
+
+# Compilers and linters take less time with more memory.
+HASTY := GOGC=400 GOMEMLIMIT=3GiB
 
 FUZZTIME ?= 3s
 BENCH ?= .
@@ -76,7 +81,7 @@ bench-peers: build ## Graven beside NATS JetStream, etcd and a bare exchange in 
 
 .PHONY: peers-check
 peers-check: $(LINT) ## test and lint bench/peers, a module of its own
-	cd bench/peers && go test ./... && $(LINT) run ./...
+	cd bench/peers && export $(HASTY) && go test -vet=off ./... && $(LINT) run ./...
 
 .PHONY: bench-baseline
 bench-baseline: ## build bin/pmem_baseline, what `graven bench pmem` is measured beside; needs libpmem-dev
@@ -115,7 +120,7 @@ CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peer
 
 .PHONY: test
 test: ## what CI runs before a merge, with seconds per stage
-	@tools/stages $(CHECKS) unit packages-test hosts-test vmtest-if-changed guesttest-if-changed disktest-if-changed
+	@tools/stages $(CHECKS) build-race unit simulations packages-test hosts-test vmtest-if-changed guesttest-if-changed disktest-if-changed
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
@@ -144,11 +149,11 @@ fmt-check: $(GOFUMPT) ## fail if code is not formatted, and show how it should b
 
 .PHONY: build-cgo
 build-cgo: ## compile everything, with C
-	CGO_ENABLED=1 go build ./...
+	$(HASTY) CGO_ENABLED=1 go build ./...
 
 .PHONY: build-nocgo
 build-nocgo: ## compile everything, without C
-	CGO_ENABLED=0 go build ./...
+	$(HASTY) CGO_ENABLED=0 go build ./...
 
 .PHONY: vet
 vet: ## go vet
@@ -156,7 +161,7 @@ vet: ## go vet
 
 .PHONY: lint
 lint: $(LINT) ## golangci-lint, built from tools/lint on first use
-	$(LINT) run ./...
+	$(HASTY) $(LINT) run ./...
 
 .PHONY: spec-lint
 spec-lint: $(REDOCLY) ## lint the contract
@@ -172,13 +177,26 @@ client: $(TSC) ## build the TypeScript client, and check the types of its tests
 unit-short: ## tests without the long ones
 	go test -short ./...
 
+# Their long tests run in one goroutine, where the race detector finds nothing and takes five times as long.
+SERIAL := planner pmemlog replog/sim volume/copyset volume/layout
+
+# $(call gotest,NAME) is go test, without mutations of what has not changed since yesterday. lint has run vet.
+gotest = mkdir -p $(TEST_RESULTS); GRAVEN_REQUIRE=all GRAVEN_UNCHANGED="$$(tools/unchanged | xargs)" \
+	$(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/$(1).json -- -vet=off -timeout 40m
+
+.PHONY: build-race
+build-race: ## compile everything, with the race detector
+	$(HASTY) go build -race ./...
+
 .PHONY: unit
-unit: $(GOTESTSUM) $(REDOCLY) ## all tests with the race detector, but mutations of what has not changed since yesterday
-	@mkdir -p $(TEST_RESULTS)
-	@unchanged=$$(tools/unchanged | xargs); echo "mutations left out: $${unchanged:-none}"; set -x; \
-	GRAVEN_REQUIRE=all GRAVEN_UNCHANGED="$$unchanged" $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
-		-race -timeout 40m ./...
-	go test ./rdmaio/tcp # sockets make other system calls without the race detector
+unit: $(GOTESTSUM) $(REDOCLY) ## all tests but those of simulations, with the race detector
+	@echo "left out, since unchanged: $$(tools/unchanged | xargs)"
+	@$(call gotest,unit) -race $$(go list ./... | grep -vxF "$$(go list $(SERIAL:%=./%))")
+
+.PHONY: simulations
+simulations: $(GOTESTSUM) ## crash tests, simulations and searches, and their mutations
+	@$(call gotest,simulations) $(SERIAL:%=./%) ./rdmaio/tcp # sockets make other system calls without the race detector
+	@$(call gotest,pmemlog) -race -short ./pmemlog
 
 .PHONY: unit-full
 unit-full: $(GOTESTSUM) $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, the programs with the race detector, too
@@ -241,12 +259,12 @@ tools: $(LINT) $(GOFUMPT) $(GOTESTSUM) $(REDOCLY) $(TSC) ## build or fetch every
 $(LINT): tools/lint/go.mod
 	@mkdir -p $(TOOLS)
 	@echo "building golangci-lint $(LINT_VERSION), once: this takes minutes"
-	cd tools/lint && go build -o $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	cd tools/lint && $(HASTY) go build -o $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 	@touch $@
 
 $(NFPM): tools/packages/go.mod
 	@mkdir -p $(TOOLS)
-	cd tools/packages && go build -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
+	cd tools/packages && $(HASTY) go build -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
 	@touch $@
 
 $(GOFUMPT) $(GOTESTSUM) &: tools/go.mod

@@ -131,7 +131,7 @@ func TestClaimLooksInside(t *testing.T) {
 // TestClaimIsWholeOrNothing cuts the power before each sync. The device then holds either
 // no pool or a complete one.
 func TestClaimIsWholeOrNothing(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	damaged := func(b []byte) { // the content that looks most like the new pool
 		m := pmemtest.New(claimSize, pmemtest.Options{})
 		p := get[*pmemlog.Pool](t)(pmemlog.Format(m, formatOptions()))

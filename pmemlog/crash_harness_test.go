@@ -14,6 +14,15 @@ import (
 //nolint:gochecknoglobals // test flags
 var crashTries = flag.Int("tries", 24, "how many random losses a crash case tries at each persist boundary")
 
+// skipShort is for long tests in one goroutine. `make test` runs only the short ones with the race detector.
+func skipShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("tries thousands of cases")
+	}
+	t.Parallel()
+}
+
 // crashMedium is a medium on which crash cases run.
 type crashMedium struct {
 	name string
@@ -87,9 +96,13 @@ func crash(t *testing.T, c crashCase) {
 func baseSeed() uint64 { return max(*crashSeed, 1) }
 
 func (c crashCase) runAll(t *testing.T, m crashMedium, e ending) error {
+	tries := *crashTries
+	if testing.Short() {
+		tries = min(tries, 2)
+	}
 	boundaries, err := c.boundaries(m, e)
 	for k := 1; err == nil && k <= boundaries+1; k++ {
-		err = c.endAt(m, e, k, boundaries, *crashTries, func(try int) *rand.Rand {
+		err = c.endAt(m, e, k, boundaries, tries, func(try int) *rand.Rand {
 			return seeded(t, baseSeed()<<32+uint64(k<<16+try))
 		})
 	}

@@ -120,7 +120,7 @@ func (w *world) trimSome(b byte, keep int) error {
 
 // TestCrashRandomOperations interrupts random scripts at every boundary.
 func TestCrashRandomOperations(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for n := range *crashSeeds {
 		seed := baseSeed() + n
 		rng := seeded(t, seed<<8)

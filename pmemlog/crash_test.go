@@ -371,7 +371,7 @@ func (s *script) recheck(m *pmemtest.Medium, n int, rng *rand.Rand) error {
 // TestCrashAtEverySync runs scripts, cuts the power before each of their syncs, and checks
 // the result for different random losses.
 func TestCrashAtEverySync(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for seed := uint64(1); seed <= max(*crashSeeds, *crashSeed); seed++ {
 		if *crashSeed != 0 && seed != *crashSeed {
 			continue

@@ -82,7 +82,7 @@ func setField(b []byte, f field, v uint64, copies ...int) {
 // say what to do. An accepted pool must work. No call may panic, or allocate memory for a
 // length that the bytes claim.
 func TestEveryFieldOutOfRange(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	good := goodPool(t)
 	for _, f := range fields() {
 		t.Run(f.name, func(t *testing.T) {

@@ -22,7 +22,7 @@ func kinds() []pmemlog.Kind { return []pmemlog.Kind{pmemlog.KindFile, pmemlog.Ki
 // TestHintFallsBehind: after appends the watermark lags by less than 256 KiB of
 // acknowledged records. The test checks the persistent watermark, after a power cut.
 func TestHintFallsBehind(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	const lag, record, appends = 256 << 10, 4 << 10, 800
 	for _, kind := range kinds() {
 		m, w := hinting(t, kind)

@@ -3,7 +3,6 @@ package pmemlog_test
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/mutate"
 	"github.com/gravenio/graven/internal/unchanged"
 )
 
@@ -79,7 +79,7 @@ func TestMutation(t *testing.T) {
 	binary := buildMutants(t, all)
 	t.Run("all-calls", func(t *testing.T) {
 		t.Parallel()
-		if noticed := runMutant(t, binary, "", ""); noticed != "" {
+		if noticed := runMutant(t, binary, "", "", mutationTries); noticed != "" {
 			t.Fatal(noticed)
 		}
 	})
@@ -91,9 +91,12 @@ func TestMutation(t *testing.T) {
 			if reason != "" {
 				t.Skip("can't be noticed: " + reason)
 			}
-			noticed := runMutant(t, binary, m, test)
+			noticed := runMutant(t, binary, m, test, 2) // most mutants need no more
+			if noticed == "" {
+				noticed = runMutant(t, binary, m, test, mutationTries)
+			}
 			for again := 0; noticed == "" && test != "" && again < 4; again++ { // the system may have written the data in time on its own
-				noticed = runMutant(t, binary, m, test)
+				noticed = runMutant(t, binary, m, test, mutationTries)
 			}
 			if noticed == "" {
 				t.Fatalf("without the call %s nothing was lost", m)
@@ -158,29 +161,19 @@ func unlessLeftOut(site string, round *int, call func() error) error {
 // site to leave out. The product itself has no such variable.
 func buildMutants(t *testing.T, all sites) string {
 	t.Helper()
-	here, dir := get[string](t)(os.Getwd()), t.TempDir()
-	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	put := func(name, source string) {
-		to := filepath.Join(dir, strings.ReplaceAll(name, "/", "-"))
-		must(t, os.WriteFile(to, []byte(source), 0o600))
-		overlay.Replace[filepath.Join(here, name)] = to
+	here := get[string](t)(os.Getwd())
+	sources := map[string]string{
+		filepath.Join(here, "leave_out.go"):       fmt.Sprintf(leaveOut, "pmemlog"),
+		filepath.Join(here, "media/leave_out.go"): fmt.Sprintf(leaveOut, "media"),
 	}
-	put("leave_out.go", fmt.Sprintf(leaveOut, "pmemlog"))
-	put("media/leave_out.go", fmt.Sprintf(leaveOut, "media"))
 	for name, list := range all {
-		put(name, mutate(string(get[[]byte](t)(os.ReadFile(name))), list))
+		sources[filepath.Join(here, name)] = withSwitches(string(get[[]byte](t)(os.ReadFile(name))), list)
 	}
-	config, binary := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "pmemlog.test")
-	must(t, os.WriteFile(config, get[[]byte](t)(json.Marshal(overlay)), 0o600))
-	build := exec.Command("go", "test", "-c", "-ldflags=-s -w", "-overlay", config, "-o", binary, ".")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the mutants: %v\n%s", err, out)
-	}
-	return binary
+	return mutate.BuildWith(t, sources)
 }
 
-// mutate changes a source so that each site can be left out.
-func mutate(source string, list []site) string {
+// withSwitches changes a source so that each site can be left out.
+func withSwitches(source string, list []site) string {
 	edits := map[int]string{} // text to insert, by offset
 	for _, s := range list {
 		round := "nil"
@@ -206,10 +199,10 @@ func mutate(source string, list []site) string {
 
 // runMutant runs the crash tests, or the given test, without a site, and returns the first
 // failure.
-func runMutant(t *testing.T, binary, leftOut, test string) string {
+func runMutant(t *testing.T, binary, leftOut, test string, tries int) string {
 	t.Helper()
 	run := exec.Command(binary, "-test.run", cmp.Or(test, "^TestCrash"), "-test.v", "-test.failfast", "-test.parallel=1",
-		"-test.timeout=5m", "-seed", fmt.Sprint(baseSeed()), "-tries", fmt.Sprint(mutationTries))
+		"-test.timeout=5m", "-seed", fmt.Sprint(baseSeed()), "-tries", fmt.Sprint(tries))
 	run.Env = append(os.Environ(), "PMEMLOG_LEAVE_OUT="+leftOut, "GOMAXPROCS=1")
 	out, err := run.CombinedOutput()
 	if err == nil && test != "" && bytes.Contains(out, []byte("--- SKIP: ")) {

@@ -294,7 +294,7 @@ func TestAppendOnPMemAllocatesNothing(t *testing.T) {
 // TestArrivedBytes stores records as a network card does, and cuts the power right after
 // Arrived.
 func TestArrivedBytes(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for seed := range uint64(40) {
 		m, _, r := newReplica(t, pmemtest.Options{Kind: pmemlog.KindPmem})
 		w := openWriter(t, r, 1)

@@ -167,7 +167,7 @@ func TestSpaceIsWhatNoReplicaTakes(t *testing.T) {
 }
 
 func TestRandomAllocationNeverOverlaps(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for seed := range uint64(20) {
 		rng := seeded(t, seed)
 		m := pmemtest.New(1<<20, pmemtest.Options{})

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -144,16 +145,21 @@ func (w testWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func contract(t *testing.T) routers.Router {
-	t.Helper()
+//nolint:gochecknoglobals // read-only; with the race detector, loading it takes a second
+var strictContract = sync.OnceValues(func() (routers.Router, error) {
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
 	for _, s := range doc.Components.Schemas {
 		closeEnums(s.Value)
 	}
-	routes, err := legacy.NewRouter(doc)
+	return legacy.NewRouter(doc)
+})
+
+func contract(t *testing.T) routers.Router {
+	t.Helper()
+	routes, err := strictContract()
 	if err != nil {
 		t.Fatal(err)
 	}

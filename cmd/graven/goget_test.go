@@ -60,7 +60,7 @@ func TestGoGet(t *testing.T) {
 		"GRAVEN_API="+c.api, "GRAVEN_TLS_CA="+c.own.CA, "GRAVEN_TLS_CERT="+c.own.Cert, "GRAVEN_TLS_KEY="+c.own.Key)
 	run(module, "go", "mod", "init", "example.com/program")
 	run(module, "go", "get", "github.com/gravenio/graven@"+commit)
-	run(module, "go", "build", "-o", "program", ".")
+	run(module, "go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", "program", ".") // it compiles all libraries again
 	if out := run(module, "./program"); out != "hello" {
 		t.Errorf("the program reads %q", out)
 	}

@@ -86,7 +86,7 @@ func plainPrograms() error {
 	}
 	dir := filepath.Dir(program)
 	plain := filepath.Join(dir, "plain")
-	if out, err := exec.Command("go", "test", "-c", "-o", plain, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", plain, ".").CombinedOutput(); err != nil {
 		return fmt.Errorf("build programs without the race detector: %w\n%s", err, out)
 	}
 	for name := range programs() {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -22,13 +23,13 @@ var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 t
 
 // Releases, by their commits.
 const (
-	lastRelease  = "622b36d" // the one before this one
+	lastRelease  = "0718df5" // the one before this one
 	beforeShort  = "622b36d" // the last one without short checkpoints
 	beforeClones = "453564f" // the last one without clones, store disks and lists of hosts
 	firstVolumes = "0bae252" // the last one that makes volumes of format version 1
 )
 
-// releasedProgram builds the program of a release, which is a commit of this repository.
+// releasedProgram builds the program of a release, which is a commit of this repository. It stays in the folder GRAVEN_RELEASES, if that is set.
 func releasedProgram(t *testing.T, release string) string {
 	t.Helper()
 	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil {
@@ -41,7 +42,10 @@ func releasedProgram(t *testing.T, release string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	program := filepath.Join(filepath.Dir(graven), "graven-"+release)
+	program := filepath.Join(cmp.Or(os.Getenv("GRAVEN_RELEASES"), filepath.Dir(graven)), "graven-"+release)
+	if err := os.MkdirAll(filepath.Dir(program), 0o755); err != nil {
+		t.Fatal(err)
+	}
 	lock, err := os.Create(program + ".lock") // tests in parallel share the program
 	if err == nil {
 		defer lock.Close()
@@ -58,18 +62,26 @@ func releasedProgram(t *testing.T, release string) string {
 
 func buildRelease(t *testing.T, release, program string) {
 	t.Helper()
-	run := func(dir string, command ...string) {
+	run := func(dir string, command ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOGC=400")
+		out, err := cmd.CombinedOutput()
+		if err != nil {
 			t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
 		}
+		return strings.TrimSpace(string(out))
 	}
 	source, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar.gz")
 	run("../..", "git", "archive", "--format=tar.gz", "-1", "-o", archive, release)
 	unpackSparse(t, archive, source)
-	run(source, "go", "build", "-buildvcs=false", "-o", program, "./cmd/graven") // with -trimpath, all libraries would be compiled again
+	// With -trimpath, or with its own version of the system calls, nearly all libraries would be compiled again.
+	run(source, "go", "mod", "edit", "-require="+run(".", "go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", "golang.org/x/sys"))
+	writeFile(t, filepath.Join(source, "go.sum"), run(source, "cat", "go.sum")+"\n"+run("../..", "cat", "go.sum")+"\n")
+	run(source, "go", "build", "-mod=mod", "-buildvcs=false", "-gcflags=github.com/gravenio/graven/...=-dwarf=false", "-ldflags=-s -w", "-o", program+".new", "./cmd/graven")
+	if err := os.Rename(program+".new", program); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // TestRollingUpgrade replaces the servers, agents, writers and the gateway of the last release by today's, one at a time and in any order,

@@ -27,27 +27,21 @@ type Mutation struct {
 // is the module's folder.
 func Build(t testing.TB, root string, m Mutation) string {
 	t.Helper()
-	root, err := filepath.Abs(root)
+	sources, err := patched(root, m)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return BuildWith(t, sources)
+}
+
+// BuildWith builds the tests of the current folder with other sources for some files, by their absolute paths.
+func BuildWith(t testing.TB, sources map[string]string) string {
+	t.Helper()
 	dir := t.TempDir()
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	for i, p := range m.Patches {
-		path := filepath.Join(root, p.File)
-		from := path
-		if earlier, ok := overlay.Replace[path]; ok {
-			from = earlier
-		}
-		src, err := os.ReadFile(from)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n := strings.Count(string(src), p.Old); n != 1 {
-			t.Fatalf("%s has %d places that read %q: the rule has moved, mend the mutation", p.File, n, p.Old)
-		}
-		to := filepath.Join(dir, fmt.Sprintf("%d.go", i))
-		if err := os.WriteFile(to, []byte(strings.Replace(string(src), p.Old, p.New, 1)), 0o600); err != nil {
+	for path, source := range sources {
+		to := filepath.Join(dir, fmt.Sprintf("%d.go", len(overlay.Replace)))
+		if err := os.WriteFile(to, []byte(source), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		overlay.Replace[path] = to
@@ -60,29 +54,43 @@ func Build(t testing.TB, root string, m Mutation) string {
 	if err := os.WriteFile(config, list, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.Command("go", "test", "-c", "-ldflags=-s -w", "-overlay", config, "-o", binary, ".")
+	build := exec.Command("go", "test", "-c", "-vet=off", "-gcflags=github.com/gravenio/graven/...=-dwarf=false", "-ldflags=-s -w",
+		"-overlay", config, "-o", binary, ".")
+	build.Env = append(os.Environ(), "GOGC=off", "GOMEMLIMIT=1GiB") // building is most of a mutation's time
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the mutation: %v\n%s", err, out)
 	}
 	return binary
 }
 
-// Fit fails for each patch that doesn't match the source.
+// Fit fails if a patch doesn't match the source.
 func Fit(t testing.TB, root string, m Mutation) {
 	t.Helper()
+	if _, err := patched(root, m); err != nil {
+		t.Error(err)
+	}
+}
+
+// patched returns the weakened files, by their absolute paths.
+func patched(root string, m Mutation) (map[string]string, error) {
 	changed := map[string]string{}
 	for _, p := range m.Patches {
-		src, ok := changed[p.File]
+		path, err := filepath.Abs(filepath.Join(root, p.File))
+		if err != nil {
+			return nil, err
+		}
+		src, ok := changed[path]
 		if !ok {
-			b, err := os.ReadFile(filepath.Join(root, p.File))
+			b, err := os.ReadFile(path)
 			if err != nil {
-				t.Fatal(err)
+				return nil, err
 			}
 			src = string(b)
 		}
 		if n := strings.Count(src, p.Old); n != 1 {
-			t.Errorf("%s: %s has %d places that read %q", m.Rule, p.File, n, p.Old)
+			return nil, fmt.Errorf("%s: %s has %d places that read %q: the rule has moved, mend the mutation", m.Rule, p.File, n, p.Old)
 		}
-		changed[p.File] = strings.Replace(src, p.Old, p.New, 1)
+		changed[path] = strings.Replace(src, p.Old, p.New, 1)
 	}
+	return changed, nil
 }

@@ -96,7 +96,7 @@ func TestOnlyChangesOfTheLastDayCount(t *testing.T) {
 		t.Errorf("with a changed harness of vmtest and guesttest %q is left out, want %q", got, want)
 	}
 	r.write("internal/mutate/mutate.go", "new")
-	if got := r.unchanged(); got != "pmemlog disktest" {
+	if got := r.unchanged(); got != "disktest" {
 		t.Errorf("with a changed harness of mutations, too, %q is left out", got)
 	}
 }

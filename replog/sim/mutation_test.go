@@ -43,6 +43,9 @@ func TestMutation(t *testing.T) {
 		if broken := simulate(t, binary); broken != "" {
 			t.Fatal(broken)
 		}
+		if !raced {
+			return // this run's own TestExhaustive has the whole depth
+		}
 		if broken := play(t, binary, "-test.run", "^TestExhaustive$"); broken != "" {
 			t.Fatal(broken)
 		}

@@ -25,7 +25,7 @@ func mutations() []mutate.Mutation {
 
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
-	unchanged.Skip(t, "volume/move")
+	unchanged.Skip(t, "volume")
 	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim$", "-worlds", "20000"}, "violated")
 }
 
