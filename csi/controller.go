@@ -27,6 +27,8 @@ type Controller struct {
 
 	// Run runs a command of `graven volume`.
 	Run func(ctx context.Context, args ...string) error
+	// Fence opens and closes a volume's log as the gateway of a listed host would. If it is nil, a node can write until the next one opens the volume.
+	Fence func(ctx context.Context, v *openapi.Volume, host, entryID string) error
 	// Changes calls f for the ranges, from an offset on, in which a snapshot may differ from an older one, or from an empty disk if that is "".
 	Changes func(ctx context.Context, volumeID, older, newer string, from uint64, f func(off, n uint64) error) error
 }

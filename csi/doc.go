@@ -5,8 +5,9 @@
 // Each call can be repeated after a crash at any step: the driver keeps no state. A call goes on when its caller gives up, and another one for the same
 // volume gets ABORTED meanwhile.
 //
-// A volume is published to a node when a command has pinned it to that host. Publishing takes it from any host to which it is not published, and the gateway
-// that opens it then fences the old one. A raw disk for several nodes is on two during a live migration; the first write on the second fences the first.
+// A volume is published to a node when a command has pinned it to that host. Unpublishing fences that host, if enough replicas answer. Publishing takes
+// the volume from any host to which it is not published, and the gateway that opens it fences the old one in any case. A raw disk for several nodes is on two
+// during a live migration; the first write on the second fences the first.
 //
 // Snapshots outlast their volume: that gets another name, and is deleted with the last one.
 //

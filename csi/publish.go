@@ -7,16 +7,20 @@ import (
 	"strings"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
+	"github.com/google/uuid"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/openapi"
 )
 
-// publishedOn returns the hosts that a command has listed. A gateway that still runs after its volume was unpublished lists its host itself.
+// nowhere stands in a volume's list of hosts while the controller fences a node. A gateway gives up its clients only when another host has had the volume.
+const nowhere = "csi:unpublished"
+
+// publishedOn returns the hosts that a command has listed, and not a gateway itself.
 func publishedOn(all []openapi.VolumeHost) (hosts []string) {
 	for _, h := range all {
-		if h.Pinned {
+		if h.Pinned && h.Host != nowhere {
 			hosts = append(hosts, h.Host)
 		}
 	}
@@ -24,12 +28,12 @@ func publishedOn(all []openapi.VolumeHost) (hosts []string) {
 }
 
 // hostsOf asks etcd, and not a server's view, which may lag.
-func (c *Controller) hostsOf(ctx context.Context, v *openapi.Volume) ([]openapi.VolumeHost, error) {
+func (c *Controller) hostsOf(ctx context.Context, v *openapi.Volume) (*openapi.VolumeHosts, error) {
 	rsp, err := checked(c.API.GetVolumeHostsWithResponse(ctx, v.VolumeID, nil))
 	if err != nil {
 		return nil, err
 	}
-	return rsp.JSON200.Hosts, nil
+	return rsp.JSON200, nil
 }
 
 // ControllerPublishVolume implements the CSI.
@@ -48,9 +52,12 @@ func (c *Controller) ControllerPublishVolume(ctx context.Context, r *spec.Contro
 	if v.Name != r.GetVolumeId() {
 		return nil, status.Errorf(codes.NotFound, "the volumeHandle is %s: must be the volume's name, %s", r.GetVolumeId(), v.Name)
 	}
-	all, err := c.hostsOf(ctx, v)
-	switch hosts := publishedOn(all); {
-	case err != nil, slices.Contains(hosts, host):
+	now, err := c.hostsOf(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	switch hosts := publishedOn(now.Hosts); {
+	case slices.Contains(hosts, host):
 	case len(hosts) == 0:
 		err = c.Run(ctx, "takeover", v.VolumeID, "--hostname="+host)
 	case len(hosts) == 1 && migrates(r.GetVolumeCapability()):
@@ -70,11 +77,33 @@ func (c *Controller) ControllerUnpublishVolume(ctx context.Context, r *spec.Cont
 	if err != nil || v == nil {
 		return &spec.ControllerUnpublishVolumeResponse{}, err
 	}
-	all, err := c.hostsOf(ctx, v)
-	for _, h := range all {
-		if err == nil && (r.GetNodeId() == "" || r.GetNodeId() == nodePrefix+h.Host) {
+	return &spec.ControllerUnpublishVolumeResponse{}, c.unpublish(ctx, v, func(host string) bool {
+		return host == nowhere || r.GetNodeId() == "" || r.GetNodeId() == nodePrefix+host
+	})
+}
+
+// unpublish removes the hosts that leave. It fences the last gateway if that was on one of them, unless a host stays, whose gateway does that.
+func (c *Controller) unpublish(ctx context.Context, v *openapi.Volume, leaves func(host string) bool) error {
+	now, err := c.hostsOf(ctx, v)
+	if err != nil {
+		return err
+	}
+	stays := slices.ContainsFunc(now.Hosts, func(h openapi.VolumeHost) bool { return !leaves(h.Host) })
+	fenced := now.LastHost == "" || now.LastHost == nowhere && len(now.Hosts) == 0
+	if !stays && !fenced && leaves(now.LastHost) && v.State != openapi.VolumeDeleting && c.Fence != nil {
+		r := openapi.ListHostRequest{Action: openapi.HostTakeover, EntryID: uuid.NewString(), Host: nowhere, Pin: true}
+		if _, err := checked(c.API.ListHostWithResponse(ctx, v.VolumeID, r)); err != nil {
+			return err
+		}
+		if err := c.Fence(ctx, v, nowhere, r.EntryID); err != nil {
+			return err
+		}
+		return c.Run(ctx, "release", v.VolumeID, "--entry="+r.EntryID)
+	}
+	for _, h := range now.Hosts {
+		if err == nil && leaves(h.Host) {
 			err = c.Run(ctx, "release", v.VolumeID, "--entry="+h.EntryID)
 		}
 	}
-	return &spec.ControllerUnpublishVolumeResponse{}, err
+	return err
 }

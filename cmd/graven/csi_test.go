@@ -286,3 +286,46 @@ func TestCSIData(t *testing.T) {
 		}
 	}
 }
+
+// Kubernetes unpublishes a volume by force when it has lost a node, whose pods may go on.
+func TestCSIUnpublishFences(t *testing.T) {
+	skipShort(t)
+	h, ctx := newCSIHost(t), t.Context()
+	ok := h.gets(codes.OK)
+	ok(h.CreateVolume(ctx, h.request("pvc-1", 1<<30, nil)))
+	// pod publishes the volume, and returns a function that says whether a client there can still write.
+	pod := func(host string) (*process, func() bool) {
+		ok(h.publish("pvc-1", host, spec.VolumeCapability_AccessMode_SINGLE_NODE_WRITER))
+		socket := filepath.Join(t.TempDir(), "s")
+		gateway := start(t, nil, "volume", "serve", "pvc-1", "--api", h.api, "--socket", socket, "--hostname", host)
+		gateway.await(t, "is ready at")
+		c, err := dialNBD(socket)
+		ok(nil, err)
+		t.Cleanup(func() { _ = c.Close() })
+		return gateway, func() bool {
+			r := &nbdRequest{command: nbdWrite, sectors: sectors{0, 8}, id: 1}
+			return c.exchange(r) == nil && r.answered && r.code == 0
+		}
+	}
+	unpublish := func(host string) {
+		t.Helper()
+		ok(h.ControllerUnpublishVolume(ctx, &spec.ControllerUnpublishVolumeRequest{VolumeId: "pvc-1", NodeId: "host/" + host}))
+	}
+	for i, host := range []string{"h1", "h2", "h3"} {
+		gateway, writes := pod(host)
+		if unpublish([]string{"h3", "h1", "h2"}[i]); !writes() {
+			t.Fatalf("the call for another node has fenced %s", host)
+		}
+		if host == "h2" {
+			gateway.signal(t, syscall.SIGSTOP)
+		}
+		if host == "h3" { // a controller was killed halfway
+			must(t, "volume", "takeover", "pvc-1", "--hostname", "csi:unpublished", "--api", h.api)
+		}
+		unpublish(host)
+		if gateway.signal(t, syscall.SIGCONT); writes() {
+			t.Errorf("%s can write after the volume was unpublished", host)
+		}
+	}
+	ok(h.DeleteVolume(ctx, &spec.DeleteVolumeRequest{VolumeId: "pvc-1"}))
+}

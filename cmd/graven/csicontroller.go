@@ -18,6 +18,8 @@ import (
 
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -53,6 +55,14 @@ that has volumes of other drivers.`,
 		c.Changes = func(ctx context.Context, id, older, newer string, from uint64, f func(off, n uint64) error) error {
 			return a.changes(ctx, api, id, older, newer, from, f)
 		}
+		c.Fence = func(ctx context.Context, v *openapi.Volume, host, entry string) error {
+			err := a.fence(ctx, api, v, host, entry)
+			if lacksReplicas(err) || errors.Is(err, context.DeadlineExceeded) { // else a volume whose log is lost could never be deleted
+				log.Warn("the node is not fenced until the next one opens the volume", "volume", v.Name, "err", err)
+				return nil
+			}
+			return err
+		}
 		if lostAfter > 0 {
 			l := &csi.LostNodes{Controller: c, After: lostAfter, Logger: log}
 			if err := inPod(l); err != nil {
@@ -82,6 +92,26 @@ func volumeCommands(global *pflag.FlagSet) func(context.Context, ...string) erro
 		}
 		return err
 	}
+}
+
+// fenceTime is how long fence waits for replicas.
+const fenceTime = 20 * time.Second
+
+// fence opens and closes a volume's log in the name of a host's entry.
+func (a *app) fence(ctx context.Context, api *openapi.ClientWithResponses, v *openapi.Volume, host, entry string) error {
+	ctx, cancel := context.WithTimeout(ctx, fenceTime)
+	defer cancel()
+	daemons, err := a.reach(way{via: string(verbs.TCP)})
+	if err != nil {
+		return err
+	}
+	r := replog.OpenRequest{Log: v.Log.Name, Volume: true, Clone: v.ClonedFrom != nil, Host: host, HostEntry: entry}
+	w, err := a.openLog(ctx, logOpenOf(api, daemons, "csi controller", r, replog.Options{ReplaceAfter: -1}))
+	if err != nil {
+		return err
+	}
+	settle(ctx, w)
+	return w.Close()
 }
 
 // inPod finds the API of Kubernetes as it is given to each pod.
