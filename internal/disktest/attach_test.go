@@ -169,12 +169,8 @@ func survives(t *testing.T, driver string) {
 
 // changesRelease replaces the gateway and the keeper by those of the other release, and then by today's.
 func changesRelease(t *testing.T, w *writer, gateway, keeper string) {
-	units := []string{gateway}
-	if strings.Contains(sh(t, *other+" volume --help"), "  attach ") {
-		units = append(units, keeper)
-	}
 	for _, program := range []string{*other, "graven"} {
-		for _, unit := range units {
+		for _, unit := range []string{gateway, keeper} {
 			must(t, os.WriteFile("/run/units/"+unit+".program", []byte(program), 0o600))
 			restart(t, unit, syscall.SIGTERM)
 			w.more(t)

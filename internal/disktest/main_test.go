@@ -19,7 +19,7 @@ var systemctl []byte
 var (
 	kills = flag.Int("kills", 2, "how often the gateway is killed under each file system with each driver")
 	whole = flag.Bool("whole", false, "run csi-sanity, too")
-	other = flag.String("other", "", "program of another release, which takes turns with this one under a mounted file system")
+	other = flag.String("other", "", "program of another release with `volume attach`, which takes turns with this one under a mounted file system")
 	speed = flag.Bool("speed", false, "only measure")
 )
 

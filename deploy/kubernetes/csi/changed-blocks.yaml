@@ -1,19 +1,5 @@
 # Lets backup programs ask which blocks differ between two snapshots. It needs the definition of SnapshotMetadataService
-# (kubernetes-csi/external-snapshot-metadata). Apply it with --server-side: it adds a container to the controller's pod.
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: graven-csi-controller, namespace: graven}
-spec:
-  template:
-    spec:
-      containers:
-        - name: changed-blocks
-          image: SIDECARS/csi-snapshot-metadata:v1.0.0
-          args: [--csi-address=/csi/csi.sock, --timeout=2m, --port=50051, --tls-cert=/tls/tls.crt, --tls-key=/tls/tls.key]
-          volumeMounts: [{name: socket, mountPath: /csi}, {name: changed-blocks, mountPath: /tls, readOnly: true}]
-      volumes:
-        - {name: changed-blocks, secret: {secretName: graven-changed-blocks, defaultMode: 0440}}
----
+# (kubernetes-csi/external-snapshot-metadata), and the container in changed-blocks-patch.yaml.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: graven-changed-blocks}
