@@ -189,7 +189,7 @@ build-race: ## compile everything, with the race detector
 	$(HASTY) go build -race ./...
 
 .PHONY: unit
-unit: $(GOTESTSUM) $(REDOCLY) ## all tests but those of simulations, with the race detector
+unit: $(GOTESTSUM) $(REDOCLY) ## the tests of all packages but those of make simulations, with the race detector
 	@echo "left out, since unchanged: $$(tools/unchanged | xargs)"
 	@$(call gotest,unit) -race $$(go list ./... | grep -vxF "$$(go list $(SERIAL:%=./%))")
 
