@@ -44,6 +44,8 @@ func TestPoolInMemoryIsVolatile(t *testing.T) {
 			if d := c.untilState(a.ID(), openapi.DaemonUp); d.Media != openapi.MediaVolatile || d.Health.State != openapi.HealthOK {
 				t.Errorf("media %s, %+v", d.Media, d.Health)
 			}
+			lasting := start(t, c.options("d2")) // a cluster that has only volatile media uses them
+			eventually(t, "replicas are placed on the disk", func() bool { return c.places(lasting.ID()) })
 			if c.places(a.ID()) {
 				t.Error("a log gets a replica there unasked")
 			}
