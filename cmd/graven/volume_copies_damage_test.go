@@ -16,7 +16,8 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// Objects are damaged in one copy, and in both at different blocks. Reads are right, and the objects become whole again.
+// Objects are damaged in the copy that the gateway reads, and in both at different blocks. Reads are right, and the objects become whole again.
+// Damage in the other copy alone waits for its daemon's scrub.
 func TestVolumeCopiesDamaged(t *testing.T) {
 	skipShort(t)
 	h := newCopiesLoad(t, 3, 2)
@@ -27,6 +28,7 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 	for _, c := range v.Copies {
 		dirs = append(dirs, copies.Folder(h.disk(c.DaemonID), c.CopyID))
 	}
+	slices.Sort(dirs) // of the copies on its host, a gateway reads the first
 	paths, err := filepath.Glob(filepath.Join(dirs[0], v.VolumeID, "s", "*"))
 	h.ok(err)
 	if len(paths) < 3 {
@@ -53,10 +55,7 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 		if len(used) == 0 {
 			continue
 		}
-		for k, dir := range dirs {
-			if i%3 != 2 && i%3 != k { // one of them, the other, or both
-				continue
-			}
+		for k, dir := range dirs[:1+i%2] {
 			block := slices.Sorted(maps.Keys(used))[k*(len(used)-1)]
 			spots = append(spots, sectors{used[block] * blockSectors, (used[block] + 1) * blockSectors})
 			damaged := bytes.Clone(b)
@@ -67,7 +66,7 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 		}
 	}
 	h.until("all objects are whole", func() bool {
-		h.compareDisk(slices.Repeat(spots, 16)...) // a copy's damage is found when that copy is read, and most reads go to the other
+		h.compareDisk(spots...)
 		for path, b := range whole {
 			if now, err := os.ReadFile(path); err == nil && !bytes.Equal(now, b) { // without a file, nothing needs it any more
 				return false
