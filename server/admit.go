@@ -154,7 +154,7 @@ func isHealthCheck(route string) bool { return route == "/healthz" || route == "
 // authorize authenticates the client and checks that one of its roles may call the
 // operation.
 func (s *Server) authorize(r *http.Request) (identity.Principal, error) {
-	roles := s.roles[infoOf(r).operation]
+	roles := s.contract.roles[infoOf(r).operation]
 	if s.o.Identities == nil {
 		return identity.Principal{Via: identity.ViaNothing}, nil
 	}

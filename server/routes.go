@@ -85,7 +85,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Get("/readyz", api.GetReady)
 	r.Method(http.MethodGet, "/metrics", s.metrics.handler())
 	r.Get("/openapi.yaml", serve("application/yaml", openapi.Document()))
-	r.Get("/openapi.json", serve("application/json", s.contract))
+	r.Get("/openapi.json", serve("application/json", s.contract.json))
 
 	r.Method(http.MethodGet, "/", page)
 	r.Method(http.MethodGet, "/docs", page)

@@ -11,12 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/getkin/kin-openapi/openapi3"
-	"github.com/getkin/kin-openapi/routers"
-	"github.com/getkin/kin-openapi/routers/legacy"
 	"github.com/gravenio/graven/httplog"
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"
@@ -133,9 +129,7 @@ func (o Options) validate() error {
 type Server struct {
 	store       *store.Store
 	o           Options
-	contract    []byte         // as JSON
-	routes      routers.Router // the contract's
-	roles       map[*openapi3.Operation][]identity.Role
+	contract    *contract
 	crossOrigin *http.CrossOriginProtection
 	limits      limits
 	snapshots   snapshots
@@ -153,21 +147,11 @@ func New(st *store.Store, o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
+	contract, err := loadContract()
 	if err != nil {
-		return nil, fmt.Errorf("server: load contract: %w", err)
-	}
-	routes, err := legacy.NewRouter(doc)
-	if err != nil {
-		return nil, fmt.Errorf("server: contract: %w", err)
-	}
-	s := &Server{store: st, o: o, routes: routes, limits: newLimits(o.RateLimit), stopping: make(chan struct{})}
-	if s.contract, err = doc.MarshalJSON(); err != nil {
-		return nil, fmt.Errorf("server: contract as JSON: %w", err)
-	}
-	if s.roles, err = readRoles(doc); err != nil {
 		return nil, err
 	}
+	s := &Server{store: st, o: o, contract: contract, limits: newLimits(o.RateLimit), stopping: make(chan struct{})}
 	if s.crossOrigin, err = newCrossOrigin(o.Hosts); err != nil {
 		return nil, err
 	}

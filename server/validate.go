@@ -120,7 +120,7 @@ func checkPath(r *http.Request) error {
 func (s *Server) find(r *http.Request) (*routers.Route, map[string]string) {
 	asked := *r
 	asked.Method = asGet(r.Method)
-	route, params, err := s.routes.FindRoute(&asked)
+	route, params, err := s.contract.routes.FindRoute(&asked)
 	if err != nil {
 		return nil, nil
 	}
