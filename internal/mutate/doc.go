@@ -2,8 +2,8 @@
 //
 // # What it promises
 //
-// [Build] applies the patches of a rule to copies of the source files and builds the tests of the
-// current folder with these. The source itself stays as it is. [BuildWith] takes whole files. [Fit] says quickly
+// [Build] applies the patches of rules to copies of the source files and builds the tests of the
+// current folder with these; each run chooses a rule. The source itself stays as it is. [BuildWith] takes whole files. [Fit] says quickly
 // whether a patch no longer matches the source.
 // [Notice] runs them without each rule, and fails if nothing is noticed.
 //

@@ -23,17 +23,6 @@ type Mutation struct {
 	Patches []Patch
 }
 
-// Build builds the tests of the current folder with the weakened source, and returns the binary. root
-// is the module's folder.
-func Build(t testing.TB, root string, m Mutation) string {
-	t.Helper()
-	sources, err := patched(root, m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return BuildWith(t, sources)
-}
-
 // BuildWith builds the tests of the current folder with other sources for some files, by their absolute paths.
 func BuildWith(t testing.TB, sources map[string]string) string {
 	t.Helper()
@@ -56,7 +45,7 @@ func BuildWith(t testing.TB, sources map[string]string) string {
 	}
 	build := exec.Command("go", "test", "-c", "-vet=off", "-gcflags=github.com/gravenio/graven/...=-dwarf=false", "-ldflags=-s -w",
 		"-overlay", config, "-o", binary, ".")
-	build.Env = append(os.Environ(), "GOGC=off", "GOMEMLIMIT=1GiB") // building is most of a mutation's time
+	build.Env = append(os.Environ(), "GOGC=off", "GOMEMLIMIT=1GiB")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the mutation: %v\n%s", err, out)
 	}

@@ -1,7 +1,6 @@
 package mutate
 
 import (
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -12,14 +11,14 @@ import (
 func Notice(t *testing.T, root string, all []Mutation, play []string, signs ...string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("builds a simulation for every rule")
+		t.Skip("runs a simulation for every rule")
 	}
 	args := slices.Concat(play, []string{"-test.timeout", "10m", "-test.failfast"})
+	program := Build(t, root, all)
 	for _, m := range all {
 		t.Run(strings.ReplaceAll(m.Rule, " ", "-"), func(t *testing.T) {
 			t.Parallel()
-			binary := Build(t, root, m)
-			out, err := exec.Command(binary, args...).CombinedOutput()
+			out, err := program.Without(t, m.Rule)(args...).CombinedOutput()
 			if err == nil {
 				t.Fatalf("without the rule %q nothing was noticed", m.Rule)
 			}

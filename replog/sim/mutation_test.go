@@ -30,36 +30,41 @@ const mutationSeeds = 2000
 
 // TestMutation removes the rules of append and open one at a time and expects the
 // simulation to report a broken promise. A rule that can be removed without effect is
-// redundant, or the simulation is too weak. The same binary then runs the exhaustive
+// redundant, or the simulation is too weak. The same program then runs the exhaustive
 // search, for the rules that it covers.
 func TestMutation(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds a simulation for every rule")
+		t.Skip("runs a simulation for every rule")
 	}
 	unchanged.Skip(t, "replog/sim")
+	var all []mutate.Mutation
+	for _, m := range mutations() {
+		all = append(all, m.exported())
+	}
+	program := mutate.Build(t, "../..", all)
 	t.Run("true-rules", func(t *testing.T) {
 		t.Parallel()
-		binary := buildMutated(t, mutation{})
-		if broken := simulate(t, binary); broken != "" {
+		command := program.Without(t, "")
+		if broken := simulate(t, command); broken != "" {
 			t.Fatal(broken)
 		}
 		if !raced {
 			return // this run's own TestExhaustive has the whole depth
 		}
-		if broken := play(t, binary, "-test.run", "^TestExhaustive$"); broken != "" {
+		if broken := play(t, command, "-test.run", "^TestExhaustive$"); broken != "" {
 			t.Fatal(broken)
 		}
 	})
 	for _, m := range mutations() {
 		t.Run(strings.ReplaceAll(m.rule, " ", "-"), func(t *testing.T) {
 			t.Parallel()
-			binary := buildMutated(t, m)
+			command := program.Without(t, m.rule)
 			t.Run("simulation", func(t *testing.T) {
-				expectBroken(t, m.rule, simulate(t, binary))
+				expectBroken(t, m.rule, simulate(t, command))
 			})
 			if search := searchFor(m.rule); search != "" {
 				t.Run("search", func(t *testing.T) {
-					expectBroken(t, m.rule, play(t, binary, "-test.run", "^TestExhaustive$/^"+search+"$"))
+					expectBroken(t, m.rule, play(t, command, "-test.run", "^TestExhaustive$/^"+search+"$"))
 				})
 			}
 		})
@@ -80,11 +85,11 @@ func expectBroken(t *testing.T, rule, broken string) {
 
 // simulate runs the scenarios, then random runs. It returns the violation that they find, or
 // "".
-func simulate(t *testing.T, binary string) string {
-	if broken := play(t, binary, "-test.run", "^TestScenario$"); broken != "" {
+func simulate(t *testing.T, command func(...string) *exec.Cmd) string {
+	if broken := play(t, command, "-test.run", "^TestScenario$"); broken != "" {
 		return broken
 	}
-	return play(t, binary, "-test.run", "^TestSim$", "-seeds", fmt.Sprint(mutationSeeds))
+	return play(t, command, "-test.run", "^TestSim$", "-seeds", fmt.Sprint(mutationSeeds))
 }
 
 // exported returns the mutation as package mutate has it.
@@ -96,16 +101,10 @@ func (m mutation) exported() mutate.Mutation {
 	return out
 }
 
-// buildMutated builds the tests of the weakened source and returns the binary.
-func buildMutated(t *testing.T, m mutation) string {
-	t.Helper()
-	return mutate.Build(t, "../..", m.exported())
-}
-
 // play runs a part of the simulation and returns the violation that it finds, or "". If there
 // are several, it prefers one that is not of liveness.
-func play(t *testing.T, binary string, args ...string) string {
-	out, err := exec.Command(binary, append(args, "-quiet", "-test.timeout", "5m")...).CombinedOutput()
+func play(t *testing.T, command func(...string) *exec.Cmd, args ...string) string {
+	out, err := command(append(args, "-quiet", "-test.timeout", "5m")...).CombinedOutput()
 	if err == nil {
 		return ""
 	}

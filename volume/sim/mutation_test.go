@@ -2,18 +2,25 @@ package sim
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
 	"github.com/gravenio/graven/internal/unchanged"
 )
 
-// mutations lists the rules of a gateway.
+// one weakens a rule in one file of a gateway.
+func one(rule, file, old, weak string) mutate.Mutation {
+	return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/" + file, Old: old, New: weak}}}
+}
+
+// largeMutations lists the rules for full objects, which small worlds don't have.
+func largeMutations() []mutate.Mutation {
+	return []mutate.Mutation{one("a request stays within an object", "format/ref.go", "min(most, MaxBlocks-refs[0].Block())", "most")}
+}
+
+// mutations lists the other rules of a gateway.
 func mutations() []mutate.Mutation {
-	const folder = "volume/"
-	one := func(rule, file, old, weak string) mutate.Mutation {
-		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: folder + file, Old: old, New: weak}}}
-	}
 	return []mutate.Mutation{
 		one("reads see only what is committed", "layout/layout.go", "l.queue[n].End <= lsn", "lsn >= 0"),
 		one("what a killed client has left behind is settled", "write.go", "{ return v.settleAll(background(ctx)) }", "{ return nil }"),
@@ -26,7 +33,6 @@ func mutations() []mutate.Mutation {
 		one("no name is used twice", "pack.go", "Number: format.Number{Number: number, Term: v.opts.Term}}", "Number: format.Number{Number: number}}"),
 		one("an open reads the records that the store lacks", "layout/layout.go", "if c.At.LSN >= head.Upto {", "if false {"),
 		one("an open reads the segments behind the checkpoint", "layout/layer.go", ".load(segments[:n])", ".load(nil)"),
-		one("a request stays within an object", "format/ref.go", "min(most, MaxBlocks-refs[0].Block())", "most"),
 		one("a merge keeps the reference of each block", "layout/merge.go", "*slot = p.ref.Plus(at)", "*slot = p.ref"),
 		one("a collection keeps the blocks to which the map leads", "layout/collect.go", "looks[0].check(read[i])", "_ = read[i]"),
 		one("an object of pages never has the number of another", "layout/merge.go", "LastObject: m.old.LastObject,", ""),
@@ -54,14 +60,9 @@ func mutations() []mutate.Mutation {
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
 	unchanged.Skip(t, "volume")
-	for _, m := range mutations() {
-		worlds := "^TestSim(Large)?$"
-		if m.Rule == "a request stays within an object" { // small worlds have no full ones
-			worlds = "^TestSimLarge$"
-		}
-		// A run ends with the first world that notices, so the number costs time only where luck is bad.
-		mutate.Notice(t, "../..", []mutate.Mutation{m}, []string{"-test.run", worlds, "-seeds", "1500"}, "violated", "deadlock", "panic")
-	}
+	// A run ends with the first world that notices, so the number costs time only where luck is bad.
+	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim(Large)?$", "-seeds", "1500"}, "violated", "deadlock", "panic")
+	mutate.Notice(t, "../..", largeMutations(), []string{"-test.run", "^TestSimLarge$", "-seeds", "1500"}, "violated", "deadlock", "panic")
 }
 
 // TestCopiesMutation is TestMutation for the rules of stores that are spread over agents.
@@ -75,7 +76,7 @@ func TestCopiesMutation(t *testing.T) {
 
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range append(mutations(), copiesMutations()...) {
+	for _, m := range slices.Concat(mutations(), largeMutations(), copiesMutations()) {
 		mutate.Fit(t, "../..", m)
 	}
 }
