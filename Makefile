@@ -28,8 +28,8 @@ TSC := $(CLIENT)/node_modules/.bin/tsc
 
 # What go test said in each stage.
 export TEST_RESULTS := $(TOOLS)/results
-# Programs of earlier releases, which tests build once.
-export GRAVEN_RELEASES := $(TOOLS)/releases
+# Programs of earlier releases, which tests build once for all clones.
+export GRAVEN_RELEASES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/graven/releases
 export REDOCLY_TELEMETRY := off
 export REDOCLY_SUPPRESS_UPDATE_NOTICE := true
 
@@ -120,7 +120,7 @@ CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peer
 
 .PHONY: test
 test: ## what CI runs before a merge, with seconds per stage
-	@tools/stages $(CHECKS) build-race unit simulations packages-test hosts-test vmtest-if-changed guesttest-if-changed disktest-if-changed
+	@tools/stages $(CHECKS) build-race unit long packages-test hosts-test vmtest-if-changed guesttest-if-changed disktest-if-changed
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
@@ -177,31 +177,35 @@ client: $(TSC) ## build the TypeScript client, and check the types of its tests
 unit-short: ## tests without the long ones
 	go test -short ./...
 
-# Their long tests run in one goroutine, where the race detector finds nothing and takes five times as long.
-SERIAL := planner pmemlog replog/sim volume/copyset volume/layout
+# The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
+# programs, or move gigabytes through code that the short tests and volume/sim run, too.
+LONG := cmd/graven planner pmemlog replog/sim volume volume/copyset volume/layout
+RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
+# By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
+RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0
 
-# $(call gotest,NAME) is go test, without mutations of what has not changed since yesterday. lint has run vet.
-gotest = mkdir -p $(TEST_RESULTS); GRAVEN_REQUIRE=all GRAVEN_UNCHANGED="$$(tools/unchanged | xargs)" \
+# $(call gotest,NAME,VARIABLES) is go test, without mutations of what has not changed since yesterday. lint has run vet.
+gotest = mkdir -p $(TEST_RESULTS); GRAVEN_REQUIRE=all GRAVEN_UNCHANGED="$$(tools/unchanged | xargs)" $(2) \
 	$(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/$(1).json -- -vet=off -timeout 40m
 
 .PHONY: build-race
-build-race: ## compile everything, with the race detector
-	$(HASTY) go build -race ./...
+build-race: ## compile what make unit tests, with the race detector
+	@$(HASTY) go build -race $(RACED)
 
 .PHONY: unit
-unit: $(GOTESTSUM) $(REDOCLY) ## the tests of all packages but those of make simulations, with the race detector
+unit: $(GOTESTSUM) $(REDOCLY) ## all tests but those of make long, with the race detector
 	@echo "left out, since unchanged: $$(tools/unchanged | xargs)"
-	@$(call gotest,unit) -race $$(go list ./... | grep -vxF "$$(go list $(SERIAL:%=./%))")
+	@$(call gotest,unit,$(RACE)) -race $(RACED)
+	@$(call gotest,short,$(RACE)) -race -short ./pmemlog ./volume
 
-.PHONY: simulations
-simulations: $(GOTESTSUM) ## crash tests, simulations and searches, and their mutations
-	@$(call gotest,simulations) $(SERIAL:%=./%) ./rdmaio/tcp # sockets make other system calls without the race detector
-	@$(call gotest,pmemlog) -race -short ./pmemlog
+.PHONY: long
+long: $(GOTESTSUM) ## clusters of programs, crash tests, searches, large volumes
+	@$(call gotest,long) $(LONG:%=./%) ./rdmaio/tcp # sockets make other system calls without the race detector
 
 .PHONY: unit-full
-unit-full: $(GOTESTSUM) $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, the programs with the race detector, too
+unit-full: $(GOTESTSUM) $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, all with the race detector
 	@mkdir -p $(TEST_RESULTS)
-	GRAVEN_REQUIRE=all GRAVEN_FULL=1 $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
+	GRAVEN_REQUIRE=all GRAVEN_FULL=1 $(RACE) $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
 		-race -count=1 -shuffle=on -timeout 50m ./...
 
 .PHONY: fuzz

@@ -32,7 +32,7 @@ func parts(t *testing.T, v *Volume, off, n uint64) string {
 
 // Data and holes are told apart wherever they are: in the log, in segments, and in the map.
 func TestAllocation(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	d := newDisk(t)
 	d.edit = func(o *Options) { o.Size, o.CheckpointSegments = 1<<40, 100 }
 	v := d.open()

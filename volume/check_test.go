@@ -15,7 +15,7 @@ import (
 
 // A check finds each object that is damaged or missing, and nothing in a whole store, also while the disk is used.
 func TestCheck(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for _, version := range []uint32{format.Version1, format.Version2} {
 		d, store := newTrueDisk(t, 64<<20, 2)
 		first := d.edit

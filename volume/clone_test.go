@@ -147,7 +147,7 @@ func TestCloneAfterLostMap(t *testing.T) {
 
 // A snapshot has no more clones than a checkpoint can name.
 func TestManyClones(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx := context.Background()
 		d, _ := newSpace(t, 64<<20, func(*Options) {})

@@ -90,7 +90,7 @@ func TestObjectThatIsNotGiven(t *testing.T) {
 
 // A lost page of the map, to whose part of the disk nobody writes, does not keep the rest from being freed, and a resting volume from resting.
 func TestFreeWithLostPages(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const blocks = 8 << 10
 		d, store := newSpace(t, blocks*block, func(o *Options) { o.SegmentBlocks = 64 })
@@ -172,7 +172,7 @@ func TestReportBeforeSweep(t *testing.T) {
 
 // A guest that overwrites its disk in a store with little more room waits at times, and never for good.
 func TestFullStoreAtRandom(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for range 2 {
 		synctest.Test(t, func(t *testing.T) {
 			const n, segment = 16 << 20, 256
@@ -234,7 +234,7 @@ func TestRoomIsUnknown(t *testing.T) {
 // When others have left too little room to merge objects, checkpoints that free nothing must not fill the log with their heads: then it could
 // never be trimmed again.
 func TestFullStoreForHours(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for _, rests := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			const blocks = 8 << 10

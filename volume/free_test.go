@@ -82,7 +82,7 @@ func TestSpaceComesBack(t *testing.T) {
 
 // Random writes leave objects that hold a part each. These are merged, and the blocks are read from there, also by the next gateway.
 func TestMergedObjects(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for _, version := range []uint32{format.Version1, format.Version2} {
 		synctest.Test(t, func(t *testing.T) {
 			const blocks = 8 << 10
@@ -186,7 +186,7 @@ func (l *limited) Put(ctx context.Context, name string, b []byte) error {
 
 // A full store has room again when the guest overwrites what it has.
 func TestFullStoreIsFreed(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n = 20 << 20
 		small := newLimited(5 * n)
@@ -205,7 +205,7 @@ func TestFullStoreIsFreed(t *testing.T) {
 
 // A merged object that was another one's content for a while is read again when it is whole.
 func TestMergedObjectIsPutBack(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n = 16 << 20
 		d, store := newSpace(t, 64<<20, func(o *Options) { o.AbsentAfter = time.Nanosecond })
@@ -250,7 +250,7 @@ func TestMergedObjectIsPutBack(t *testing.T) {
 
 // While the guest writes at random without a pause, the store stays below 1.6 times what lives.
 func TestStoreUnderRandomWrites(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const blocks = 8 << 10 // in small segments, so that they are as many as those of a disk of 1 GiB
 		d, store := newSpace(t, blocks*block, func(o *Options) { o.SegmentBlocks = 64 })

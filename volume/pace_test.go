@@ -37,7 +37,7 @@ func (s *slowStore) Put(ctx context.Context, name string, b []byte) error {
 
 // While a slow store works, the log never becomes full: then all writes would wait for the next head.
 func TestLogIsNotFullWhileTheStoreWorks(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := newDisk(t)
 		d.edit = func(o *Options) {

@@ -112,7 +112,7 @@ func TestPruneWithDamagedMap(t *testing.T) {
 
 // Fifty generations of clones, each of which is deleted before its own clone: nothing is copied, and the last is read with as many requests as the first.
 func TestFiftyGenerations(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n, generations = 20 << 20, 50
 		ctx := context.Background()

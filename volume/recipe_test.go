@@ -40,7 +40,7 @@ func (s *logStore) PutByRecipe(ctx context.Context, name string, b, recipe []byt
 
 // The log still has each block of a segment that is being stored, where the recipe says: also of requests that overlap, and next to zeroes.
 func TestSegmentsByRecipe(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	const size = 32 << 20
 	d, m := newTrueDisk(t, size, 1)
 	store := &logStore{memory: m, t: t, log: d.log}

@@ -28,7 +28,7 @@ func (d *disk) recoverDisk(recorded string) *Recovery {
 
 // After the log is lost, the disk is what it was at one moment, and nothing that the store has is missing. The same if a segment is damaged.
 func TestRecover(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	for round := range uint64(60) {

@@ -79,7 +79,7 @@ func TestIdleVolume(t *testing.T) {
 
 // A gateway lists the store when it opens the volume, and never again, whatever is written, kept, deleted and freed.
 func TestListsOnlyAtOpen(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		d, store := newCounted(t, 64<<20)
 		for range 2 {

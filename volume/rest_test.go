@@ -26,7 +26,7 @@ func (l *releasing) Release(uint64) {
 func (l *releasing) Held() uint64 { return min(l.capacity(), l.Tail()-l.from.Load()) }
 
 func TestMemoryComesBack(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const size = 3 << 40 // a smaller disk gets a checkpoint for these few blocks anyway
 		d, _ := newTrueDisk(t, size, 0)

@@ -151,7 +151,7 @@ func TestDeleteBesideWaitingSnapshot(t *testing.T) {
 
 // The space of deleted snapshots comes back though the map of one of them is lost.
 func TestDeletedSnapshotsWithLostMap(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	for lost := range 3 {
 		synctest.Test(t, func(t *testing.T) {
 			const n = 20 << 20

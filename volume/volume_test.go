@@ -23,6 +23,14 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+func skipShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("moves much data")
+	}
+	t.Parallel()
+}
+
 const (
 	testSize = 8 << 20
 	testRing = 4 << 20

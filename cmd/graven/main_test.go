@@ -4,8 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
@@ -58,10 +56,6 @@ func (l leakChecked) Run() int {
 	if parallel := flag.Lookup("test.parallel"); runtime.GOMAXPROCS(0) < 4 { // most tests here wait for leases; the command line still wins
 		_ = parallel.Value.Set("4")
 	}
-	if err := plainPrograms(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
 	code := l.m.Run()
 	if code != 0 {
 		return code
@@ -71,32 +65,4 @@ func (l leakChecked) Run() int {
 		return 1
 	}
 	return 0
-}
-
-// plainPrograms replaces the programs in the PATH by ones without the race detector,
-// if this binary has it: clusters of processes then start and answer several times as
-// fast. `make test-full` keeps the raced ones.
-func plainPrograms() error {
-	if !raced || os.Getenv("GRAVEN_FULL") != "" {
-		return nil
-	}
-	program, err := exec.LookPath("graven")
-	if err != nil {
-		return fmt.Errorf("find the program to replace: %w", err)
-	}
-	dir := filepath.Dir(program)
-	plain := filepath.Join(dir, "plain")
-	if out, err := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", plain, ".").CombinedOutput(); err != nil {
-		return fmt.Errorf("build programs without the race detector: %w\n%s", err, out)
-	}
-	for name := range programs() {
-		path := filepath.Join(dir, name)
-		if err := os.Remove(path); err != nil {
-			return err
-		}
-		if err := os.Link(plain, path); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/gravenio/graven/internal/fleet"
 	"github.com/gravenio/graven/openapi"
 )
@@ -43,45 +41,10 @@ func releasedProgram(t *testing.T, release string) string {
 		t.Fatal(err)
 	}
 	program := filepath.Join(cmp.Or(os.Getenv("GRAVEN_RELEASES"), filepath.Dir(graven)), "graven-"+release)
-	if err := os.MkdirAll(filepath.Dir(program), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	lock, err := os.Create(program + ".lock") // tests in parallel share the program
-	if err == nil {
-		defer lock.Close()
-		err = unix.Flock(int(lock.Fd()), unix.LOCK_EX)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(program); err != nil {
-		buildRelease(t, release, program)
+	if out, err := exec.Command("../../tools/release", release, program).CombinedOutput(); err != nil {
+		t.Fatalf("build release %s: %v\n%s", release, err, out)
 	}
 	return program
-}
-
-func buildRelease(t *testing.T, release, program string) {
-	t.Helper()
-	run := func(dir string, command ...string) string {
-		t.Helper()
-		cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOGC=400")
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
-		}
-		return strings.TrimSpace(string(out))
-	}
-	source, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar.gz")
-	run("../..", "git", "archive", "--format=tar.gz", "-1", "-o", archive, release)
-	unpackSparse(t, archive, source)
-	// With -trimpath, or with its own version of the system calls, nearly all libraries would be compiled again.
-	run(source, "go", "mod", "edit", "-require="+run(".", "go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", "golang.org/x/sys"))
-	writeFile(t, filepath.Join(source, "go.sum"), run(source, "cat", "go.sum")+"\n"+run("../..", "cat", "go.sum")+"\n")
-	run(source, "go", "build", "-mod=mod", "-buildvcs=false", "-gcflags=github.com/gravenio/graven/...=-dwarf=false", "-ldflags=-s -w", "-o", program+".new", "./cmd/graven")
-	if err := os.Rename(program+".new", program); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // TestRollingUpgrade replaces the servers, agents, writers and the gateway of the last release by today's, one at a time and in any order,

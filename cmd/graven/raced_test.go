@@ -1,6 +1,0 @@
-//go:build race
-
-package main
-
-// raced says that this binary has the race detector.
-const raced = true
