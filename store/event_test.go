@@ -260,7 +260,7 @@ func TestEventsOfALogWhoseDaemonsChange(t *testing.T) {
 // learner on it is not concerned.
 func TestEventsOfAllLogsOfADaemon(t *testing.T) {
 	t.Parallel()
-	s := second(t, Options{SubscriberBuffer: 4})
+	s := startOwn(t, own(t, t.TempDir()), Options{SubscriberBuffer: 4}) // other tests' changes would fill the buffer
 	r := daemon(t, s)
 	gone := logOn(t, s, r.DaemonID)
 	if err := s.CloseLog(t.Context(), ref(open(t, s, gone.LogID))); err != nil {
