@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -18,6 +19,18 @@ func (c *cluster) holdings(t *testing.T) string {
 		text += a.ID + " " + pinned.FindString(string(status)) + "\n"
 	}
 	return text
+}
+
+// atRest returns the holdings when no process has the card open: an agent opens it for a moment, to try it.
+func (c *cluster) atRest(t *testing.T) (held string) {
+	t.Helper()
+	eventually(t, func() error {
+		if held = c.holdings(t); !strings.Contains(held, " ctx 0 ") {
+			return fmt.Errorf("without a writer there is held\n%s", held)
+		}
+		return nil
+	})
+	return held
 }
 
 // letsGo has a writer at work hold something, and nobody hold more than before when it

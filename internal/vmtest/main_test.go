@@ -34,7 +34,7 @@ func TestCluster(t *testing.T) {
 		newCluster(t, dir, modules).cutPower(t)
 	}
 	c := startCluster(t, dir, modules)
-	before := c.holdings(t)
+	before := c.atRest(t)
 	t.Run("power cut", c.powerCut)
 	t.Run("replaced by verbs", func(t *testing.T) { c.replaced(t, "verbs") })
 	t.Run("replaced by tcp", func(t *testing.T) { c.replaced(t, "tcp") })
