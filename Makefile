@@ -62,6 +62,10 @@ packages-test: packages ## install, upgrade and remove the deb, in a namespace
 hosts-test: packages ## run docs/deployment.md with the deb, on hosts in network namespaces
 	@GRAVEN_REQUIRE=all deploy/package/hosts-test $(BIN)
 
+.PHONY: installations
+installations: ## packages-test and hosts-test side by side, since both mostly wait
+	@$(MAKE) --no-print-directory -j2 --output-sync packages-test hosts-test
+
 .PHONY: run
 run: build ## build, then start a cluster on this machine; more flags in ARGS
 	@exec $(BIN)/graven dev --data $(CURDIR)/graven-data $(ARGS)
@@ -120,11 +124,11 @@ CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peer
 
 .PHONY: test
 test: ## what CI runs before a merge, with seconds per stage
-	@tools/stages $(CHECKS) build-race unit long packages-test hosts-test vmtest-if-changed guesttest-if-changed disktest-if-changed
+	@tools/stages $(CHECKS) build-race unit long installations vmtest-if-changed guesttest-if-changed disktest-if-changed
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
-	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 DISKFLAGS='-kills=25 -whole' tools/stages $(CHECKS) unit-full packages-test hosts-test fuzz sim vmtest guesttest disktest soak
+	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 DISKFLAGS='-kills=25 -whole' tools/stages $(CHECKS) unit-full installations fuzz sim vmtest guesttest disktest soak
 
 .PHONY: prereqs
 prereqs: ## find (as root: install) what the full tests need
@@ -195,7 +199,7 @@ build-race: ## compile what make unit tests, with the race detector
 .PHONY: unit
 unit: $(GOTESTSUM) $(REDOCLY) ## all tests but those of make long, with the race detector
 	@echo "left out, since unchanged: $$(tools/unchanged | xargs)"
-	@$(call gotest,unit,$(RACE)) -race $(RACED)
+	@$(call gotest,unit,$(RACE)) -race -p $$(($$(nproc) + 1)) $(RACED) # some packages mostly wait
 	@$(call gotest,short,$(RACE)) -race -short ./pmemlog ./volume
 
 .PHONY: long

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/internal/unchanged"
 )
 
 var (
@@ -70,6 +72,7 @@ func (s *search) start(t *testing.T) (*explorer, state) {
 // violation is reported with the shortest list of choices that leads to it;
 // TestExhaustiveReplay repeats them.
 func TestExhaustive(t *testing.T) {
+	unchanged.Skip(t, "replog/sim")
 	t.Parallel()
 	for _, s := range searches() {
 		t.Run(s.name, func(t *testing.T) {
