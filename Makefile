@@ -63,7 +63,7 @@ hosts-test: packages ## run docs/deployment.md with the deb, on hosts in network
 	@GRAVEN_REQUIRE=all deploy/package/hosts-test $(BIN)
 
 .PHONY: installations
-installations: ## packages-test and hosts-test side by side, since both mostly wait
+installations: ## packages-test and hosts-test side by side, since each needs about one core
 	@$(MAKE) --no-print-directory -j2 --output-sync packages-test hosts-test
 
 .PHONY: run
@@ -182,7 +182,7 @@ unit-short: ## tests without the long ones
 	go test -short ./...
 
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
-# programs, or move gigabytes through code that the short tests and volume/sim run, too.
+# programs, or move much data through code that the short tests and volume/sim run, too.
 LONG := cmd/graven planner pmemlog replog/sim volume volume/copyset volume/layout
 RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
