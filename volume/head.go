@@ -63,10 +63,34 @@ func (v *Volume) commitHead() (bool, error) {
 		if v.hasHeadRoom() {
 			v.startMerge()
 		}
-		return false, v.nameCopies()
+		if !v.mustName() {
+			return false, nil
+		}
 	}
+	if !v.passHeads(&h) && !some && !v.hasHeadRoom() {
+		return false, nil
+	}
+	return some, v.putHead(h, before)
+}
+
+// passHeads lets a head trim all records before it if these are only heads, and reports whether it does. Otherwise the heads of an idle volume, which name
+// other copies or another checkpoint, would fill its log.
+func (v *Volume) passHeads(h *format.Head) bool {
+	v.order.Lock() // the layout knows each change in the log
+	defer v.order.Unlock()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !v.layout.IsAllStored() {
+		return false
+	}
+	h.Upto = v.log.Tail()
+	return true
+}
+
+// putHead commits a head, and frees what the log has below it. before is the checkpoint of the last head.
+func (v *Volume) putHead(h format.Head, before format.Number) error {
 	if err := v.appendHead(v.ctx, &h); err != nil {
-		return false, err
+		return err
 	}
 	freed := h.Upto - v.log.TrimLSN()
 	v.mu.Lock()
@@ -78,7 +102,7 @@ func (v *Volume) commitHead() (bool, error) {
 	}
 	v.mu.Unlock()
 	if err := v.log.Trim(h.Upto); err != nil {
-		return false, err
+		return err
 	}
 	if v.rest.notes(freed); v.limits.log < v.opts.Ring {
 		v.release()
@@ -91,7 +115,7 @@ func (v *Volume) commitHead() (bool, error) {
 	}
 	v.signalFreed()
 	v.startMerge()
-	return true, nil
+	return nil
 }
 
 // appendHead commits a head.

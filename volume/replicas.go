@@ -44,16 +44,8 @@ func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 	return v.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, func() { wake(v.sweepAgain) })
 }
 
-// nameCopies commits the newest head again if it has to name other copies.
-func (v *Volume) nameCopies() error {
-	if v.copies == nil || !v.copies.MustName() || !v.hasHeadRoom() {
-		return nil
-	}
-	v.mu.Lock()
-	h := v.layout.Head()
-	v.mu.Unlock()
-	return v.appendHead(v.ctx, &h)
-}
+// mustName reports whether another head is needed only to name other copies.
+func (v *Volume) mustName() bool { return v.copies != nil && v.copies.MustName() }
 
 // Lost says that the store has given up blocks of an object, so that [Stats] name it before a guest reads them.
 func (v *Volume) Lost(object string, why error) { v.noteDamage(object, why) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
@@ -179,4 +180,31 @@ func TestSweepCopies(t *testing.T) {
 			t.Fatal("what a copy had too much is still there")
 		}
 	}
+}
+
+// The copies of an idle volume change more often than its log has room for heads.
+func TestHeadsDontFillAnIdleLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, store := newSpace(t, 64<<20, func(*Options) {})
+		d.log = newRingLog(testRing)
+		s := &copiesStore{Store: store}
+		d.edit = func(o *Options) { o.Store = s }
+		v := d.open()
+		d.write(v, 1, 0, block)
+		if err := v.pack(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		for i := 0; d.log.Tail() < 2*testRing; i++ {
+			s.set(format.ID{1, byte(i)})
+			if synctest.Wait(); s.MustName() {
+				t.Fatalf("no head names change %d of the copies: the log has %d bytes free", i, d.log.Free())
+			}
+		}
+		d.write(v, 2, block, block)
+		kill(v)
+		v = d.open()
+		defer kill(v)
+		d.want(v, 0, append(fill(1, block), fill(2, block)...))
+	})
 }

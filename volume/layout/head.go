@@ -40,6 +40,11 @@ func (l *Layout) NextHead() (format.Head, bool) {
 	return h, h.Upto != l.head.Upto || h.Checkpoint != l.head.Checkpoint
 }
 
+// IsAllStored reports whether the newest head includes every change that was appended.
+func (l *Layout) IsAllStored() bool {
+	return len(l.queue) == 0 && len(l.unpacked) == 0 && l.filling.pieces.len() == 0 && len(l.cuts) == 0
+}
+
 // writersBehind returns the writers of the segments after one of them.
 func writersBehind(writers []format.Writer, segment, last uint64) []format.Writer {
 	for len(writers) > 1 && writers[1].First <= segment+1 {
@@ -97,6 +102,7 @@ func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 		last = s.Number
 		segments++
 	}
+	l.filling.First = max(l.filling.First, h.Upto) // a head may pass other heads
 	l.cuts, l.head, l.lastCut, l.futile = l.cuts[n:], h, max(l.lastCut, h.LastSegment), l.futile && segments == 0
 	return segments
 }
