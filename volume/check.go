@@ -24,6 +24,10 @@ type Checked struct {
 	// Gaps are segments that are missing before a later one of the same gateway. They are damage only if the log no longer has them: segments are
 	// stored several at a time.
 	Gaps []Damage
+	// Copies has the objects that are damaged or missing in one copy of the store and intact in another, in the order of names. Their daemons have been told.
+	Copies []CopyDamage
+	// Unread has the complete copies that could not be read.
+	Unread []UnreadCopy
 }
 
 // Damage is an object that is damaged or missing.
@@ -33,10 +37,11 @@ type Damage struct {
 	Why    error
 }
 
-// Check reads everything that the store has of a volume, and what a clone needs of other volumes, also while a gateway serves it. It changes nothing. recorded is the name of the checkpoint
-// that is on record, or "". progress may be nil.
+// Check reads everything that the store has of a volume, and what a clone needs of other volumes, also while a gateway serves it. Of a store with several
+// copies, it reads each complete one. It changes nothing itself. recorded is the name of the checkpoint that is on record, or "". progress may be nil.
 func Check(ctx context.Context, store objects.Store, id format.ID, recorded string, progress func(done, of int64)) (*Checked, error) {
 	c := &checker{store: store, id: id, recorded: recorded, out: &Checked{}, suspects: map[format.Name]Damage{}, newer: map[uint64]segmentBefore{}}
+	c.copies = newCopyCheck(store)
 	if err := c.list(ctx); err != nil {
 		return nil, err
 	}
@@ -77,6 +82,8 @@ type checker struct {
 	id       format.ID
 	recorded string
 	stored   map[format.Name]int64 // sizes
+	copies   *copyCheck
+	top      format.Number // of the checkpoint that newest has returned last
 
 	mu       sync.Mutex
 	out      *Checked
@@ -155,6 +162,12 @@ func (c *checker) listInto(ctx context.Context, sizes map[format.Name]int64, pre
 
 // object reads an object, and notes it if it is damaged.
 func (c *checker) object(ctx context.Context, n format.Name) error {
+	if b := c.copies.read(ctx, n); b != nil {
+		if n.Kind == format.KindSegment && n.Volume == c.id {
+			c.follow(b, n)
+		}
+		return nil
+	}
 	blocks, err := c.verify(ctx, c.store, n)
 	if copies, ok := c.store.(Copies); ok && errors.Is(err, format.ErrCorrupt) { // one intact copy is enough
 		for _, one := range copies.Each(n.String()) {
@@ -223,7 +236,21 @@ func (c *checker) judge(ctx context.Context) error {
 		}
 	}
 	slices.SortFunc(c.out.Damaged, func(a, b Damage) int { return cmp.Compare(a.Object, b.Object) })
-	return nil
+	c.out.Copies, c.out.Unread = c.copies.judge(ctx, func(n format.Name) (isNeeded, isRecent bool) {
+		if n.Kind == format.KindCopy {
+			n.Kind = format.KindCheckpoint
+		}
+		_, isNeeded = needed[n]
+		isRecent = !isNeeded && n.Volume == c.id && n.Kind == format.KindSegment && n.Number.Number > last
+		return isNeeded || isRecent || top != nil && c.isCheckpointOf(top, n), isRecent
+	})
+	return context.Cause(ctx)
+}
+
+// isCheckpointOf reports whether an object is the newest checkpoint, which is top, or that of a snapshot.
+func (c *checker) isCheckpointOf(top *format.Checkpoint, n format.Name) bool {
+	return n.Volume == c.id && n.Kind == format.KindCheckpoint &&
+		(n.Number == c.top || slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool { return s.Checkpoint == n.Number }))
 }
 
 // findGaps finds the segments that are missing behind the checkpoint, whose last one is given.
@@ -319,6 +346,7 @@ func (c *checker) newest(ctx context.Context, stored map[format.Name]int64) (top
 		}
 		n.Kind = format.KindCheckpoint
 		if top, err := format.DecodeCheckpoint(b, n); err == nil {
+			c.top = n.Number
 			return top, lost.Number > 0 && lost != n.Number, nil
 		} else if errors.Is(err, format.ErrVersion) {
 			return nil, false, err

@@ -26,6 +26,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		v.cancel()
 		return nil, err
 	}
+	v.measureBy(v.needs)
 	v.running.Go(v.cut)
 	for range v.limits.puts {
 		v.running.Go(v.put)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -41,7 +42,23 @@ func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 		}
 		return nil
 	}
+	v.measureBy(needs.Unknown)
 	return v.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, func() { wake(v.sweepAgain) })
+}
+
+// measureBy tells the store from where it learns what the volume needs, if the store has a use for that.
+func (v *Volume) measureBy(source needs.Source) {
+	if m, ok := v.store.(needs.Measured); ok {
+		m.Measure(source)
+	}
+}
+
+// needs returns what the newest head needs.
+func (v *Volume) needs() *needs.Set {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	head := v.layout.Head()
+	return needs.OfHead(v.opts.ID, v.opts.Term, &head, v.layout.Top(), v.layout.Named())
 }
 
 // mustName reports whether another head is needed only to name other copies.

@@ -17,6 +17,8 @@ type Stats struct {
 	Freeing uint64
 	// Checkpoint is the name of the newest checkpoint, or "" before the first; see [Volume.Reported].
 	Checkpoint string
+	// Segment is the name of the newest segment that a head names, without volume and kind. Its number is 0 before the first.
+	Segment string
 	// Version is the volume's format; see package volume/format.
 	Version uint32
 	// Unstored is the part of the log that the store does not have yet, in bytes, and UnstoredSince when the oldest
@@ -45,9 +47,11 @@ func (v *Volume) Stats() Stats {
 	v.mu.Lock()
 	s.Used = min(v.layout.Used()*block, v.Size())
 	s.Freeing += v.layout.Freeing()
-	if at := v.layout.Head().Checkpoint; at.Number > 0 {
-		s.Checkpoint = at.String()
+	head := v.layout.Head()
+	if head.Checkpoint.Number > 0 {
+		s.Checkpoint = head.Checkpoint.String()
 	}
+	s.Segment = v.layout.LastSegment().String()
 	if from, since, some := v.layout.Unstored(); some {
 		s.Unstored, s.UnstoredSince = v.log.Commit()-from, v.opened.Add(time.Duration(since))
 		if since == 0 {

@@ -63,6 +63,7 @@ func (g *gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later 
 		return move.Place{ID: id, Store: store}, err
 	}
 	o := mirror.Options{Logger: g.log, Grace: g.grace(), Rate: int(g.copyRate), Lost: g.lost}
+	o.Confirm = func(ctx context.Context) error { return g.writer.Confirm(ctx) } // the log is opened after the stores
 	if g.recovery != nil {
 		o.GiveUp = g.recovery.giveUpCopies(g)
 	}

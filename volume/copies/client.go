@@ -240,16 +240,30 @@ func (c *Client) Room() (left, size uint64, err error) {
 	return left, size, err
 }
 
-// Check asks whether the disk still has the copy. It returns the disk's free bytes and its size, and the names of damaged objects of the copy,
-// up to 4096: a Put of the same bytes replaces them.
+// Check returns a part of [Client.Health].
 func (c *Client) Check(ctx context.Context) (free, size uint64, damaged []string, err error) {
+	h, err := c.Health(ctx)
+	return h.Free, h.Size, h.Damaged, err
+}
+
+// Health is how a copy and its disk are.
+type Health struct {
+	Free, Size uint64 // bytes of the disk
+	// Damaged has the names of damaged and missing objects of the copy, up to 4096: a Put of the same bytes repairs them.
+	Damaged []string
+	// Doubts changes whenever the copy may have lost something: its agent has restarted, a scrub has ended, or a client has missed an object.
+	Doubts string
+}
+
+// Health asks whether the disk still has the copy, and how both are.
+func (c *Client) Health(ctx context.Context) (Health, error) {
 	b, err := c.json(ctx, "/room", nil, maxAnswer)
 	if err != nil {
-		return 0, 0, nil, err
+		return Health{}, err
 	}
 	var r room
 	if err := json.Unmarshal(b, &r); err != nil {
-		return 0, 0, nil, fmt.Errorf("copy %s: read the free space: %w", c.copy, err)
+		return Health{}, fmt.Errorf("copy %s: read the free space: %w", c.copy, err)
 	}
-	return r.Free, r.Size, r.Damaged, nil
+	return Health(r), nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -38,7 +37,9 @@ var (
 type Copy struct {
 	ID, Volume     string
 	Bytes, Objects uint64
-	Damaged        []string // names of damaged objects, in order
+	Damaged        []string // names of damaged and missing objects, in order
+	Missing        int      // how many of them are missing
+	Audited        int64    // the round of the last audit, or 0 if one is due; see [Disk.Audit]
 	Removing       bool     // Remove has begun, and has to be called again
 	// Err says why the copy can't be used, if its own file is damaged.
 	Err error
@@ -59,6 +60,7 @@ type volumeCopy struct {
 	damaged        map[string]struct{} // by name
 	grants         []string            // see record
 	scrub          progress
+	audit          audit
 	changed        bool // the record has to be stored
 }
 
@@ -114,7 +116,7 @@ func (d *Disk) Create(id, volume string) error {
 	if err := d.isThere(); err != nil {
 		return err
 	}
-	c := &volumeCopy{id: id, volume: v, scrub: progress{Done: time.Now()}}
+	c := &volumeCopy{id: id, volume: v, scrub: progress{Done: time.Now()}, audit: audit{round: notAsked}}
 	if err := d.makeCopy(c); err != nil {
 		return fmt.Errorf("create copy %s in %s: %w; %s", id, d.dir, err, remedy(err))
 	}
@@ -153,7 +155,7 @@ func (d *Disk) Copies() []Copy {
 	for _, c := range d.copies {
 		all = append(all, Copy{
 			ID: c.id, Volume: c.volume.String(), Bytes: c.bytes, Objects: c.objects,
-			Damaged: slices.Sorted(maps.Keys(c.damaged)), Removing: c.removing, Err: c.err,
+			Damaged: c.toRepair(), Missing: len(c.audit.missing), Audited: c.audit.round, Removing: c.removing, Err: c.err,
 		})
 	}
 	slices.SortFunc(all, func(a, b Copy) int { return cmp.Compare(a.ID, b.ID) })

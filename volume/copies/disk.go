@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -66,6 +67,7 @@ type Disk struct {
 	spare  func() uint64 // see Options
 	log    Log
 	built  atomic.Uint64 // see Status.FromLog
+	opened uint64        // at random: an older image of the disk repeats the count of opens
 	close  func() error
 
 	creating sync.Mutex // held while a copy is created or removed
@@ -100,7 +102,7 @@ func Open(dir string, o Options) (*Disk, error) {
 		return nil, err
 	}
 	d := &Disk{
-		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log,
+		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log, opened: rand.Uint64(),
 		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{},
 	}
 	d.close = sync.OnceValue(func() error {

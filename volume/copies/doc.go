@@ -9,7 +9,9 @@
 // A segment can also be built from a replica of the volume's log on the same host, see [Log], if the grant names that log. Its checksums decide whether the replica has
 // the right blocks. If not, the error is [ErrRecipe], and nothing is stored.
 //
-// [Disk.Scrub] finds objects whose bytes have changed on the medium. They stay, and are named, until they are put again.
+// [Disk.Scrub] finds objects whose bytes have changed on the medium. They stay, and are named, until they are put again. [Disk.Audit] finds
+// objects that the volume needs and the copy lacks, and these are named likewise. An audit is due when the disk is opened, after a scrub, and when a client
+// has asked for an object that the copy lacks.
 //
 // With [Guarded], a client needs a store grant to change a copy, and with TLS also to read it. A grant must be new when the copy sees it first,
 // and then stays valid.
@@ -42,12 +44,13 @@
 // stored object does not stay in the system's cache.
 //
 //	GET    /v1/copies/COPY/OBJECT      an object, or the part that a Range header with one range names
+//	GET    /v1/copies/COPY/OBJECT/verify    the agent reads the object, and answers with an error if it is damaged or missing
 //	PUT    /v1/copies/COPY/OBJECT      needs a Content-Length; Expect: 100-continue saves sending what is refused
 //	POST   /v1/copies/COPY/OBJECT      builds a segment from the agent's replica of the volume's log; the body is a [format.Recipe]
 //	DELETE /v1/copies/COPY/OBJECT      a success also if there is none
 //	GET    /v1/copies/COPY?prefix=     text with a line for each object, in the order of names: its size and its name
 //	PUT    /v1/copies/COPY?volume=VOLUME    creates the copy, unless it exists
-//	GET    /v1/copies/COPY/room        {"free":…,"size":…,"damaged":[…]}: bytes of the disk, and names of the copy's damaged objects
+//	GET    /v1/copies/COPY/room        {"free":…,"size":…,"damaged":[…],"doubts":"…"}: see [Health]
 //
 // The header Graven-Error of an answer says what is wrong, see the table in answers.go. The status alone says nothing: it may be a proxy's.
 package copies

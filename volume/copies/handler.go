@@ -52,6 +52,7 @@ func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 	mux := http.NewServeMux()
 	const object = "/v1/copies/{copy}/{volume}/{kind}/{number}"
 	mux.Handle("GET "+object, h.object(h.get))
+	mux.Handle("GET "+object+"/verify", h.object(h.verify))
 	mux.Handle("PUT "+object, h.object(h.put))
 	mux.Handle("POST "+object, h.object(h.build))
 	mux.Handle("DELETE "+object, h.object(h.delete))
@@ -240,6 +241,7 @@ type room struct {
 	Free    uint64   `json:"free"`
 	Size    uint64   `json:"size"`
 	Damaged []string `json:"damaged,omitempty"` // the first ones
+	Doubts  string   `json:"doubts,omitempty"`  // see Health
 }
 
 func (h *handler) room(x *exchange) error {
@@ -250,7 +252,7 @@ func (h *handler) room(x *exchange) error {
 	if s.Err != nil {
 		return s.Err
 	}
-	return x.answer(room{s.Free, s.Size, h.disk.damagedOf(x.copy, shownDamaged)})
+	return x.answer(room{s.Free, s.Size, h.disk.damagedOf(x.copy, shownDamaged), h.disk.doubtsOf(x.copy)})
 }
 
 // answer sends a value as JSON.

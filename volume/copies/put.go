@@ -57,7 +57,7 @@ func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader) 
 	if err != nil {
 		return errors.Join(err, u.Abort())
 	}
-	return d.commit(c, u, name.String())
+	return d.commit(c, u, name)
 }
 
 // receive writes the body and checks it.
@@ -126,13 +126,13 @@ func same(a, b io.ReaderAt, size int64) bool {
 }
 
 // commit makes an object visible, unless its copy has gone.
-func (d *Disk) commit(c *volumeCopy, u *objects.Upload, name string) error {
+func (d *Disk) commit(c *volumeCopy, u *objects.Upload, name format.Name) error {
 	c.visible.RLock()
 	defer c.visible.RUnlock()
 	if c.removing {
 		return errors.Join(fmt.Errorf("%w: %s is being removed", ErrNoCopy, c.id), u.Abort())
 	}
-	file := path.Join(c.dir(), name)
+	file := path.Join(c.dir(), name.String())
 	old, before := d.root.Stat(file)
 	err := u.Commit()
 	d.folder.Forget(file) // it may be open with what it had before
@@ -144,9 +144,10 @@ func (d *Disk) commit(c *volumeCopy, u *objects.Upload, name string) error {
 	}
 	if after == nil { // also after an error, such as one of the folder's sync
 		c.count(d, 1, now.Size())
+		c.audit.changed(name, true)
 	}
 	if err == nil {
-		c.isWhole(name)
+		c.isWhole(name.String())
 	}
 	return err
 }
@@ -184,5 +185,6 @@ func (d *Disk) delete(c *volumeCopy, name format.Name) error {
 		c.count(d, -1, old.Size())
 	}
 	c.isWhole(name.String())
+	c.audit.changed(name, false)
 	return nil
 }

@@ -3,6 +3,7 @@ package copies
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -16,7 +17,11 @@ const maxDamaged = 16 << 10
 
 // length returns how many bytes an object has.
 func (d *Disk) length(c *volumeCopy, name format.Name) (int64, error) {
-	return d.folder.Size(path.Join(c.dir(), name.String()))
+	size, err := d.folder.Size(path.Join(c.dir(), name.String()))
+	if errors.Is(err, objects.ErrNotExist) {
+		d.missed(c, name)
+	}
+	return size, err
 }
 
 // read fills p with the object's bytes from off on. An object that the medium can't read is a damaged one.
@@ -54,10 +59,24 @@ func (c *volumeCopy) isWhole(name string) {
 	}
 }
 
-// damagedOf returns the names of the copy's damaged objects, in order and up to most.
+// damagedOf returns the names of the copy's damaged and missing objects, in order and up to most.
 func (d *Disk) damagedOf(c *volumeCopy, most int) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	names := slices.Sorted(maps.Keys(c.damaged))
+	names := c.toRepair()
 	return names[:min(len(names), most)]
+}
+
+// toRepair returns the names of the copy's damaged and missing objects, in order. The disk's lock is held.
+func (c *volumeCopy) toRepair() []string {
+	names := slices.AppendSeq(slices.Clone(c.audit.missing), maps.Keys(c.damaged))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// doubtsOf returns a text that changes whenever the copy may have lost something.
+func (d *Disk) doubtsOf(c *volumeCopy) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return fmt.Sprintf("%x-%d", d.opened, c.audit.doubts)
 }

@@ -54,7 +54,7 @@ func (d *Disk) hide(c *volumeCopy, going string) error {
 			return err
 		}
 		d.mu.Lock()
-		c.removing, c.grants, c.damaged = true, nil, nil
+		c.removing, c.grants, c.damaged, c.audit = true, nil, nil, audit{}
 		d.used -= c.bytes
 		c.bytes, c.objects = 0, 0
 		d.mu.Unlock()

@@ -22,7 +22,7 @@ const (
 	keepEvery = time.Minute
 )
 
-// Scrub reads and checks each object once in two weeks, until ctx ends. Damaged ones stay, and are named by Copies.
+// Scrub reads and checks each object once in two weeks, until ctx ends. Damaged ones stay, and are named by Copies. After the scrub of a copy, its audit is due.
 func (d *Disk) Scrub(ctx context.Context) {
 	s := &scrub{Disk: d, pass: scrubPass, wait: sleep}
 	for ctx.Err() == nil {
@@ -86,7 +86,10 @@ func (s *scrub) copy(ctx context.Context, c *volumeCopy) {
 	})
 	switch {
 	case err == nil:
-		s.is(c, func(p *progress) { *p = progress{Done: time.Now()} })
+		s.is(c, func(p *progress) {
+			*p = progress{Done: time.Now()}
+			c.audit.doubt() // the scrub has read only what is there
+		})
 	case ctx.Err() == nil:
 		s.is(c, func(p *progress) { p.Done = time.Now().Add(24*time.Hour - s.pass) })
 	}
@@ -109,13 +112,8 @@ func (s *scrub) object(ctx context.Context, c *volumeCopy, name format.Name) err
 	s.forget(c, name)
 	err := s.verify(c, name, func(n int) error { return s.pace(ctx, n) })
 	if isWrong(err) { // or it was replaced meanwhile
-		done, busy := s.begin(path.Join(c.dir(), name.String()))
-		if busy != nil {
-			return nil //nolint:nilerr // it is being replaced
-		}
-		defer done()
-		if err = s.verify(c, name, func(int) error { return nil }); isWrong(err) {
-			s.isDamaged(c, name.String())
+		if err = s.verifyNow(c, name); errors.Is(err, ErrBusy) {
+			return nil // it is being replaced
 		}
 	}
 	s.forget(c, name)
@@ -124,33 +122,6 @@ func (s *scrub) object(ctx context.Context, c *volumeCopy, name format.Name) err
 	}
 	return err
 }
-
-// isWrong reports whether an object's bytes are not its own.
-func isWrong(err error) bool {
-	return errors.Is(err, format.ErrCorrupt) || errors.Is(err, format.ErrVersion) || errors.Is(err, objects.ErrShort)
-}
-
-func (s *scrub) verify(c *volumeCopy, name format.Name, pace func(n int) error) error {
-	size, err := s.length(c, name)
-	if err != nil {
-		return err
-	}
-	return format.VerifyAt(readerFunc(func(p []byte, off int64) (int, error) {
-		if err := pace(len(p)); err != nil {
-			return 0, err
-		}
-		if err := s.read(c, name, off, p); err != nil {
-			return 0, err
-		}
-		return len(p), nil
-	}), size, name)
-}
-
-// readerFunc is an io.ReaderAt.
-type readerFunc func(p []byte, off int64) (int, error)
-
-// ReadAt implements io.ReaderAt.
-func (f readerFunc) ReadAt(p []byte, off int64) (int, error) { return f(p, off) }
 
 // pace waits before n bytes are read.
 func (s *scrub) pace(ctx context.Context, n int) error {

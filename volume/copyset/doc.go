@@ -6,11 +6,13 @@
 //
 //	A complete copy has every object for which a PUT has succeeded and that was not deleted since.
 //
+// A disk can break the invariant by losing files. Package mirror looks for that, and a complete copy that is known to lack something counts for no removal.
+//
 // # Rules
 //
 //   - A PUT succeeds when a complete copy has the object durably, and each copy that lacks it is on record as incomplete: [Set.Next].
 //   - Before a copy is called incomplete, those that have the object are asked again: a disk may have been replaced since: [Set.Lost].
-//   - A copy becomes complete when it was compared with a complete one, and lacks nothing: [Set.IsWhole].
+//   - A copy becomes complete when it was compared with the complete ones and with what the volume needs, and lacks nothing: [Set.IsWhole].
 //   - A request to call a copy complete can take effect late. Until the record has another number, the copy counts as one that may be
 //     complete: [Set.Claimed].
 //   - Only complete copies delete objects: an incomplete one stays as it was, so that a recovery can go back to it: [Set.Complete].

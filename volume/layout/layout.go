@@ -222,6 +222,9 @@ func (l *Layout) Unmerged() (n int) {
 // Head returns the newest committed head.
 func (l *Layout) Head() format.Head { return l.head }
 
+// LastSegment returns the newest segment that the newest committed head names.
+func (l *Layout) LastSegment() format.Number { return l.segmentName(l.head.LastSegment) }
+
 // Behind is how many segments are behind the checkpoint.
 func (l *Layout) Behind() int { return len(l.newSegments) }
 

@@ -38,6 +38,14 @@ type State struct {
 	NoDisk string
 	// Grant is for the daemons.
 	Grant string
+	// Deleted is nil unless the volume was deleted before its clones.
+	Deleted *Deleted
+}
+
+// Deleted says what a deleted volume still needs.
+type Deleted struct {
+	Checkpoint format.Number // its last one
+	Clones     []format.ID   // those that are not being deleted
 }
 
 // Condition is how a copy's daemon and disk are.

@@ -6,6 +6,10 @@
 // on record as incomplete. Any copy answers a read. One on this host is read from its folder, and others are read while its disk hangs. A copy that was away
 // gets what it lacks, one that is lost or has to move is replaced, and damaged objects are put again, while the volume is used. Package copyset has the rules.
 //
+// A copy can lose objects without a word. So copies are compared with what the volume needs, see [Store.Measure]: when the gateway begins, when a daemon doubts
+// its copy, when a read misses an object, and before another copy is removed. No copy is removed while the remaining ones lack a needed object. An object that no
+// copy has is given up after [Options.LostAfter], unless a copy that may have it is down.
+//
 // [Store.PutByRecipe] sends a hundredth of a segment's bytes to a host that has its blocks in a replica of the volume's log, and everything to others.
 //
 // An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that

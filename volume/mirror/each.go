@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -134,10 +135,46 @@ func (s *single) Tail(ctx context.Context, name string, most int64) (b []byte, e
 	return b, err
 }
 
+// Complete returns the complete copies of the store's volume, or of a volume from which it was cloned, for a check of each.
+func (s *Store) Complete(volume format.ID) (all []needs.Copy) {
+	sources, _ := s.sources(format.Name{Volume: volume})
+	for _, m := range sources {
+		if c := m.is(); c.Complete && c.Condition != Lost {
+			all = append(all, needs.Copy{ID: c.ID, Daemon: c.Daemon, Read: m.whole, Verify: m.verify})
+		}
+	}
+	return all
+}
+
+// whole reads an object at the copy's daemon.
+func (m *member) whole(ctx context.Context, name string) (b []byte, err error) {
+	err = m.do(ctx, func(ctx context.Context, c *copies.Client) (err error) {
+		b, err = c.Tail(ctx, name, copies.MaxObject)
+		return err
+	})
+	return b, err
+}
+
+// verify has the copy's daemon read an object; see [needs.Copy].
+func (m *member) verify(ctx context.Context, name string) error {
+	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error {
+		err := c.Verify(ctx, name)
+		if err != nil && !isAnswer(err) { // such as that of an older agent, which is not silent
+			_, herr := c.Health(ctx)
+			return cmp.Or(herr, errors.Join(copies.ErrRequest, err))
+		}
+		return err
+	})
+	if errors.Is(err, copies.ErrDamaged) {
+		return errors.Join(format.ErrCorrupt, err)
+	}
+	return err
+}
+
 // Suspect says that some copy has given something of an object that was not right. All copies of it are checked, and those that are damaged get it anew.
 func (s *Store) Suspect(text string) {
 	n, ok := format.ParseName(text)
-	if !ok || n.Volume != s.opts.Volume {
+	if !ok {
 		return
 	}
 	s.mu.Lock()
@@ -163,15 +200,19 @@ func (s *Store) suspect() (format.Name, bool) {
 
 // inspect reads an object from all copies, and notes which are damaged.
 func (s *Store) inspect(ctx context.Context, n format.Name) {
-	for _, m := range s.all() {
+	all, own := s.sources(n)
+	for _, m := range all {
 		if f := m.folder.Load(); f != nil {
 			f.Forget(n.String())
 		}
-		var b []byte
-		err := m.do(ctx, func(ctx context.Context, c *copies.Client) (err error) {
-			b, err = c.Tail(ctx, n.String(), copies.MaxObject)
-			return err
-		})
+		if !own { // this gateway may not repair it
+			_ = m.verify(ctx, n.String()) // the daemon has it repaired
+			continue
+		}
+		b, err := m.whole(ctx, n.String())
+		if errors.Is(err, objects.ErrNotExist) && m.is().Complete {
+			m.doubted.Store(true)
+		}
 		if err != nil {
 			continue
 		}

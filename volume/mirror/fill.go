@@ -1,10 +1,10 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"sync"
 	"time"
@@ -50,8 +50,8 @@ func (s *Store) Progress() Progress {
 	return p
 }
 
-// toFill returns the copy that is to get what it lacks, or nil. The one that lacks least comes first. While a copy is away that lacks only something, a new one
-// does not get what that one has.
+// toFill returns the copy that is to get what it lacks, or nil. The one that lacks least comes first, but copies for which that fails take turns. While a copy
+// is away that lacks only something, a new one does not get what that one has.
 func (s *Store) toFill() (best *member) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,13 +61,13 @@ func (s *Store) toFill() (best *member) {
 		m := s.members[id]
 		c, compared, lacks := m.is(), s.set.IsCompared(id), s.set.Lacks(id)
 		works := (c.Condition == OK || c.Condition == Draining && c.Complete) && m.silence() == 0 && !m.isFull()
-		if !works || compared && lacks == 0 || !compared && !c.Complete && s.mayComplete(id) {
+		if !works || compared && lacks == 0 && !m.doubted.Load() || !compared && !c.Complete && s.mayComplete(id) {
 			continue
 		}
 		if !compared {
 			lacks = math.MaxInt
 		}
-		if best == nil || lacks < least {
+		if best == nil || cmp.Or(cmp.Compare(m.failed.Load(), best.failed.Load()), cmp.Compare(lacks, least)) < 0 {
 			best, least = m, lacks
 		}
 	}
@@ -90,7 +90,7 @@ func (s *Store) mayComplete(but format.ID) bool {
 	return false
 }
 
-// fill compares a copy with a complete one, and copies to it what it lacks.
+// fill finds out what a copy lacks, and copies that to it.
 func (s *Store) fill(ctx context.Context, m *member) error {
 	if !m.is().Complete {
 		if err := m.create(ctx, s.counts(m.id)); err != nil {
@@ -101,7 +101,7 @@ func (s *Store) fill(ctx context.Context, m *member) error {
 		}
 	}
 	s.mu.Lock()
-	compared := s.set.IsCompared(m.id)
+	compared := s.set.IsCompared(m.id) && !m.doubted.Load()
 	s.mu.Unlock()
 	before := m.is().Complete
 	var sizes map[format.Name]int64
@@ -109,7 +109,7 @@ func (s *Store) fill(ctx context.Context, m *member) error {
 		sizes = s.sizes(ctx, m)
 	} else {
 		var err error
-		if sizes, err = s.compare(ctx, m); err != nil {
+		if sizes, err = s.compare(ctx, m, !before || m.doubted.Load()); err != nil {
 			return err
 		}
 	}
@@ -144,38 +144,6 @@ func (s *Store) fill(ctx context.Context, m *member) error {
 		s.sweep()
 	}
 	return nil
-}
-
-// compare finds out what a copy lacks. It returns the sizes of the objects.
-func (s *Store) compare(ctx context.Context, m *member) (map[format.Name]int64, error) {
-	has, err := s.names(ctx, m)
-	if err != nil {
-		return nil, fmt.Errorf("list the copy: %w", err)
-	}
-	err = errors.New("no other copy is complete")
-	for _, o := range s.all() {
-		if o == m || !o.is().Complete {
-			continue
-		}
-		var needed map[format.Name]int64
-		if needed, err = s.names(ctx, o); err != nil {
-			continue
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.members[m.id] != m {
-			return nil, errors.New("the copy is no longer on its disk")
-		}
-		s.set.Compared(m.id, maps.Keys(needed), func(n format.Name) bool { _, ok := has[n]; return ok })
-		return needed, nil
-	}
-	if m.is().Complete { // there is nothing to compare it with
-		s.mu.Lock()
-		s.set.Compared(m.id, maps.Keys(has), func(format.Name) bool { return true })
-		s.mu.Unlock()
-		return nil, nil
-	}
-	return nil, err
 }
 
 // sizes returns the sizes of the objects that other copies have, for Progress. Without an answer, they are not known.

@@ -93,6 +93,7 @@ func (s *Store) read(ctx context.Context, text string, quick bool, f func(contex
 		err := s.readFrom(ctx, m, quick && i+1 < len(all), f)
 		switch {
 		case err == nil:
+			s.survived(n, lack, damaged != nil)
 			return nil
 		case ctx.Err() != nil:
 			return err
@@ -117,6 +118,25 @@ func (s *Store) read(ctx context.Context, text string, quick bool, f func(contex
 		return damaged
 	}
 	return fmt.Errorf("object %s: %w in any copy", text, objects.ErrNotExist)
+}
+
+// survived has copies repaired that could not give an object that another copy has given. Their daemons have noticed a missing object themselves, which is
+// what repairs the copies of an origin.
+func (s *Store) survived(n format.Name, lack map[format.ID]bool, damaged bool) {
+	if damaged {
+		s.Suspect(n.String())
+	}
+	if len(lack) == 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id := range lack {
+		if m := s.members[id]; m != nil && m.is().Complete && s.set.Lack(id, n) == 0 {
+			m.doubted.Store(true)
+			wake(s.wake)
+		}
+	}
 }
 
 // readFrom reads from one copy, in its folder if that is on this host. A quick read does not wait for long, since there are others to ask. Only the daemon can

@@ -19,6 +19,8 @@ type member struct {
 	client           *copies.Client
 	folder           atomic.Pointer[local] // on this host; nil if the copy is elsewhere
 	opening, closed  atomic.Bool
+	doubted          atomic.Bool  // it may have lost something since it was compared
+	failed           atomic.Int64 // when it last could not get what it lacks, in nanoseconds since 1970; 0 if it could
 
 	mu      sync.Mutex
 	copy    Copy      // as the control plane has it
@@ -30,6 +32,7 @@ type member struct {
 	free    uint64 // bytes of its disk
 	size    uint64
 	full    bool
+	doubts  string // see copies.Health
 }
 
 func newMember(o *Options, c Copy, grant string) *member {
@@ -44,7 +47,7 @@ func newMember(o *Options, c Copy, grant string) *member {
 // system can be unmounted. It does not wait for a disk that hangs.
 func (m *member) look() {
 	c, f := m.is(), m.folder.Load()
-	works := (c.Condition == OK || c.Condition == Draining) && m.silence() == 0
+	works := m.answers()
 	switch {
 	case f != nil && !works:
 		if m.folder.CompareAndSwap(f, nil) {
@@ -83,6 +86,9 @@ func (m *member) update(c Copy, grant string) {
 	defer m.mu.Unlock()
 	if c.Address != m.copy.Address {
 		m.client.SetAddress(c.Address)
+	}
+	if c.Condition != m.copy.Condition && (m.copy.Condition == Down || m.copy.Condition == Failed) { // an older agent does not say that it has restarted
+		m.doubted.Store(true)
 	}
 	m.copy, m.newest = c, grant
 }
@@ -183,20 +189,29 @@ func (m *member) create(ctx context.Context, counts bool) error {
 	return nil
 }
 
-// check asks how the copy is. It returns the objects that are damaged.
+// check asks how the copy is. It returns the objects that are damaged or missing.
 func (m *member) check(ctx context.Context) (damaged []string, err error) {
-	var free, size uint64
+	var h copies.Health
 	err = m.do(ctx, func(ctx context.Context, c *copies.Client) (err error) {
-		free, size, damaged, err = c.Check(ctx)
+		h, err = c.Health(ctx)
 		return err
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err == nil {
-		m.free, m.size = free, size
-		m.full = m.full && free < fullBelow
+		if m.doubts != "" && m.doubts != h.Doubts {
+			m.doubted.Store(true)
+		}
+		m.free, m.size, m.doubts = h.Free, h.Size, h.Doubts
+		m.full = m.full && h.Free < fullBelow
 	}
-	return damaged, err
+	return h.Damaged, err
+}
+
+// answers reports whether the copy is likely to answer.
+func (m *member) answers() bool {
+	c := m.is().Condition
+	return (c == OK || c == Draining) && m.silence() == 0
 }
 
 // fullBelow is how much free space a disk that was full needs to count as one that is not.

@@ -38,6 +38,9 @@ type Options struct {
 	// return at once.
 	LostAfter time.Duration
 	Lost      func(object string, why error)
+	// Confirm returns nil if the caller is still the writer of the volume's log, as its replicas say after the call. The control plane's word is not enough: a
+	// restored etcd may know a gateway that was fenced long ago. Nil for a volume without a log.
+	Confirm func(ctx context.Context) error
 	// Every is how often the control plane and the copies are asked how they are; 5 s if zero.
 	Every time.Duration
 }
@@ -56,6 +59,7 @@ type Store struct {
 	renamed func()        // the next head has to name other copies
 	sweep   func()        // a copy has become complete, which may have objects that nothing needs
 
+	measure  measure
 	settled  atomic.Bool
 	changing chan struct{} // capacity 1: has an element while the control plane is asked, so that no older answer follows; taken before mu
 
@@ -70,6 +74,7 @@ type Store struct {
 	naming   []format.ID               // by the last head that was begun
 	suspects map[format.Name]bool      // objects to be checked in all copies
 	hopeless map[format.Name]time.Time // objects with blocks that are damaged in all copies, and since when
+	givenUp  map[format.Name]bool      // needed objects that no copy has
 	noDisk   time.Time                 // when no other disk had room; zero if one has
 	filling  progress
 }
@@ -101,6 +106,7 @@ func New(ctx context.Context, o Options) (*Store, error) {
 		opts: o, log: o.Logger, prefix: o.Volume.String() + "/", set: copyset.New(state.record()),
 		wake: make(chan struct{}, 1), changing: make(chan struct{}, 1), renamed: func() {}, sweep: func() {},
 		members: map[format.ID]*member{}, suspects: map[format.Name]bool{}, hopeless: map[format.Name]time.Time{},
+		givenUp: map[format.Name]bool{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.learn(state)
@@ -210,6 +216,11 @@ func (s *Store) change(ctx context.Context, decide func() (Change, bool)) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Patience)
 	defer cancel()
+	if s.opts.Confirm != nil && len(c.Complete)+len(c.Remove) > 0 {
+		if err := s.opts.Confirm(ctx); err != nil {
+			return fmt.Errorf("the replicas of the volume's log don't confirm that this is its gateway: %w", err)
+		}
+	}
 	state, err := s.opts.Control.Change(ctx, c)
 	if errors.Is(err, ErrChanged) {
 		return errors.Join(err, s.look(ctx))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/volume/copies"
@@ -14,11 +15,14 @@ import (
 // errDeleted means that an object is no longer needed.
 var errDeleted = errors.New("the object was deleted")
 
+// errGivenUp means that an object is needed, and that no copy has had it for a while.
+var errGivenUp = errors.New("no copy has the object")
+
 // fetch returns an object that a copy lacks: from a copy that has it intact, or else put together from those that have it damaged.
 func (s *Store) fetch(ctx context.Context, m *member, n format.Name) ([]byte, error) {
 	var damaged [][]byte
 	var away []error
-	lacking, deleted := map[format.ID]bool{}, false
+	lacking := map[format.ID]bool{}
 	s.mu.Lock()
 	lack := s.set.Lack(m.id, n)
 	s.mu.Unlock()
@@ -36,56 +40,77 @@ func (s *Store) fetch(ctx context.Context, m *member, n format.Name) ([]byte, er
 			damaged = append(damaged, b)
 		case errors.Is(err, objects.ErrNotExist):
 			lacking[o.id] = true
-			deleted = deleted || o != m && s.hasDeleted(o, n)
 		case o.is().Condition != Lost:
 			away = append(away, fmt.Errorf("copy %v: %w", o.id, err))
 		}
 	}
-	s.mu.Lock()
-	if deleted = deleted || s.set.IsAbsent(lacking); deleted {
-		s.set.Needless(m.id, n, lack)
+	deleted, err := s.isDeleted(ctx, m, n, lacking)
+	if err == nil && !deleted {
+		var b []byte
+		if b, err = s.mend(ctx, n, damaged, errors.Join(away...)); !errors.Is(err, errGivenUp) {
+			return b, err
+		}
+	} else if err != nil {
+		return nil, err
 	}
-	s.mu.Unlock()
-	if deleted {
-		return nil, errDeleted
-	}
-	return s.mend(ctx, n, damaged, errors.Join(away...))
-}
-
-// hasDeleted reports whether an object was deleted in a copy that has said that it lacks it.
-func (s *Store) hasDeleted(m *member, n format.Name) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.members[m.id] == m && m.is().Complete && s.set.Lack(m.id, n) == 0
+	s.set.Needless(m.id, n, lack)
+	return nil, errDeleted
 }
 
-// mend returns an object of which all copies are damaged that could be asked; away says why others could not. Blocks that none has intact are given up, or else
+// isDeleted reports whether an object that m lacks was deleted. lacking are the copies that have said that they lack it. That alone proves nothing, since a copy can
+// lose an object; it counts only if nobody says what the volume needs.
+func (s *Store) isDeleted(ctx context.Context, m *member, n format.Name, lacking map[format.ID]bool) (bool, error) {
+	needed, err := s.needs(ctx)
+	if err != nil || needed != nil && needed.Keeps(n) {
+		return false, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.set.IsAbsent(lacking) || slices.ContainsFunc(s.set.Complete(), func(id format.ID) bool {
+		return lacking[id] && (needed != nil || id != m.id && s.set.Lack(id, n) == 0)
+	}), nil
+}
+
+// mend returns an object that is damaged or missing in all copies that could be asked; away says why others could not. What none has intact is given up, or else
 // one bad sector would keep the volume from ever getting a second copy. That waits for all copies, and for a while: a disk's error may pass.
 func (s *Store) mend(ctx context.Context, n format.Name, damaged [][]byte, away error) ([]byte, error) {
 	b, lost := format.Mend(damaged, n)
-	if b == nil && len(damaged) > 0 {
+	if b == nil {
 		b = s.twin(ctx, n)
 	}
+	why := fmt.Errorf("%d of its blocks are damaged in all copies", lost)
 	switch {
 	case b != nil && lost == 0:
 		return b, nil
 	case away != nil:
 		return nil, fmt.Errorf("no copy that answers has it intact: %w", away)
-	case b == nil:
+	case b == nil && len(damaged) > 0:
 		return nil, errors.New("no copy has it with an intact directory")
+	case s.isUnsure():
+		return nil, errors.New("the volume's copies are not all known yet")
+	case b == nil:
+		why = errors.New("it is missing in all copies")
 	}
-	why := fmt.Errorf("%d of its blocks are damaged in all copies", lost)
 	s.mu.Lock()
-	if s.hopeless[n].IsZero() && len(s.hopeless) < maxSuspects {
+	if s.hopeless[n].IsZero() && (len(s.hopeless) < maxSuspects || b == nil) { // a copy from an older image can lack more, but no more than the volume has
 		s.hopeless[n] = time.Now()
 	}
 	since := s.hopeless[n]
+	isDue := s.givenUp[n] || !since.IsZero() && time.Since(since) >= s.opts.LostAfter
+	if isDue && b == nil {
+		s.givenUp[n] = true
+	}
 	s.mu.Unlock()
-	if since.IsZero() || time.Since(since) < s.opts.LostAfter {
+	if !isDue {
 		return nil, why
 	}
 	s.log.Error("blocks are given up: reads of them fail until they are written again; `graven volume check` lists them", "object", n, "err", why)
 	s.opts.Lost(n.String(), why)
+	if b == nil {
+		return nil, errGivenUp
+	}
 	return b, nil
 }
 

@@ -46,7 +46,9 @@ func (s *Store) tend() {
 		if m != nil && !busy {
 			busy = true
 			s.running.Go(func() {
+				m.failed.Store(0)
 				if err := s.fill(s.ctx, m); err != nil && s.ctx.Err() == nil {
+					m.failed.Store(time.Now().UnixNano())
 					s.log.Info("a copy does not get what it lacks; trying again", "copy", m.id, "daemon", m.is().Daemon, "err", err)
 					select {
 					case <-time.After(s.opts.Every):
@@ -112,7 +114,7 @@ func (s *Store) check(ctx context.Context, m *member) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, text := range damaged {
-		if n, ok := format.ParseName(text); ok && n.Volume == s.opts.Volume {
+		if n, ok := format.ParseName(text); ok && n.Volume == s.opts.Volume && !s.givenUp[n] {
 			s.set.Damaged(m.id, n)
 		}
 	}
@@ -143,10 +145,13 @@ func (s *Store) lose(ctx context.Context, m *member, why error) {
 // hasAnother reports whether a complete copy besides this one answers. If the only other one is away, and stays so, the lost disk may be found again. The lock
 // is held.
 func (s *Store) hasAnother(id format.ID) bool {
+	return slices.ContainsFunc(s.set.Complete(), func(other format.ID) bool { return other != id && s.members[other].answers() })
+}
+
+// hasWhole is hasAnother for a copy that is not known to lack anything.
+func (s *Store) hasWhole(id format.ID) bool {
 	return slices.ContainsFunc(s.set.Complete(), func(other format.ID) bool {
-		m := s.members[other]
-		c := m.is().Condition
-		return other != id && (c == OK || c == Draining) && m.silence() == 0
+		return other != id && s.members[other].answers() && s.set.Lacks(other) == 0
 	})
 }
 
@@ -155,10 +160,10 @@ func (s *Store) hasAnother(id format.ID) bool {
 func (s *Store) adjust() {
 	s.name()
 	for range copyset.Most {
-		what, changed, mayRemove := "", false, s.mayRemove()
+		what, changed, vouched := "", false, s.vouched()
 		err := s.change(s.ctx, func() (c Change, wanted bool) {
 			what, c, wanted = s.next()
-			changed = wanted && (mayRemove || len(c.Remove) == 0)
+			changed = wanted && (len(c.Remove) == 0 || s.areVouched(vouched))
 			return c, changed
 		})
 		if err != nil && !errors.Is(err, ErrChanged) && s.ctx.Err() == nil {
@@ -174,28 +179,48 @@ func (s *Store) adjust() {
 	}
 }
 
-// mayRemove reports whether a copy can go, after it has asked the complete ones that stay: they may have damage of which only their daemons know.
-func (s *Store) mayRemove() bool {
+// vouched looks at the complete copies if one copy is to go, and returns those that have answered. The record does not prove what they have: they may have lost
+// objects, or have damage of which only their daemons know. What is found keeps [Store.needless] from naming the copy again.
+func (s *Store) vouched() (all []*member) {
 	s.mu.Lock()
-	id, some := s.needless()
+	_, some := s.needless()
 	s.mu.Unlock()
 	if !some {
-		return false
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, s.opts.Patience)
-	defer cancel()
+	if _, err := s.needs(s.ctx); err != nil {
+		return nil
+	}
 	for _, m := range s.all() {
-		if m.id != id && m.is().Complete && m.silence() == 0 && s.check(ctx, m) != nil {
-			return false
+		if m.is().Complete && m.answers() && s.vouch(m) == nil {
+			all = append(all, m)
 		}
 	}
-	return true
+	return all
+}
+
+// areVouched reports whether each copy on which a removal relies is among these. The lock is held.
+func (s *Store) areVouched(vouched []*member) bool {
+	return len(vouched) > 0 && !slices.ContainsFunc(s.set.Complete(), func(id format.ID) bool {
+		return s.members[id].answers() && !slices.Contains(vouched, s.members[id])
+	})
+}
+
+// vouch finds out what a complete copy lacks now.
+func (s *Store) vouch(m *member) error {
+	ctx, cancel := context.WithTimeout(s.ctx, s.opts.Patience)
+	defer cancel()
+	if err := s.check(ctx, m); err != nil {
+		return err
+	}
+	_, err := s.compare(s.ctx, m, true)
+	return err
 }
 
 // next returns the next change of the set. The lock is held.
 func (s *Store) next() (what string, c Change, wanted bool) {
 	for _, id := range s.set.IDs() {
-		if s.set.IsWhole(id) {
+		if s.set.IsWhole(id) && !s.members[id].doubted.Load() {
 			return "complete", Change{Complete: []format.ID{id}}, true
 		}
 	}
@@ -231,7 +256,7 @@ func (s *Store) needless() (worst format.ID, found bool) {
 	for _, id := range s.set.IDs() {
 		m := s.members[id]
 		c := m.is()
-		if c.Condition == Lost && !c.Complete && s.hasAnother(id) {
+		if c.Condition == Lost && !c.Complete && s.hasWhole(id) {
 			return id, true
 		}
 		hinders := !s.isGood(m) && s.set.IsHindrance(id, stays)

@@ -6,6 +6,8 @@
 // place that counts, so the move is done at the moment when a head names the other place. That is committed when the other place has each object to which
 // the head leads. Neither a crash nor a lost answer nor an older record can leave a doubt about which place counts: the next gateway reads it in the log.
 //
+// The new place gets what the volume needs, see [Store.Measure], and not only what the former place lists.
+//
 // Until then, each object is stored in both places. One that the new place does not take in time is copied later, so that a slow or broken place can't stop
 // the volume. Afterwards, the record gives the former place up, and then its objects are removed there.
 //

@@ -86,6 +86,10 @@ func (s *Store) fill(ctx context.Context, f *filling) {
 		if ctx.Err() != nil {
 			return
 		}
+		opening := errors.Is(err, errOpening) // Measure wakes it
+		if opening {
+			err = nil
+		}
 		s.mu.Lock()
 		if err != nil && s.failed == nil {
 			s.log.Warn("the volume's move to another store does not go on; retrying", "to", f.ID, "err", err)
@@ -94,7 +98,9 @@ func (s *Store) fill(ctx context.Context, f *filling) {
 		s.mu.Unlock()
 		if err == nil {
 			pause = time.Second
-			s.hooks.Load().renamed()
+			if !opening {
+				s.hooks.Load().renamed()
+			}
 			select {
 			case <-f.wake:
 			case <-ctx.Done():
@@ -142,6 +148,10 @@ func (s *Store) fillOnce(ctx context.Context, f *filling) error {
 
 // compare finds out what a place lacks. What is stored meanwhile is sent there, or noted.
 func (s *Store) compare(ctx context.Context, from *place, f *filling) error {
+	set, err := s.needed()
+	if err != nil {
+		return err
+	}
 	has, err := s.names(ctx, f.place)
 	if err != nil {
 		return err
@@ -149,6 +159,9 @@ func (s *Store) compare(ctx context.Context, from *place, f *filling) error {
 	needed, err := s.names(ctx, from)
 	if err != nil {
 		return err
+	}
+	for n, least := range set.All { // the copy that has it may not have answered
+		needed[n] = max(needed[n], least)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -214,7 +227,7 @@ func (s *Store) copyAll(ctx context.Context, from *place, f *filling, lacks []fo
 // copyOne copies an object, with each block that is intact in some copy.
 func (s *Store) copyOne(ctx context.Context, from, to *place, n format.Name, limit *rate.Limiter) (int64, error) {
 	b, err := from.Store.Tail(ctx, n.String(), maxObject)
-	if errors.Is(err, objects.ErrNotExist) { // it was deleted meanwhile
+	if errors.Is(err, objects.ErrNotExist) { // it was deleted meanwhile, or no copy has it
 		return 0, nil
 	}
 	if err == nil && !format.IsAsBuilt(b, n) {

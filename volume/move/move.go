@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -61,7 +62,8 @@ type Store struct {
 	running sync.WaitGroup
 
 	hooks   atomic.Pointer[hooks]
-	current atomic.Pointer[place] // has everything; nil before Begin
+	needs   atomic.Pointer[needs.Source] // nil without Measure
+	current atomic.Pointer[place]        // has everything; nil before Begin
 
 	mu      sync.Mutex // never held during I/O; to change current, too
 	places  []*place   // as on record: the volume shall be in the last one
@@ -188,6 +190,7 @@ func (s *Store) begin(ctx context.Context, p *place, named []format.ID, isNew bo
 			p.copies.Named(p.copies.ToName())
 		}
 	}
+	s.measure(p)
 	return p.copies.Begin(ctx, own, isNew, renamed, func() { s.hooks.Load().sweep() })
 }
 
@@ -228,6 +231,7 @@ func (s *Store) Named(ids []format.ID) {
 		p.copies.Named(ids[1:])
 	}
 	if arrived {
+		s.measure(p)
 		s.hooks.Load().sweep() // it may have got what was deleted meanwhile
 	}
 }

@@ -40,6 +40,7 @@ type cluster struct {
 	registry     // in etcd
 	older    []registry
 	rotten   map[string]*rot               // files with a damaged object
+	vanished map[string]string             // files that have gone without a word, with their content
 	was      map[format.ID]map[string]bool // what an incomplete copy had that was needed when the gateway learned that it is incomplete
 	changed  chan struct{}
 	broken   string
@@ -57,7 +58,7 @@ func newCluster(c *chance, origin format.ID, needs func() map[string]bool) *clus
 	cl := &cluster{
 		chance: c,
 		dir:    dir, origin: origin, needs: needs, registry: registry{map[format.ID]*copySet{}, map[copyRecord]bool{}}, rotten: map[string]*rot{},
-		was: map[format.ID]map[string]bool{}, changed: make(chan struct{}),
+		was: map[format.ID]map[string]bool{}, vanished: map[string]string{}, changed: make(chan struct{}),
 	}
 	for i := range 2 + c.n(3) {
 		h := &host{name: fmt.Sprint("d", i+1), near: i == 0 && c.oneIn(2)}
@@ -92,7 +93,7 @@ func (c *cluster) fence(volume format.ID, epoch uint64) {
 			c.place(&s)
 		}
 	}
-	s.epoch = epoch
+	s.epoch, s.former = epoch, 0
 	c.sets[volume] = &s
 	c.older = append(c.older, c.clone())
 }
@@ -103,6 +104,7 @@ func (c *cluster) connect(volume format.ID, epoch uint64, calm bool) way {
 	for {
 		s, err := mirror.New(context.Background(), mirror.Options{
 			Volume: volume, Control: w, Transport: w, Logger: slog.New(slog.DiscardHandler), Patience: patience, Grace: grace, Every: time.Second,
+			Confirm: w.confirm,
 		})
 		if err == nil {
 			return &mirrored{s, w}
@@ -206,7 +208,7 @@ func (c *cluster) anyCopy(name string) string {
 	return ""
 }
 
-// alone implements shelf: it has what a complete copy has, or what all copies have if none is known to be complete.
+// alone implements shelf: it has what a complete copy has, or what all copies have if none is known to be complete, or one has lost objects.
 func (c *cluster) alone(volume format.ID) objects.Store {
 	b := newBucket(c.chance)
 	c.mu.Lock()
@@ -215,9 +217,9 @@ func (c *cluster) alone(volume format.ID) objects.Store {
 		_, isThere := c.listCopy(r, volume)
 		return !r.complete || !isThere
 	})
-	if len(from) > 0 {
+	if len(from) > 0 && len(c.vanished) == 0 {
 		from = from[c.n(len(from)):][:1]
-	} else { // also those that a restored record lacks
+	} else { // also those that a restored record lacks, or that alone have an object
 		from = c.everywhere(volume)
 	}
 	for _, r := range from {

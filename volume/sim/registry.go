@@ -20,7 +20,8 @@ type copyRecord struct {
 // copySet is the record of a volume's copies. It is replaced, and never changed.
 type copySet struct {
 	number, epoch uint64
-	life          int // the cluster generation of the last change
+	former        uint64 // the epoch of a fenced gateway that a restored etcd takes for the present one; 0 for none
+	life          int    // the cluster generation of the last change
 	copies        []copyRecord
 }
 
@@ -75,7 +76,7 @@ func (c *cluster) change(volume format.ID, epoch uint64, ch mirror.Change) (*mir
 	}
 	s, noDisk := c.of(volume), ""
 	if changes(&ch) {
-		if epoch != s.epoch {
+		if epoch != s.epoch && (epoch != s.former || s.life == c.life) {
 			return nil, errOther
 		}
 		if ch.Number != s.number {

@@ -50,7 +50,7 @@ func (c *cluster) calm() {
 
 func (c *cluster) happen(needed map[string]bool) {
 	h := c.hosts[c.n(len(c.hosts))]
-	switch c.n(12) {
+	switch c.n(13) {
 	case 0, 1, 2:
 		c.start(h)
 	case 3:
@@ -62,21 +62,23 @@ func (c *cluster) happen(needed map[string]bool) {
 	case 7:
 		h.draining = !h.draining && c.oneIn(2)
 	case 8, 9:
-		c.fail(h)
+		c.fail(h, needed)
 	case 10:
 		if all := slices.Sorted(maps.Keys(needed)); len(all) > 0 {
 			c.rot(c.origin, all[c.n(len(all))])
 		}
 	case 11:
 		if c.oneIn(12) {
-			c.restore()
+			c.restore(needed)
 		}
+	case 12:
+		c.vanish(needed)
 	}
 }
 
 // fail has a host lose its disk, or what is on it, if that may happen.
-func (c *cluster) fail(h *host) {
-	if !c.mayGo(h) {
+func (c *cluster) fail(h *host, needed map[string]bool) {
+	if !c.mayGo(h, needed) {
 		return
 	}
 	for _, r := range c.everywhere(c.origin) {
@@ -97,6 +99,7 @@ func (c *cluster) fail(h *host) {
 
 // disaster implements shelf.
 func (c *cluster) disaster() {
+	needed := c.needs()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.oneIn(2) {
@@ -104,11 +107,11 @@ func (c *cluster) disaster() {
 			c.start(h)
 		}
 		for _, i := range c.perm(len(c.hosts)) {
-			c.fail(c.hosts[i])
+			c.fail(c.hosts[i], needed)
 		}
 	}
 	if c.oneIn(2) {
-		c.restore()
+		c.restore(needed)
 	}
 }
 
@@ -132,7 +135,7 @@ func (c *cluster) obey() {
 
 // mayGo reports whether a host's disk may fail: each volume with a copy there has another one that is complete and works. An operator would not
 // replace it else. A second fault in the moment in which a gateway deals with a first one is more than two copies can stand.
-func (c *cluster) mayGo(h *host) bool {
+func (c *cluster) mayGo(h *host, needed map[string]bool) bool {
 	if c.deciding.Load() > 0 {
 		return false
 	}
@@ -145,7 +148,7 @@ func (c *cluster) mayGo(h *host) bool {
 			o := c.holder(r.disk)
 			_, isThere := c.listCopy(r, volume)
 			mine = mine || o == h
-			other = other || r.complete && isThere && o != h && o.serve != nil && len(c.damagedOf(r)) == 0
+			other = other || r.complete && isThere && o != h && o.serve != nil && len(c.damagedOf(r))+len(c.vanishedOf(r, needed)) == 0
 		}
 		if mine && !other {
 			return false
@@ -175,8 +178,9 @@ func (c *cluster) rot(volume format.ID, name string) {
 }
 
 // restore brings back an older etcd, since this gateway or an earlier one has opened the log.
-func (c *cluster) restore() {
+func (c *cluster) restore(needed map[string]bool) {
 	c.healLast()
+	c.unvanish(needed)
 	now := c.registry
 	c.older = c.older[:max(1, len(c.older)-c.n(12))] // what came later is not restored any more
 	c.registry = c.older[len(c.older)-1].clone()
@@ -186,7 +190,7 @@ func (c *cluster) restore() {
 			old = s
 		}
 		next := *old
-		next.epoch = s.epoch
+		next.epoch, next.former = s.epoch, old.epoch
 		c.sets[volume] = &next
 	}
 	c.life++
@@ -214,7 +218,7 @@ func (c *cluster) check(needed map[string]bool) {
 			if !r.complete {
 				break
 			}
-			if !names[name] {
+			if !names[name] && !c.hasVanished(r, name) {
 				c.fails("copy %x is called complete, and lacks %s", r.id[1:3], name)
 				return
 			}

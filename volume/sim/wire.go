@@ -50,6 +50,14 @@ func (w *wire) isFenced() bool {
 	return s == nil || s.epoch != w.epoch
 }
 
+// confirm asks the replicas of the log, which no restore of etcd deceives.
+func (w *wire) confirm(context.Context) error {
+	if w.isFenced() {
+		return errOther
+	}
+	return nil
+}
+
 // isCut reports whether the gateway can't reach a host, though others can. That begins at times, and ends.
 func (w *wire) isCut(host string) bool {
 	w.mu.Lock()

@@ -308,6 +308,9 @@ func (w *world) rest() string {
 	_, head := w.log.newestHead()
 	needed := w.needed(head)
 	w.checkDeleted(head)
+	if c, ok := w.store.(*cluster); ok {
+		c.checkRepaired()
+	}
 	if broken := w.broken(); broken != "" {
 		return broken
 	}

@@ -1,0 +1,131 @@
+package volume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// onItsWay is how much later than one copy another may begin to get an object.
+const onItsWay = time.Second
+
+// CopyDamage is an object that is damaged or missing in one copy of the store.
+type CopyDamage struct {
+	Damage
+	Copy   format.ID
+	Daemon string
+	// Recent says that the object is a segment that no checkpoint includes. After a crash, no head may name it, and then nothing needs it.
+	Recent bool
+}
+
+// UnreadCopy is a copy of the store that does not answer.
+type UnreadCopy struct {
+	Copy   format.ID
+	Daemon string
+	Why    error
+}
+
+// copyCheck reads each object from each complete copy of a store.
+type copyCheck struct {
+	store objects.Store
+
+	mu     sync.Mutex
+	bad    []badObject
+	last   time.Time // when the last of them was found
+	unread map[format.ID]UnreadCopy
+}
+
+// badObject is an object that one copy has intact and another has not.
+type badObject struct {
+	name   format.Name
+	in     needs.Copy
+	intact needs.Copy
+}
+
+func newCopyCheck(store objects.Store) *copyCheck {
+	return &copyCheck{store: store, unread: map[format.ID]UnreadCopy{}}
+}
+
+// read returns an object if some complete copy has it intact, and notes the copies that don't.
+func (c *copyCheck) read(ctx context.Context, n format.Name) (intact []byte) {
+	var good needs.Copy
+	var bad []needs.Copy
+	for _, one := range needs.CompleteIn(c.store, n.Volume) {
+		switch b, _, err := c.from(ctx, one, n); {
+		case err == nil:
+			intact, good = b, one
+		case isBad(err):
+			bad = append(bad, one)
+		}
+	}
+	if intact == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, one := range bad {
+		c.bad, c.last = append(c.bad, badObject{n, one, good}), time.Now()
+	}
+	return intact
+}
+
+// from reads an object from one copy, and returns how many of its blocks are damaged. A copy that does not answer is not asked again.
+func (c *copyCheck) from(ctx context.Context, one needs.Copy, n format.Name) (b []byte, blocks int, err error) {
+	c.mu.Lock()
+	err = c.unread[one.ID].Why
+	c.mu.Unlock()
+	if err != nil {
+		return nil, 0, err
+	}
+	if b, err = one.Read(ctx, n.String()); err != nil && !isLost(err) { // such as on a connection that was idle
+		b, err = one.Read(ctx, n.String())
+	}
+	if err == nil {
+		blocks, err = format.Verify(b, n)
+	}
+	if err != nil && !isBad(err) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.unread[one.ID] = UnreadCopy{one.ID, one.Daemon, err}
+	}
+	return b, blocks, err
+}
+
+// isBad reports whether a store works, and does not have an object intact.
+func isBad(err error) bool {
+	return isLost(err) || errors.Is(err, format.ErrCorrupt) || errors.Is(err, format.ErrVersion)
+}
+
+// judge reads the bad objects again that the volume needs: a gateway may have been storing or deleting them. Those that are still bad get repaired.
+func (c *copyCheck) judge(ctx context.Context, isNeeded func(format.Name) (needed, recent bool)) (found []CopyDamage, unread []UnreadCopy) {
+	for _, o := range c.bad {
+		needed, recent := isNeeded(o.name)
+		if !needed {
+			continue
+		}
+		select {
+		case <-time.After(time.Until(c.last.Add(onItsWay))):
+		case <-ctx.Done():
+			return nil, nil
+		}
+		if o.in.Verify(ctx, o.name.String()) == nil { // it waits for an object that is being stored
+			continue
+		}
+		_, blocks, why := c.from(ctx, o.in, o.name)
+		if _, _, err := c.from(ctx, o.intact, o.name); isBad(why) && !isMissing(err) {
+			found = append(found, CopyDamage{Damage{o.name.String(), blocks, why}, o.in.ID, o.in.Daemon, recent})
+		}
+	}
+	slices.SortFunc(found, func(a, b CopyDamage) int {
+		return cmp.Or(cmp.Compare(a.Object, b.Object), cmp.Compare(a.Daemon, b.Daemon))
+	})
+	return found, slices.SortedFunc(maps.Values(c.unread), func(a, b UnreadCopy) int { return cmp.Compare(a.Daemon, b.Daemon) })
+}

@@ -1,0 +1,85 @@
+package needs
+
+import (
+	"iter"
+
+	"github.com/gravenio/graven/volume/format"
+)
+
+// Set is what a volume needs at one moment.
+type Set struct {
+	// All has the objects that each complete copy must have, and for each a size that it has at least.
+	All iter.Seq2[format.Name, int64]
+	// Keeps reports whether an object is worth copying: it is needed, or may be needed soon, or is the second copy of a checkpoint.
+	Keeps func(format.Name) bool
+}
+
+// Source returns what a volume needs now, or nil while that is not known.
+type Source func() *Set
+
+// Unknown is the Source of a volume that is being opened.
+func Unknown() *Set { return nil }
+
+// Measured is a store that keeps several copies of the objects, or moves them.
+type Measured interface {
+	// Measure says from where the store learns what the volume needs. While that is not known, the store gives no copy up.
+	Measure(Source)
+}
+
+// OfHead returns what a head needs, whose checkpoint is top. named reports whether head or checkpoint name an object. What the gateway of this term has
+// stored for the next head is kept, too.
+func OfHead(volume format.ID, own format.Term, head *format.Head, top *format.Checkpoint, named func(format.Name) bool) *Set {
+	all := func(yield func(format.Name, int64) bool) {
+		for n, least := range ofCheckpoint(volume, head.Checkpoint, top) {
+			if !yield(n, least) {
+				return
+			}
+		}
+		for number := top.LastSegment + 1; number <= head.LastSegment; number++ {
+			term, ok := head.TermOf(number)
+			if ok && !yield(format.Name{Volume: volume, Kind: format.KindSegment, Number: format.Number{Number: number, Term: term}}, format.TrailerSize) {
+				return
+			}
+		}
+	}
+	isNewer := func(n format.Name) bool {
+		switch n.Kind {
+		case format.KindSegment:
+			return n.Number.Number > head.LastSegment
+		case format.KindPages, format.KindMerged:
+			return n.Number.Number > top.LastObject
+		}
+		return n.Number.Number > head.Checkpoint.Number
+	}
+	return &Set{All: all, Keeps: func(n format.Name) bool { return n.Term == own && isNewer(n) || named(n) }}
+}
+
+// ofCheckpoint returns a checkpoint, those of its snapshots, and the volume's objects in its table. at is zero for a disk without a checkpoint.
+func ofCheckpoint(volume format.ID, at format.Number, top *format.Checkpoint) iter.Seq2[format.Name, int64] {
+	return func(yield func(format.Name, int64) bool) {
+		if at.Number > 0 && !yield(checkpoint(volume, at), format.TrailerSize) {
+			return
+		}
+		for i := range top.Snapshots {
+			if !yield(checkpoint(volume, top.Snapshots[i].Checkpoint), format.TrailerSize) {
+				return
+			}
+		}
+		for i := range top.Objects {
+			o, a := &top.Objects[i], &top.Authors[top.Objects[i].Author]
+			n := format.Name{Volume: a.Volume, Kind: o.Kind(), Number: format.Number{Number: o.Number, Term: a.Term}}
+			if a.Volume == volume && !yield(n, leastSize(uint32(o.Version), n.Kind, int(o.Blocks))) {
+				return
+			}
+		}
+	}
+}
+
+func checkpoint(volume format.ID, at format.Number) format.Name {
+	return format.Name{Volume: volume, Kind: format.KindCheckpoint, Number: at}
+}
+
+// leastSize returns the size of an object without its directory, whose length no checkpoint has.
+func leastSize(version uint32, kind format.Kind, blocks int) int64 {
+	return format.BlockOffset(max(version, format.Version1), kind, blocks, blocks) + format.TrailerSize
+}
