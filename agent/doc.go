@@ -47,7 +47,8 @@
 // With Options.StoreDir the agent offers a store disk, where gateways keep copies of volumes; see
 // package volume/copies. It reports the disk to the control plane, and removes a copy only if the
 // control plane says so. A disk that can't be used is reported and tried again; the replicas are
-// served all the same. It also tests whether it can connect to disks of other daemons that the
+// served all the same. The agent audits copies when the control plane asks for that, and reports the
+// objects that they lack. It also tests whether it can connect to disks of other daemons that the
 // control plane names, since these can't find that out from their own hosts.
 //
 // With Options.TLS a session must prove the key that its grant names, and readers

@@ -268,6 +268,9 @@ func (l *lease) heartbeat(ctx context.Context) error {
 	l.a.takeTasks(r.Operators)
 	l.a.wanted.want(r.NewReplicas)
 	l.a.reach.others(r.Untried)
+	if l.a.store != nil {
+		l.a.store.audits.heard(r.AuditRound)
+	}
 	keep, err := l.a.trust.follow(&r.Grants, false)
 	if err != nil {
 		l.a.log.Error("the control plane sent invalid grant keys; the known ones stay in use", "err", err)

@@ -34,6 +34,7 @@ type storeDisk struct {
 	news    chan struct{}                // there is something to report
 	looked  chan struct{}                // closed after the first attempt to open the disk
 	tests   *diskTests                   // of other daemons' disks
+	audits  *audits
 
 	mu       sync.Mutex // never held during I/O
 	disk     *copies.Disk
@@ -55,7 +56,7 @@ func newStoreDisk(a *Agent) (*storeDisk, error) {
 		a: a, dir: absolute(a.opts.StoreDir), err: errOpening,
 		removes: make(chan struct{}, 1), news: make(chan struct{}, 1), looked: make(chan struct{}),
 	}
-	d.tests = newDiskTests(a, d.news)
+	d.tests, d.audits = newDiskTests(a, d.news), newAudits(a.log, d.now, d.news)
 	var err error
 	d.status.Incarnation, err = loadDisk(a.opts.Dir, d.dir)
 	if err != nil {
@@ -88,7 +89,7 @@ func (d *storeDisk) createFirst() error {
 func (d *storeDisk) run(ctx context.Context, ln net.Listener) error {
 	apart, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
-	for _, part := range []func(context.Context){d.watch, d.remove, d.report, d.tests.run} {
+	for _, part := range []func(context.Context){d.watch, d.remove, d.report, d.tests.run, d.audits.run} {
 		wg.Go(func() { part(apart) })
 	}
 	err := d.serve(ctx, ln)
@@ -142,9 +143,11 @@ func (d *storeDisk) ask(since time.Time) {
 func (d *storeDisk) found(s *copies.Status, err error) {
 	damaged := 0
 	if disk := d.now(); disk != nil {
-		for _, c := range disk.Copies() {
+		all := disk.Copies()
+		for _, c := range all {
 			damaged += len(c.Damaged)
 		}
+		d.audits.look(all)
 	}
 	d.mu.Lock()
 	was, more := d.err, damaged > d.damaged
@@ -159,7 +162,7 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 	case err == nil && was != nil && !errors.Is(was, errOpening):
 		d.a.log.Info("the store disk can be used again", "dir", d.dir)
 	case more:
-		d.a.log.Error("objects on the store disk are damaged; the gateways of their volumes replace them", "dir", d.dir, "objects", damaged)
+		d.a.log.Error("objects on the store disk are damaged or missing; the gateways of their volumes replace them", "dir", d.dir, "objects", damaged)
 	default:
 		return
 	}

@@ -18,7 +18,7 @@ func (d *storeDisk) metrics(number func(name, help string, f func() float64) pro
 		number("store_used_bytes", "What copies of volumes take on the store disk.", latest(func() float64 { return float64(d.status.Used) })),
 		number("store_free_bytes", "What can still be stored on the store disk.", latest(func() float64 { return float64(d.status.Free) })),
 		number("store_from_log_bytes", "Bytes of segments that were built from this host's replicas of logs, and not sent over the network, since the store disk was opened.", latest(func() float64 { return float64(d.status.FromLog) })),
-		number("store_damaged_objects", "Damaged objects on the store disk, until the gateways of their volumes have replaced them.", latest(func() float64 { return float64(d.damaged) })),
+		number("store_damaged_objects", "Damaged and missing objects on the store disk, until the gateways of their volumes have replaced them.", latest(func() float64 { return float64(d.damaged) })),
 		number("store_copies", "Copies of volumes on the store disk.", func() float64 { return float64(len(d.copies(d.now()))) }),
 		number("store_failed", "1 while the store disk can't be used.", func() float64 { return truth(d.failure() != nil) }),
 	}

@@ -49,6 +49,7 @@ func (d *storeDisk) report(ctx context.Context) {
 			d.unneed(tasks.Remove)
 			d.a.tends.asked(tasks.Tend)
 			d.tests.asked(tasks.Test)
+			d.audits.asked(tasks.Audit)
 			continue
 		}
 		next = retryReport
@@ -89,8 +90,8 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	d.mu.Unlock()
 	out := openapi.ReportStoreRequest{
 		Incarnation: int64(d.a.Incarnation()), Address: d.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
-		Untested: d.a.opts.AdvertiseUntried,
-		DiskID:   cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
+		Untested: d.a.opts.AdvertiseUntried, Audits: true,
+		DiskID: cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
 	}
 	if err != nil {
 		out.Error = cut(err.Error(), maxDiskError)
@@ -105,7 +106,9 @@ func (d *storeDisk) copies(disk *copies.Disk) []openapi.StoredCopy {
 	if disk != nil {
 		for _, c := range disk.Copies() {
 			if !c.Removing { // that goes on by itself
-				one := openapi.StoredCopy{CopyID: c.ID, VolumeID: c.Volume, Bytes: int64(c.Bytes), Damaged: int32(len(c.Damaged))}
+				one := openapi.StoredCopy{
+					CopyID: c.ID, VolumeID: c.Volume, Bytes: int64(c.Bytes), Damaged: int32(len(c.Damaged)), Missing: int32(c.Missing), Audited: c.Audited,
+				}
 				if c.Err != nil { // it must not count as intact
 					one.Damaged = 1
 				}

@@ -2748,6 +2748,18 @@ func NewDeleteDaemonRequest(server string, daemonID DaemonRef, params *DeleteDae
 
 		}
 
+		if params.AcceptDataLoss != nil {
+
+			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "accept_data_loss", *params.AcceptDataLoss, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+				return nil, err
+			} else {
+				for _, qp := range strings.Split(queryFrag, "&") {
+					rawQueryFragments = append(rawQueryFragments, qp)
+				}
+			}
+
+		}
+
 		if encoded := queryValues.Encode(); encoded != "" {
 			rawQueryFragments = append(rawQueryFragments, encoded)
 		}

@@ -212,6 +212,16 @@ paths:
             down. Its replicas are given up, and their logs are degraded until each has a new replica. The request is
             refused if a log or a volume could not be opened without this daemon. If the daemon does return with this pool, it is
             refused with `daemon-gone`, and the pool keeps its data.
+
+            If the daemon has copies of volumes, the daemons with the other copies first check that these have every object that the volumes
+            need. That takes some seconds. If the checks have not ended after 8 seconds, the answer is `conflict`: repeat the request.
+          schema: {type: boolean, default: false}
+        - name: accept_data_loss
+          in: query
+          x-go-type-skip-optional-pointer: false
+          description: |
+            With `lost`: delete the daemon although the remaining copy of a volume has damaged or missing objects, which the daemon's disk may
+            have intact. Reads of their blocks fail until the blocks are written again.
           schema: {type: boolean, default: false}
         - $ref: '#/components/parameters/IfMatch'
       responses:
@@ -3148,6 +3158,11 @@ components:
             Daemons that can't dial their own address, at most 8. This daemon connects to them, as only others can tell whether
             writers will reach them. They notice it; it is not reported.
           items: {$ref: '#/components/schemas/UntriedDaemon'}
+        audit_round:
+          type: integer
+          format: int64
+          description: When this number changes, the daemon reports its store disk at once, because the answer may ask for audits.
+          minimum: 0
     UntriedDaemon:
       type: object
       description: A daemon that can't dial its own address.
@@ -3337,6 +3352,9 @@ components:
         untested:
           type: boolean
           description: Other daemons shall not test whether they can connect to the address, such as when only clients can.
+        audits:
+          type: boolean
+          description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
         copies:
           type: array
           description: All copies on the disk.
@@ -3381,8 +3399,40 @@ components:
         damaged:
           type: integer
           format: int32
-          description: How many of its objects are damaged.
+          description: How many of its objects are damaged or missing.
           minimum: 0
+        missing: &missingObjects
+          type: integer
+          format: int32
+          description: |
+            How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
+          minimum: 0
+        audited:
+          type: integer
+          format: int64
+          description: The round of the copy's last audit; absent if an audit is due, and 1 for a new copy.
+          minimum: 0
+    CopyAudit:
+      type: object
+      description: A complete copy, and what it must have.
+      required: [copy_id, round]
+      properties:
+        copy_id: {$ref: '#/components/schemas/UUID'}
+        round:
+          type: integer
+          format: int64
+          description: What the daemon reports as `audited` when the audit has ended.
+          minimum: 2
+        checkpoint:
+          type: string
+          description: The volume's newest registered checkpoint; absent if there is none.
+        last_segment:
+          type: string
+          description: The volume's newest registered segment; absent if its gateway is of an older release.
+        clones:
+          type: array
+          description: For a deleted volume, the clones for which it is kept. The copy must have only what they need.
+          items: {$ref: '#/components/schemas/UUID'}
     UnlistedCopy:
       type: object
       description: A copy on a daemon's disk that no volume lists.
@@ -3415,6 +3465,10 @@ components:
             Disks of other daemons. The daemon connects to each, to find out whether other hosts can, and its next reports name those that it
             can't reach.
           items: {$ref: '#/components/schemas/StoreAddress'}
+        audit:
+          type: array
+          description: Copies that the daemon compares with what their volumes need. Its next reports count the objects that they lack.
+          items: {$ref: '#/components/schemas/CopyAudit'}
         report_every_seconds:
           type: number
           format: double
@@ -3995,7 +4049,7 @@ components:
         disk_id: {$ref: '#/components/schemas/UUID'}
         complete:
           type: boolean
-          description: Whether it has everything that the volume needs.
+          description: Whether it has got everything that the volume needs. `damaged` and `missing` count what it has lost since.
         state: {x-go-type: VolumeCopyState, anyOf: [{$ref: '#/components/schemas/VolumeCopyState'}, {type: string}]}
         away_seconds:
           type: number
@@ -4012,6 +4066,7 @@ components:
           format: int32
           description: How many of its objects are damaged.
           minimum: 0
+        missing: *missingObjects
         address: *storeAddress
         dir: *storeDir
     ChangeCopiesRequest:
@@ -4082,6 +4137,10 @@ components:
         no_disk:
           type: string
           description: Why no copy was added although one is wanted.
+        retired:
+          description: Only for a deleted volume. Clones that are being deleted are left out.
+          allOf:
+            - $ref: '#/components/schemas/RetiredVolume'
         grant:
           type: string
           description: JSON Web Token, signed with Ed25519, that the client presents to the daemons.
@@ -4131,6 +4190,12 @@ components:
           description: |
             Names the newest checkpoint in the store. If the volume's log is lost, this is what the disk can be recovered from, so
             the gateway deletes nothing that it needs until a newer one is on record.
+          maxLength: 64
+          pattern: ^[0-9a-f-]*$
+        last_segment: &lastSegment
+          type: string
+          description: |
+            Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have.
           maxLength: 64
           pattern: ^[0-9a-f-]*$
         format_version: &formatVersion
@@ -4189,6 +4254,7 @@ components:
         store_error: *storeError
         damage: *damage
         checkpoint: *checkpoint
+        last_segment: *lastSegment
         format_version: *formatVersion
         uncopied_bytes: *uncopied
         uncopied_seconds: *uncopiedTime

@@ -756,6 +756,19 @@ func (siw *ServerInterfaceWrapper) DeleteDaemon(w http.ResponseWriter, r *http.R
 		return
 	}
 
+	// ------------- Optional query parameter "accept_data_loss" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "accept_data_loss", r.URL.Query(), &params.AcceptDataLoss, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "accept_data_loss"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "accept_data_loss", Err: err})
+		}
+		return
+	}
+
 	headers := r.Header
 
 	// ------------- Optional header parameter "If-Match" -------------

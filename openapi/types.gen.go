@@ -1119,6 +1119,26 @@ type ClonedFrom struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
+// CopyAudit A complete copy, and what it must have.
+type CopyAudit struct {
+	// Checkpoint The volume's newest registered checkpoint; absent if there is none.
+	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
+
+	// Clones For a deleted volume, the clones for which it is kept. The copy must have only what they need.
+	Clones []UUID `json:"clones,omitempty,omitzero"`
+
+	// CopyID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	CopyID UUID `json:"copy_id"`
+
+	// LastSegment The volume's newest registered segment; absent if its gateway is of an older release.
+	LastSegment string `json:"last_segment,omitempty,omitzero"`
+
+	// Round What the daemon reports as `audited` when the audit has ended.
+	Round int64 `json:"round"`
+}
+
 // CopySet defines model for CopySet.
 type CopySet struct {
 	Copies []VolumeCopy `json:"copies"`
@@ -1137,6 +1157,9 @@ type CopySet struct {
 
 	// Origins Copies of the volumes from which this one was cloned, and whose objects it reads.
 	Origins []VolumeCopy `json:"origins,omitempty,omitzero"`
+
+	// Retired Only for a deleted volume. Clones that are being deleted are left out.
+	Retired *RetiredVolume `json:"retired,omitempty"`
 }
 
 // CreateLogRequest Example: {"ack_quorum":2,"capacity_bytes":268435456,"name":"l1","replicas":3}
@@ -1547,6 +1570,9 @@ type HealthState string
 
 // HeartbeatAnswer defines model for HeartbeatAnswer.
 type HeartbeatAnswer struct {
+	// AuditRound When this number changes, the daemon reports its store disk at once, because the answer may ask for audits.
+	AuditRound int64 `json:"audit_round,omitempty,omitzero"`
+
 	// EtcdMark A revision watermark: a revision that etcd has reached. Daemons keep it so that the control plane notices when etcd
 	// was rolled back. A daemon stores the watermark from the answer to its registration, then the highest one that it
 	// receives (by `life`, then by `revision`), and sends it with each registration and heartbeat, also after a restart.
@@ -2775,6 +2801,9 @@ type ReportStoreRequest struct {
 	// Example: 10.0.0.1:7072
 	Address string `json:"address"`
 
+	// Audits The daemon audits copies when an answer asks for it. Daemons of older releases don't.
+	Audits bool `json:"audits,omitempty,omitzero"`
+
 	// Copies All copies on the disk.
 	Copies []StoredCopy `json:"copies"`
 
@@ -2840,6 +2869,9 @@ type ReportVolumeRequest struct {
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty,omitzero"`
+
+	// LastSegment Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have.
+	LastSegment string `json:"last_segment,omitempty,omitzero"`
 
 	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
 	//
@@ -3200,6 +3232,9 @@ type StoreAddress struct {
 
 // StoreTasks defines model for StoreTasks.
 type StoreTasks struct {
+	// Audit Copies that the daemon compares with what their volumes need. Its next reports count the objects that they lack.
+	Audit []CopyAudit `json:"audit,omitempty,omitzero"`
+
 	// Remove Copies that are no longer needed. The daemon removes them with all their objects.
 	Remove             []UUID  `json:"remove"`
 	ReportEverySeconds float64 `json:"report_every_seconds"`
@@ -3215,6 +3250,9 @@ type StoreTasks struct {
 
 // StoredCopy defines model for StoredCopy.
 type StoredCopy struct {
+	// Audited The round of the copy's last audit; absent if an audit is due, and 1 for a new copy.
+	Audited int64 `json:"audited,omitempty,omitzero"`
+
 	// Bytes What its objects take.
 	Bytes int64 `json:"bytes"`
 
@@ -3223,8 +3261,11 @@ type StoredCopy struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	CopyID UUID `json:"copy_id"`
 
-	// Damaged How many of its objects are damaged.
+	// Damaged How many of its objects are damaged or missing.
 	Damaged int32 `json:"damaged,omitempty,omitzero"`
+
+	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
+	Missing int32 `json:"missing,omitempty,omitzero"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
 	//
@@ -3384,7 +3425,7 @@ type VolumeCopy struct {
 	// Bytes What the copy takes, as the daemon has last reported.
 	Bytes int64 `json:"bytes,omitempty,omitzero"`
 
-	// Complete Whether it has everything that the volume needs.
+	// Complete Whether it has got everything that the volume needs. `damaged` and `missing` count what it has lost since.
 	Complete bool `json:"complete"`
 
 	// CopyID A UUID in lower-case hexadecimal with dashes.
@@ -3406,8 +3447,11 @@ type VolumeCopy struct {
 	// DiskID A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
-	DiskID UUID            `json:"disk_id"`
-	State  VolumeCopyState `json:"state"`
+	DiskID UUID `json:"disk_id"`
+
+	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
+	Missing int32           `json:"missing,omitempty,omitzero"`
+	State   VolumeCopyState `json:"state"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
 	//
@@ -3500,6 +3544,9 @@ type VolumeReport struct {
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty,omitzero"`
+
+	// LastSegment Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have.
+	LastSegment string `json:"last_segment,omitempty,omitzero"`
 
 	// StoreError Why the gateway can't write to the store at present; absent if it can.
 	StoreError string `json:"store_error,omitempty,omitzero"`
@@ -3760,7 +3807,14 @@ type DeleteDaemonParams struct {
 	// down. Its replicas are given up, and their logs are degraded until each has a new replica. The request is
 	// refused if a log or a volume could not be opened without this daemon. If the daemon does return with this pool, it is
 	// refused with `daemon-gone`, and the pool keeps its data.
+	//
+	// If the daemon has copies of volumes, the daemons with the other copies first check that these have every object that the volumes
+	// need. That takes some seconds. If the checks have not ended after 8 seconds, the answer is `conflict`: repeat the request.
 	Lost *bool `form:"lost,omitempty" json:"lost,omitempty"`
+
+	// AcceptDataLoss With `lost`: delete the daemon although the remaining copy of a volume has damaged or missing objects, which the daemon's disk may
+	// have intact. Reads of their blocks fail until the blocks are written again.
+	AcceptDataLoss *bool `form:"accept_data_loss,omitempty" json:"accept_data_loss,omitempty"`
 
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
 	// every version; a weak tag (`W/"42"`) matches none.

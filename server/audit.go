@@ -160,7 +160,7 @@ func auditAttrs(request any) []slog.Attr {
 	case openapi.OpenLogRequestObject:
 		return []slog.Attr{slog.Bool("takeover", q.Body.Takeover), slog.Bool("recovering", q.Body.Recovering), slog.Int64("min_epoch", q.Body.MinEpoch)}
 	case openapi.DeleteDaemonRequestObject:
-		return []slog.Attr{slog.Bool("lost", deref(q.Params.Lost))}
+		return []slog.Attr{slog.Bool("lost", deref(q.Params.Lost)), slog.Bool("accept_data_loss", deref(q.Params.AcceptDataLoss))}
 	case openapi.RegisterDaemonRequestObject:
 		return []slog.Attr{slog.String("pool_id", q.Body.PoolID), slog.Int64("incarnation", q.Body.Incarnation)}
 	case openapi.StartReplacementRequestObject:

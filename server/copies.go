@@ -12,7 +12,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	b := r.Body
 	copies := make([]store.StoredCopy, len(b.Copies))
 	for i, c := range b.Copies {
-		copies[i] = store.StoredCopy{CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes, Damaged: int(c.Damaged)}
+		copies[i] = store.StoredCopy{CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes, Damaged: int(c.Damaged), Missing: int(c.Missing), Audited: c.Audited}
 	}
 	var unreachable []store.UnreachableDisk
 	for _, u := range b.Unreachable {
@@ -21,7 +21,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	got, err := s.store.ReportDisk(ctx, store.ReportDiskRequest{
 		DaemonID: r.DaemonID, Incarnation: uint64(b.Incarnation), Copies: copies, Unreachable: unreachable,
 		Disk: store.Disk{
-			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested,
+			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested, Audits: b.Audits,
 			SizeBytes: b.SizeBytes, UsedBytes: b.UsedBytes, FreeBytes: b.FreeBytes, Error: b.Error,
 		},
 	})
@@ -32,8 +32,12 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	for i, d := range got.Test {
 		test[i] = openapi.StoreAddress{DaemonID: d.DaemonID, DiskID: d.DiskID, Address: d.Address}
 	}
+	audit := make([]openapi.CopyAudit, len(got.Audit))
+	for i, a := range got.Audit {
+		audit[i] = openapi.CopyAudit{CopyID: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, LastSegment: a.LastSegment, Clones: a.Clones}
+	}
 	return openapi.ReportStore200JSONResponse{
-		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, ReportEverySeconds: got.ReportEvery.Seconds(),
+		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),
 	}, nil
 }
 
@@ -49,7 +53,7 @@ func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequest
 	}
 	return openapi.ChangeCopies200JSONResponse{
 		Number: got.Number, MinCopies: int32(got.MinCopies), Copies: volumeCopies(got.Copies), Origins: volumeCopies(got.Origins),
-		NoDisk: got.NoDisk, Grant: got.Grant,
+		NoDisk: got.NoDisk, Grant: got.Grant, Retired: retired(s.store.View().KeptFor(r.Volume)),
 	}, nil
 }
 
@@ -62,7 +66,7 @@ func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
 		out[i] = openapi.VolumeCopy{
 			CopyID: c.CopyID, VolumeID: c.VolumeID, DaemonID: c.DaemonID, DiskID: c.DiskID, Complete: c.Complete,
 			State: openapi.VolumeCopyState(c.State), AwaySeconds: c.Away.Seconds(), Bytes: c.Bytes, Damaged: int32(c.Damaged),
-			Address: c.Address, Dir: c.Dir,
+			Missing: int32(c.Missing), Address: c.Address, Dir: c.Dir,
 		}
 	}
 	return out

@@ -116,7 +116,7 @@ func (s *Server) HeartbeatDaemon(ctx context.Context, r openapi.HeartbeatDaemonR
 	answer := openapi.HeartbeatDaemon200JSONResponse{
 		LeaseTTLSeconds: wholeSeconds(got.LeaseTTL), RenewEverySeconds: got.RenewEvery.Seconds(),
 		Operators: assignments(got.Steps), NewReplicas: newReplicas(got.NewReplicas), Grants: grantRules(&got.Grants), EtcdMark: etcdMark(got.Mark),
-		Untried: untried(got.Untried),
+		Untried: untried(got.Untried), AuditRound: got.AuditRound,
 	}
 	if !b.Leaving {
 		return answer, nil
@@ -152,7 +152,10 @@ func (s *Server) GetDaemon(_ context.Context, r openapi.GetDaemonRequestObject) 
 // DeleteDaemon implements openapi.StrictServerInterface.
 func (s *Server) DeleteDaemon(ctx context.Context, r openapi.DeleteDaemonRequestObject) (openapi.DeleteDaemonResponseObject, error) {
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) error {
-		return s.store.DeleteDaemon(ctx, r.DaemonID, deref(r.Params.Lost), written(version))
+		if !deref(r.Params.Lost) {
+			return s.store.DeleteDaemon(ctx, r.DaemonID, false, written(version))
+		}
+		return s.store.GiveUpDaemon(ctx, r.DaemonID, store.GiveUp{IfMatch: written(version), AcceptLoss: deref(r.Params.AcceptDataLoss), Wait: s.o.GatewayTimeout})
 	})
 	if err != nil {
 		return nil, err

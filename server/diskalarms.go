@@ -12,11 +12,12 @@ import (
 func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 	for _, w := range view.WeakCopies() {
 		var at, others, causes []string
-		filling := false
+		filling, lacking := false, false
 		for i := range w.Copies {
 			c := &w.Copies[i]
 			filling = filling || c.AtHand() && !c.Complete
-			if c.AtHand() && c.Complete {
+			lacking = lacking || c.AtHand() && c.Complete && c.Missing > 0
+			if c.AtHand() && c.Complete && c.Missing == 0 {
 				at = append(at, c.DaemonID)
 			} else {
 				others = append(others, copyText(c))
@@ -30,6 +31,11 @@ func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 		switch {
 		case !w.Known:
 			detail = fmt.Sprintf("%s: none of its copies is known to be complete (%s): a gateway, or an agent with a copy, checks them as soon as it serves the volume", w.Title, why)
+		case len(at) == 0 && lacking:
+			detail = fmt.Sprintf("%s: no copy that can be read has all its objects (%s): each object is repaired from any copy that has it, so start the agents that are down, "+
+				"and do not give their disks up", w.Title, why)
+		case lacking:
+			detail = fmt.Sprintf("%s has only one complete copy, on %s (%s): the missing objects are being copied", w.Title, at[0], why)
 		case len(at) == 0:
 			kind = openapi.AlarmVolumeUnavailable
 			detail = fmt.Sprintf("%s: no complete copy can be read (%s): start these agents again, or let others have their disks (`graven store release`)", w.Title, why)
@@ -80,6 +86,9 @@ func copyText(c *store.VolumeCopy) string {
 	case store.CopyLost:
 		return "the copy on " + c.DaemonID + " is lost"
 	}
+	if c.Complete {
+		return "the copy on " + c.DaemonID + " has lost objects"
+	}
 	return "the copy on " + c.DaemonID + " is incomplete"
 }
 
@@ -117,7 +126,7 @@ func diskAlarms(d *store.Daemon) []alarm {
 		add("has copies that no volume lists: %d, with %d bytes; they stay, since an etcd from an older backup may need them: `graven daemon show %s` names them, and `graven store remove` removes them", n, bytes, d.DaemonID)
 	}
 	if n := d.Disk.Damaged; n > 0 {
-		add("has %d damaged objects; the gateways of their volumes replace them; if more follow, replace the disk", n)
+		add("has %d damaged or missing objects; the gateways of their volumes replace them; if more follow, replace the disk", n)
 	}
 	return out
 }

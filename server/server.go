@@ -69,7 +69,7 @@ type Options struct {
 	Registry *prometheus.Registry
 	// ShutdownTimeout is how long Run waits for running requests when it ends; 10 s if zero.
 	ShutdownTimeout time.Duration
-	// GatewayTimeout is how long a client's request waits for a volume's gateway; 8 s if zero. Clients wait for 10 s.
+	// GatewayTimeout is how long a client's request waits for a volume's gateway, or for audits of copies; 8 s if zero. Clients wait for 10 s.
 	GatewayTimeout time.Duration
 	// KeepAlive is the time between comments on an idle event stream; 15 s if
 	// zero.

@@ -171,7 +171,7 @@ func (s *Server) ReportVolume(ctx context.Context, r openapi.ReportVolumeRequest
 	b := r.Body
 	err := s.store.ReportVolume(ctx, r.Volume, store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce}, store.VolumeReport{
 		UsedBytes: b.UsedBytes, StoredBytes: b.StoredBytes, UnstoredBytes: b.UnstoredBytes, UnstoredSince: ago(b.UnstoredSeconds),
-		StoreError: b.StoreError, Damage: b.Damage, FreeingBytes: b.FreeingBytes, Checkpoint: b.Checkpoint, FormatVersion: int(b.FormatVersion),
+		StoreError: b.StoreError, Damage: b.Damage, FreeingBytes: b.FreeingBytes, Checkpoint: b.Checkpoint, LastSegment: b.LastSegment, FormatVersion: int(b.FormatVersion),
 		UncopiedBytes: b.UncopiedBytes, UncopiedSeconds: b.UncopiedSeconds, CopyError: b.CopyError,
 		WaitsFor: b.WaitsFor, WritesFail: b.WritesFail, WaitingSince: ago(b.WaitingSeconds),
 	})
@@ -211,7 +211,7 @@ func volume(v *store.Volume) openapi.Volume {
 		out.Report = &openapi.VolumeReport{
 			At: r.At.UTC(), UsedBytes: r.UsedBytes, StoredBytes: r.StoredBytes, UnstoredBytes: r.UnstoredBytes,
 			UnstoredSince: instant(r.UnstoredSince), StoreError: r.StoreError, Damage: r.Damage,
-			FreeingBytes: r.FreeingBytes, Checkpoint: r.Checkpoint, FormatVersion: int32(r.FormatVersion),
+			FreeingBytes: r.FreeingBytes, Checkpoint: r.Checkpoint, LastSegment: r.LastSegment, FormatVersion: int32(r.FormatVersion),
 			UncopiedBytes: r.UncopiedBytes, UncopiedSeconds: r.UncopiedSeconds, CopyError: r.CopyError,
 			WaitsFor: r.WaitsFor, WritesFail: r.WritesFail, WaitingSince: instant(r.WaitingSince),
 		}

@@ -220,12 +220,12 @@ func (s *Store) DeleteDaemon(ctx context.Context, daemonID string, lost bool, if
 	if err := checkID("daemon_id", daemonID); err != nil {
 		return err
 	}
+	if lost {
+		return s.GiveUpDaemon(ctx, daemonID, GiveUp{IfMatch: ifMatch, Wait: s.opts.CallTimeout})
+	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	return retry(ctx, fmt.Errorf("delete daemon %s: %w", daemonID, ErrConflict), func() (bool, error) {
-		if lost {
-			return s.tryGiveUp(ctx, daemonID, ifMatch)
-		}
 		return s.tryDeleteDaemon(ctx, daemonID, ifMatch)
 	})
 }
@@ -255,7 +255,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 			return false, busy("%d bytes are reserved on it for replicas or for regions that it has yet to remove", n)
 		}
 	}
-	unused, noDisk, err := s.endDisk(ctx, id, false, rev)
+	unused, noDisk, err := s.endDisk(ctx, id, nil, rev)
 	if err != nil {
 		return false, err
 	}

@@ -69,19 +69,19 @@ const maxNamed = 5
 // unknown, until they are replaced: no log is opened on the assumption that they are lost. Its
 // reserved and condemned bytes are forgotten. A record remains, which refuses the daemon if it
 // returns after all.
-func (s *Store) tryGiveUp(ctx context.Context, id string, ifMatch int64) (bool, error) {
+func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, error) {
 	es, rev, err := s.read(ctx, prefixDaemons+id, prefixLive+id, prefixSpace+id)
 	if err != nil {
 		return false, err
 	}
-	rec, err := existing(id, es, ifMatch)
+	rec, err := existing(id, es, g.IfMatch)
 	if err != nil {
 		return false, err
 	}
 	if es[1].exists() {
 		return false, &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
 	}
-	unused, noDisk, err := s.endDisk(ctx, id, true, rev)
+	unused, noDisk, err := s.endDisk(ctx, id, g, rev)
 	if err != nil {
 		return false, err
 	}

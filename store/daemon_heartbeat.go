@@ -47,7 +47,7 @@ func (s *Store) Heartbeat(ctx context.Context, r HeartbeatRequest) (*HeartbeatAn
 	return &HeartbeatAnswer{
 		LeaseTTL: ttl, RenewEvery: ttl / 3, Grants: g.rules(s.opts.GrantPeriod, r.KeysVersion),
 		Steps: s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.rec.Life), Revision: s.view.revision,
-		Mark: mark, Untried: s.view.t.untried(r.DaemonID, time.Now()),
+		Mark: mark, Untried: s.view.t.untried(r.DaemonID, time.Now()), AuditRound: s.view.t.auditRound,
 	}, nil
 }
 

@@ -16,6 +16,8 @@ type Disk struct {
 	Volatile bool   `json:"volatile,omitempty"`
 	// Untested says that other daemons need not be able to connect to it.
 	Untested bool `json:"untested,omitempty"`
+	// Audits says that the daemon audits copies: see [CopyAudit].
+	Audits bool `json:"audits,omitempty"`
 
 	SizeBytes int64 `json:"size_bytes"`
 	UsedBytes int64 `json:"used_bytes"`
@@ -29,8 +31,11 @@ type StoredCopy struct {
 	CopyID   string `json:"copy_id"`
 	VolumeID string `json:"volume_id"`
 	Bytes    int64  `json:"bytes"`
-	// Damaged counts its damaged objects.
+	// Damaged counts its damaged and missing objects, and Missing the latter.
 	Damaged int `json:"damaged,omitempty"`
+	Missing int `json:"missing,omitempty"`
+	// Audited is the round of its last audit; 0 if one is due.
+	Audited int64 `json:"audited,omitempty"`
 }
 
 // DaemonDisk is a daemon's disk in the view.
@@ -61,6 +66,8 @@ type diskRecord struct {
 	ReportedAt  time.Time         `json:"reported_at"`
 	// FailingSince is when the daemon began to report an error; zero without one.
 	FailingSince time.Time `json:"failing_since,omitzero"`
+	// AuditRound is not 0 while the daemon is being given up: the other copies of its volumes are audited in this round or later.
+	AuditRound int64 `json:"audit_round,omitempty"`
 }
 
 // MaxStoredCopies is the maximum number of copies on a disk.
@@ -118,6 +125,8 @@ func checkStoredCopies(cs []StoredCopy) error {
 			return invalid("copies.bytes", "must be 0 to %d, not %d", MaxBytes, c.Bytes)
 		case c.Damaged < 0:
 			return invalid("copies.damaged", "must not be negative")
+		case c.Missing < 0 || c.Audited < 0:
+			return invalid("copies", "missing and audited must not be negative")
 		}
 		seen[c.CopyID] = true
 	}

@@ -9,19 +9,22 @@ import (
 )
 
 // endDisk returns the change that deletes what is on record about a daemon's disk. The error is a DaemonError if volumes need it: if one has a copy
-// there, or for a daemon that is lost, if it has no other that is complete and can be read. rev is the revision at which the daemon was read.
-func (s *Store) endDisk(ctx context.Context, daemonID string, lost bool, rev int64) ([]clientv3.Cmp, []clientv3.Op, error) {
+// there, or for a daemon that is given up, if it has no other that is complete, intact and can be read. rev is the revision at which the daemon was read.
+// giveUp is nil unless the daemon is lost.
+func (s *Store) endDisk(ctx context.Context, daemonID string, giveUp *GiveUp, rev int64) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
 		return nil, nil, err
 	}
-	on := s.view.volumesOn(daemonID)
+	on, lost := s.view.volumesOn(daemonID), giveUp != nil
 	switch {
 	case lost && len(on.last) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"no other complete copy of %s can be read now; start this daemon again, or one with another copy, or mount the disk on another host and let an agent there have it (`graven store release`); or delete the volumes first", named(on.last))}
-	case lost && len(on.damaged) > 0:
+	case lost && !giveUp.AcceptLoss && len(on.unaudited) > 0:
+		return nil, nil, errUnaudited
+	case lost && !giveUp.AcceptLoss && len(on.damaged) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
-			"the other complete copy of %s has damaged objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if it is lost for good, write to the volume, so that its copy here no longer counts as complete", named(on.damaged))}
+			"the remaining copy of %s has damaged or missing objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if the disk is permanently lost, add --accept-data-loss", named(on.damaged))}
 	case lost && len(on.unknown) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
 			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; or delete the volumes first", named(on.unknown))}
@@ -35,11 +38,12 @@ func (s *Store) endDisk(ctx context.Context, daemonID string, lost bool, rev int
 
 // diskVolumes are the names of volumes with a copy on a disk.
 type diskVolumes struct {
-	all     []string
-	last    []string // no other complete copy can be read
-	damaged []string // the other complete copy has damaged objects
-	unknown []string // no copy is known to be complete, and there may be objects
-	seen    int64    // the view's revision
+	all       []string
+	last      []string // no other complete copy can be read
+	damaged   []string // each other complete copy has damaged or missing objects
+	unknown   []string // no copy is known to be complete, and there may be objects
+	unaudited []string // another copy has not been audited since the daemon is being given up
+	seen      int64    // the view's revision
 }
 
 // volumesOn returns the volumes with a copy on the daemon's disk.
@@ -54,35 +58,71 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 	for id := range v.t.onDisk[row.rec.DiskID] {
 		name, set := v.t.titleOfVolume(id), v.t.sets[id].in(v.t.life)
 		on.all = append(on.all, name)
-		here, others, damaged, atHand := false, 0, false, false
-		for i := range set.Copies {
-			c := &set.Copies[i]
-			state, _ := v.t.copyState(c)
-			switch {
-			case c.DiskID == row.rec.DiskID:
-				here = c.Complete
-			case c.Complete && (state == CopyOK || state == CopyDraining) && v.t.isDamaged(c):
-				damaged = true
-			case c.Complete && (state == CopyOK || state == CopyDraining): // one that is away may be lost, too
-				others++
-			}
-			atHand = atHand || c.DiskID != row.rec.DiskID && state == CopyOK
+		left := v.t.copiesBeside(id, &set, row)
+		if left.unaudited {
+			on.unaudited = append(on.unaudited, name)
 		}
 		switch {
-		case others > 0:
-		case set.complete() == 0 && v.t.retired[id] != nil && atHand: // no log names its copies: those that are left are compared without this one
+		case left.intact:
+		case set.complete() == 0 && v.t.retired[id] != nil && left.atHand: // no log names its copies: those that are left are compared without this one
 		case set.complete() == 0 && v.t.mayHaveObjects(id):
 			on.unknown = append(on.unknown, name)
-		case here && damaged:
+		case left.damaged: // also an incomplete copy here has older objects
 			on.damaged = append(on.damaged, name)
-		case here || len(set.Copies) == 1:
+		case left.hereComplete || len(set.Copies) == 1:
 			on.last = append(on.last, name)
 		}
 	}
-	for _, names := range [][]string{on.all, on.last, on.damaged, on.unknown} {
+	for _, names := range [][]string{on.all, on.last, on.damaged, on.unknown, on.unaudited} {
 		slices.Sort(names)
 	}
 	return on
+}
+
+// otherCopies sums up the copies that a volume has besides the one on a disk.
+type otherCopies struct {
+	hereComplete bool // the copy on the disk is complete
+	atHand       bool // some copy works
+	// These speak of complete copies that can be read: one that is unavailable may be lost, too.
+	intact, damaged, unaudited bool
+}
+
+func (t *tables) copiesBeside(volumeID string, set *copySetRecord, disk *diskRow) (o otherCopies) {
+	here := &set.Copies[slices.IndexFunc(set.Copies, func(c copyRecord) bool { return c.DiskID == disk.rec.DiskID })]
+	_, audited := t.auditOf(volumeID)
+	o.hereComplete = here.Complete
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, daemonID := t.copyState(c)
+		if c.DiskID == here.DiskID || state != CopyOK && state != CopyDraining {
+			continue
+		}
+		if o.atHand = o.atHand || state == CopyOK; !c.Complete {
+			continue
+		}
+		stored := t.reported(c)
+		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
+		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
+		if audited && t.disks[daemonID].rec.Audits && stored.Damaged <= stored.Missing { // no audit mends other damage
+			o.unaudited = o.unaudited || !disk.rec.isAudited(stored.Audited)
+		}
+	}
+	return o
+}
+
+// isSmaller says whether a copy takes less space than a complete one, which is on the disk, although the volume is idle. That
+// is all that is known if the audit can't tell: gateways of older releases don't report their last segment, and agents of older releases don't audit.
+func (t *tables) isSmaller(volumeID string, c, complete *copyRecord, disk *diskRow) bool {
+	v, row := t.volumes[volumeID], t.disks[t.diskOwners[c.DiskID]]
+	if v == nil || v.rec == nil || v.report == nil || !complete.Complete || v.report.LastSegment != "" && row.rec.Audits {
+		return false
+	}
+	l := t.logs[v.rec.LogID]
+	if l == nil || l.writer != nil || l.rec.ClosedEpoch != l.rec.Epoch || !row.rec.ReportedAt.After(v.report.At) {
+		return false
+	}
+	bytes := t.reported(c).Bytes // the other disk's report may be from before the gateway has freed space
+	return bytes < t.reported(complete).Bytes && (disk.rec.ReportedAt.After(v.report.At) || bytes < v.report.StoredBytes-v.report.FreeingBytes)
 }
 
 // mayHaveObjects says whether a gateway may have stored something of a volume. A record from before a restore of etcd does not tell.

@@ -30,7 +30,9 @@ type DiskTasks struct {
 	// Tend has the IDs of volumes that the daemon has to serve until their copies are complete.
 	Tend []string
 	// Test has disks of other daemons to which the daemon has to connect, to find out whether that is possible.
-	Test        []DiskAddress
+	Test []DiskAddress
+	// Audit has the copies that the daemon has to compare with what their volumes need.
+	Audit       []CopyAudit
 	ReportEvery time.Duration
 }
 
@@ -100,7 +102,7 @@ func (r *ReportDiskRequest) record(before *diskRecord) diskRecord {
 
 // equal says whether both reports say the same.
 func (d *diskRecord) equal(o *diskRecord) bool {
-	return d.Disk == o.Disk && d.Incarnation == o.Incarnation && slices.Equal(d.Copies, o.Copies) && slices.Equal(d.Unreachable, o.Unreachable)
+	return d.Disk == o.Disk && d.AuditRound == o.AuditRound && d.Incarnation == o.Incarnation && slices.Equal(d.Copies, o.Copies) && slices.Equal(d.Unreachable, o.Unreachable)
 }
 
 // removedCopies returns the copies that were no longer needed when the daemon's last report was recorded, with this revision, and that the
@@ -131,5 +133,6 @@ func (v *View) diskTasks(daemonID string, o Options) *DiskTasks {
 	defer v.mu.RUnlock()
 	return &DiskTasks{
 		Remove: slices.Sorted(maps.Keys(v.t.unneeded[daemonID])), Tend: v.t.tend(daemonID, o.RecoverAfter), Test: v.t.toTest(daemonID), ReportEvery: o.ReportEvery,
+		Audit: v.t.toAudit(daemonID),
 	}
 }

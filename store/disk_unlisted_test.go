@@ -52,7 +52,7 @@ func TestUnlistedCopies(t *testing.T) {
 	if err := remove(stray); !errors.Is(err, ErrConflict) {
 		t.Errorf("before a gateway knows which copies are complete: %v", err)
 	}
-	r.Complete = []string{listed}
+	r.Number, r.Complete = changed(t, s, v, r).Number, []string{listed}
 	changed(t, s, v, r)
 	if err := remove(stray); err != nil {
 		t.Errorf("when it knows: %v", err)

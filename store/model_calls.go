@@ -97,6 +97,8 @@ type HeartbeatAnswer struct {
 	Mark EtcdMark
 	// Untried has daemons that can't dial their own address. This one should try.
 	Untried []UntriedDaemon
+	// AuditRound changes when daemons shall report their disks at once, to learn of audits.
+	AuditRound int64
 }
 
 // UntriedDaemon is a daemon that can't dial its own address.

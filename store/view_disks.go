@@ -14,6 +14,7 @@ type diskTables struct {
 	sets       map[string]*copySetRecord   // by volume ID
 	onDisk     map[string]map[string]bool  // the IDs of the volumes whose sets have a copy on a disk, by disk ID
 	unneeded   map[string]map[string]int64 // by daemon ID and copy ID, since which revision
+	auditRound int64                       // the highest one that a disk's record has had
 	room       *placement.Index            // the daemons, with the space on their disks
 }
 
@@ -39,7 +40,7 @@ func (t *tables) setDisk(daemonID string, rec *diskRecord, mod int64) {
 	for i := range rec.Copies {
 		row.copies[rec.Copies[i].CopyID] = &rec.Copies[i]
 	}
-	t.disks[daemonID] = row
+	t.disks[daemonID], t.auditRound = row, max(t.auditRound, rec.AuditRound)
 	if other := t.disks[t.diskOwners[rec.DiskID]]; other == nil || other.mod < mod { // the disk may have been moved to this daemon
 		t.diskOwners[rec.DiskID] = daemonID
 	}

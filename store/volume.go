@@ -88,6 +88,8 @@ type VolumeReport struct {
 	Damage     string `json:"damage,omitempty"`
 	// Checkpoint names the newest checkpoint in the store. The gateway keeps what it needs until a newer one is recorded here.
 	Checkpoint string `json:"checkpoint,omitempty"`
+	// LastSegment names the newest segment in the store; "" if the gateway is of an older release.
+	LastSegment string `json:"last_segment,omitempty"`
 	// FormatVersion is the format of the volume in its store.
 	FormatVersion int `json:"format_version,omitempty"`
 	// UncopiedBytes is what the copy that is being filled still lacks, or the store to which the volume is being moved, and UncopiedSeconds how long that will take; 0 if it is not known.

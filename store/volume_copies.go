@@ -13,6 +13,8 @@ const (
 	newCopies = 2 // of a new volume
 	// maxCopies is how many copies a volume may have when another one is added.
 	maxCopies = 3
+	// numbersPerLife is more than a set changes in one cluster generation.
+	numbersPerLife = 1 << 24
 )
 
 // CopyState says whether a copy can be used.
@@ -36,9 +38,9 @@ type VolumeCopy struct {
 	State    CopyState
 	// Away is for how long the daemon has been down, or its disk has failed.
 	Away time.Duration
-	// Bytes and Damaged are as in the daemon's last report.
-	Bytes   int64
-	Damaged int
+	// Bytes, Damaged and Missing are as in the daemon's last report.
+	Bytes            int64
+	Damaged, Missing int
 	// Address and Dir are those of the disk.
 	Address, Dir string
 }
@@ -77,7 +79,9 @@ func (c copySetRecord) in(life uint64) copySetRecord {
 	for i := range c.Copies {
 		c.Copies[i].Complete = c.Copies[i].Complete && c.Life >= life
 	}
-	c.Life = max(c.Life, life)
+	if c.Life < life { // no request from before the restore may match
+		c.Number, c.Life = c.Number+int64(life-c.Life)*numbersPerLife, life
+	}
 	return c
 }
 
@@ -129,11 +133,16 @@ func (c *copyRecord) isMissing(row *diskRow) bool {
 	return c.Complete && c.mod > 0 && row.mod > c.mod && row.copies[c.CopyID] == nil
 }
 
-// isDamaged says whether the copy's daemon has reported damaged objects.
-func (t *tables) isDamaged(c *copyRecord) bool {
-	row := t.disks[t.diskOwners[c.DiskID]]
-	return row != nil && row.copies[c.CopyID] != nil && row.copies[c.CopyID].Damaged > 0
+// reported returns what the copy's daemon has last reported about it; zero if nothing.
+func (t *tables) reported(c *copyRecord) StoredCopy {
+	if row := t.disks[t.diskOwners[c.DiskID]]; row != nil && row.copies[c.CopyID] != nil {
+		return *row.copies[c.CopyID]
+	}
+	return StoredCopy{}
 }
+
+// isDamaged says whether the copy's daemon has reported damaged or missing objects.
+func (t *tables) isDamaged(c *copyRecord) bool { return t.reported(c).Damaged > 0 }
 
 // shownCopies returns the public form of a volume's copies. set may be newer than the view's.
 func (t *tables) shownCopies(volumeID string, set *copySetRecord) []VolumeCopy {
@@ -148,7 +157,7 @@ func (t *tables) shownCopies(volumeID string, set *copySetRecord) []VolumeCopy {
 		row := t.disks[daemonID]
 		out[i].Address, out[i].Dir, out[i].Away = row.rec.Address, row.rec.Dir, t.failingFor(daemonID)
 		if stored := row.copies[c.CopyID]; stored != nil {
-			out[i].Bytes, out[i].Damaged = stored.Bytes, stored.Damaged
+			out[i].Bytes, out[i].Damaged, out[i].Missing = stored.Bytes, stored.Damaged, stored.Missing
 		}
 	}
 	return out

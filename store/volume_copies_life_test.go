@@ -294,7 +294,7 @@ func TestCopiesAfterARestore(t *testing.T) {
 	if now, _ := s.View().Volume(v.VolumeID); now.Copies[0].Complete {
 		t.Errorf("shown as complete: %+v", now.Copies)
 	}
-	r.Adopt, r.Complete = []string{id, ds[2].Copies[1].CopyID, uuid.NewString()}, []string{id}
+	r.Number, r.Adopt, r.Complete = set.Number, []string{id, ds[2].Copies[1].CopyID, uuid.NewString()}, []string{id}
 	set = changed(t, s, v, r)
 	if len(set.Copies) != 3 || set.Copies[2].CopyID != id || !set.Copies[2].Complete || set.Copies[0].Complete {
 		t.Errorf("found again: %+v", set.Copies)

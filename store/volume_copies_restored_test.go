@@ -21,7 +21,7 @@ func TestDeleteDaemonAfterARestore(t *testing.T) {
 	if !errors.Is(err, ErrLastCopies) || !strings.Contains(err.Error(), "since etcd was restored") {
 		t.Errorf("before a gateway knows: %v", err)
 	}
-	r.Complete = []string{v.Copies[1].CopyID}
+	r.Number, r.Complete = changed(t, s, v, r).Number, []string{v.Copies[1].CopyID}
 	changed(t, s, v, r)
 	if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); err != nil {
 		t.Errorf("when another copy is known to be complete: %v", err)

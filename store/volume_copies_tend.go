@@ -22,7 +22,7 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 			continue
 		}
 		set := t.sets[id].in(t.life)
-		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.originNeedsGateway(id)) {
+		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.differ(id, &set) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}

@@ -23,7 +23,8 @@ type WeakCopies struct {
 // AtHand says whether the copy's objects can be read now.
 func (c *VolumeCopy) AtHand() bool { return c.State == CopyOK || c.State == CopyDraining }
 
-// WeakCopies returns the volumes that have fewer than two complete copies at hand, by title. Volumes that no gateway has opened have no objects yet.
+// WeakCopies returns the volumes that have fewer than two complete copies at hand, by title. A copy with missing objects does not count.
+// Volumes that no gateway has opened have no objects yet.
 func (v *View) WeakCopies() []WeakCopies {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -58,7 +59,7 @@ func (v *View) WeakCopies() []WeakCopies {
 
 func (t *tables) completeAtHand(set *copySetRecord) (n int) {
 	for i := range set.Copies {
-		if state, _ := t.copyState(&set.Copies[i]); set.Copies[i].Complete && (state == CopyOK || state == CopyDraining) {
+		if state, _ := t.copyState(&set.Copies[i]); set.Copies[i].Complete && (state == CopyOK || state == CopyDraining) && t.reported(&set.Copies[i]).Missing == 0 {
 			n++
 		}
 	}

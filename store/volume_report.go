@@ -64,8 +64,10 @@ func (r *VolumeReport) check() error {
 			return invalid(f.name, "must have at most %d bytes, not %d", maxVolumeDetail, len(f.text))
 		}
 	}
-	if len(r.Checkpoint) > maxCheckpoint {
-		return invalid("checkpoint", "must have at most %d bytes, not %d", maxCheckpoint, len(r.Checkpoint))
+	for _, f := range []struct{ name, text string }{{"checkpoint", r.Checkpoint}, {"last_segment", r.LastSegment}} {
+		if len(f.text) > maxCheckpoint {
+			return invalid(f.name, "must have at most %d bytes, not %d", maxCheckpoint, len(f.text))
+		}
 	}
 	return nil
 }

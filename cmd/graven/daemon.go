@@ -5,6 +5,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -161,8 +162,29 @@ func transportText(d *openapi.Daemon) string {
 	return strings.Join(ways, ", ")
 }
 
+// auditTime is how long `daemon rm --lost` waits for other daemons to check their copies.
+const auditTime = 10 * time.Minute
+
+// removeDaemon deletes a daemon. It repeats the request while other daemons check their copies.
+func (a *app) removeDaemon(ctx context.Context, api *openapi.ClientWithResponses, id string, p *openapi.DeleteDaemonParams) error {
+	for begun, told := time.Now(), false; ; told = true {
+		err := remove(ctx, func(ctx context.Context) (*openapi.DeleteDaemonResponse, error) {
+			return api.DeleteDaemonWithResponse(ctx, id, p)
+		})
+		if p.Lost == nil || !openapi.IsProblem(err, openapi.ProblemConflict) || time.Since(begun) > auditTime {
+			return err
+		}
+		if !told {
+			note(a.err, "note: waiting until other daemons have checked the remaining copies of the volumes")
+		}
+		if sleep(ctx, time.Second) != nil {
+			return err
+		}
+	}
+}
+
 func newDaemonRm(a *app) *cobra.Command {
-	var lost bool
+	var lost, acceptLoss bool
 	cmd := &cobra.Command{
 		Use:   "rm DAEMON",
 		Short: "Remove a daemon that is down and empty",
@@ -171,21 +193,24 @@ func newDaemonRm(a *app) *cobra.Command {
 --lost removes a daemon whose host is lost for good, and starts to replace its
 replicas and copies of volumes on other daemons. It is refused if that would
 make a log unavailable, or if the daemon may have the only complete copy of a
-volume.
+volume. The daemons with the other copies first check that these have every
+object that the volumes need, which takes some seconds.
 If the host returns after all, its agent stops, and its pool stays as it is.`,
 		Example: `  graven daemon rm d4
   graven daemon rm d4 --lost  # its host is lost for good`,
 		Args: exactly("DAEMON"),
 	}
 	cmd.Flags().BoolVar(&lost, "lost", false, "the host is lost for good: give up its replicas and copies; their logs are degraded until the replicas are replaced")
+	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "with --lost: give up a copy although the remaining copy has damaged or missing objects")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if acceptLoss && !lost {
+			return usagef("--accept-data-loss needs --lost")
+		}
 		api, err := a.client()
 		if err != nil {
 			return err
 		}
-		err = remove(cmd.Context(), func(ctx context.Context) (*openapi.DeleteDaemonResponse, error) {
-			return api.DeleteDaemonWithResponse(ctx, args[0], &openapi.DeleteDaemonParams{Lost: optional(lost)})
-		})
+		err = a.removeDaemon(cmd.Context(), api, args[0], &openapi.DeleteDaemonParams{Lost: optional(lost), AcceptDataLoss: optional(acceptLoss)})
 		switch {
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost && isDown(cmd.Context(), api, args[0]):
 			return withHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is lost for good, use `graven daemon rm %[1]s --lost`", args[0])

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // damagedObject is an object in the result of `volume check`.
@@ -22,15 +23,28 @@ type damagedObject struct {
 	Detail string `json:"detail"`
 }
 
+// damagedCopy is an object that one copy lacks intact, in the result of `volume check`.
+type damagedCopy struct {
+	DaemonID string `json:"daemon_id"`
+	CopyID   string `json:"copy_id"`
+	Object   string `json:"object"`
+	Detail   string `json:"detail"`
+}
+
 func newVolumeCheck(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check NAME",
 		Short: "Read all that a volume's store has, and list what is damaged",
 		Long: `Read all that a volume's store has, its snapshots too, and list objects
-that are damaged or missing. Nothing is changed. It can run while guests use the
-volume, on any host that reaches the store; it takes as long as reading the
-store takes. Of a clone, it also reads what that needs of other volumes. The
-exit status is 1 if something is damaged.`,
+that are damaged or missing. It can run while guests use the volume, on any
+host that reaches the store; it takes as long as reading the store takes. Of a
+clone, it also reads what that needs of other volumes.
+
+On the cluster's own disks, it reads every complete copy. An object that is bad
+in one copy is listed with that copy's daemon, and is then repaired from the
+other copy, usually within a minute. Nothing else is changed.
+
+The exit status is 1 if something is damaged or missing, also in only one copy.`,
 		Example: `  graven volume check v1`,
 		Args:    exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -67,25 +81,68 @@ exit status is 1 if something is damaged.`,
 			for i, d := range found.Damaged {
 				damaged[i] = damagedObject{d.Object, objectPlace(v.Stores[0].URL, d.Object), d.Blocks, d.Why.Error()}
 			}
-			err = a.showValue(map[string]any{"volume": v.Name, "objects": found.Objects, "bytes": found.Bytes, "damaged": damaged}, func(t *table) {
+			inCopies := a.judgeCopies(&v, found)
+			result := map[string]any{"volume": v.Name, "objects": found.Objects, "bytes": found.Bytes, "damaged": damaged, "damaged_copies": inCopies}
+			err = a.showValue(result, func(t *table) {
 				t.row("volume", v.Name)
 				t.row("read", fmt.Sprintf("%s, %s", count(uint64(found.Objects), "object"), humanSize(found.Bytes)))
 				t.row("damaged", len(damaged))
-				if len(damaged) == 0 {
-					return
-				}
-				t.row()
-				t.row("OBJECT", "BLOCKS", "DETAIL")
-				for _, d := range damaged {
-					t.row(filepath.Base(filepath.Dir(d.Object))+"/"+filepath.Base(d.Object), d.Blocks, d.Detail)
-				}
+				damageRows(t, damaged, inCopies)
 			})
-			if err == nil && len(damaged) > 0 {
-				err = damagedHint(&v, damaged)
+			switch {
+			case err == nil && len(damaged) > 0:
+				return damagedHint(&v, damaged)
+			case err == nil && len(inCopies) > 0:
+				return withHint(fmt.Errorf("the copy on %s has damaged or missing objects", inCopies[0].DaemonID),
+					"no data is lost: another copy has them, and they are being repaired from it; check again in a minute")
 			}
 			return err
 		},
 	}
+}
+
+// damageRows lists the objects that no copy has intact, and those that are bad in one copy.
+func damageRows(t *table, damaged []damagedObject, inCopies []damagedCopy) {
+	short := func(object string) string { return filepath.Base(filepath.Dir(object)) + "/" + filepath.Base(object) }
+	if len(inCopies) > 0 {
+		t.row("bad in one copy", len(inCopies))
+	}
+	if len(damaged) > 0 {
+		t.row()
+		t.row("OBJECT", "BLOCKS", "DETAIL")
+	}
+	for _, d := range damaged {
+		t.row(short(d.Object), d.Blocks, d.Detail)
+	}
+	if len(inCopies) > 0 {
+		_ = t.w.Flush()
+		t.row()
+		t.row("COPY ON", "OBJECT", "DETAIL")
+	}
+	for _, d := range inCopies {
+		t.row(d.DaemonID, short(d.Object), d.Detail)
+	}
+}
+
+// judgeCopies returns what is bad in single copies. It leaves out missing segments that a crashed gateway may not have finished storing.
+func (a *app) judgeCopies(v *openapi.Volume, found *volume.Checked) []damagedCopy {
+	for _, c := range found.Unread {
+		note(a.err, "note: the copy on %s was not checked: %v", c.Daemon, c.Why)
+	}
+	finished := v.State == openapi.VolumeServed || v.Report != nil && v.Report.UnstoredBytes == 0
+	all := []damagedCopy{}
+	for _, d := range found.Copies {
+		missing, detail := errors.Is(d.Why, objects.ErrNotExist), "damaged"
+		if missing {
+			detail = "missing"
+		}
+		if d.Recent && missing && !finished {
+			note(a.err, "note: the copy on %s does not have %s, and the log may still have it. Check again after the volume has been served.", d.Daemon, d.Object)
+			continue
+		}
+		all = append(all, damagedCopy{d.Daemon, d.Copy.String(), d.Object, detail})
+	}
+	return all
 }
 
 // judgeGaps counts segments that are missing before later ones as damaged, unless the volume's log may still have them.

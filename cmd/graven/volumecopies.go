@@ -20,7 +20,7 @@ func placesText(v *openapi.Volume) string {
 		switch {
 		case c.State != openapi.CopyOK:
 			parts[i] += "(" + string(c.State) + ")"
-		case !c.Complete && v.Log.Epoch > 0:
+		case !c.Complete && v.Log.Epoch > 0, c.Missing > 0:
 			parts[i] += "(incomplete)"
 		}
 	}
@@ -39,6 +39,8 @@ func copyRows(t *table, v *openapi.Volume) {
 		c := &v.Copies[i]
 		state := "incomplete"
 		switch {
+		case c.Missing > 0:
+			state = "lacks objects"
 		case c.Complete:
 			state = "complete"
 		case v.Log.Epoch == 0: // nobody has served the volume yet

@@ -196,7 +196,7 @@ func (g *Gateway) send(ctx context.Context, api API, now openapi.ReportVolumeReq
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	ctx = apiclient.Optional(apiclient.Repeatable(ctx), "freeing_bytes", "checkpoint", "format_version", "uncopied_bytes", "uncopied_seconds", "copy_error",
-		"waits_for", "writes_fail", "waiting_seconds")
+		"waits_for", "writes_fail", "waiting_seconds", "last_segment")
 	rsp, err := api.ReportVolumeWithResponse(ctx, g.Volume, now)
 	if err == nil {
 		err = openapi.Check(rsp)
@@ -216,6 +216,7 @@ func NotOpened(ctx context.Context, api API, g Gateway, last *openapi.VolumeRepo
 	if last != nil {
 		now.UsedBytes, now.StoredBytes, now.UnstoredBytes = last.UsedBytes, last.StoredBytes, last.UnstoredBytes
 		now.FreeingBytes, now.Checkpoint, now.FormatVersion = last.FreeingBytes, last.Checkpoint, last.FormatVersion
+		now.LastSegment = last.LastSegment
 		if last.UnstoredSince != nil {
 			now.UnstoredSeconds = seconds(*last.UnstoredSince)
 		}
@@ -228,6 +229,7 @@ func (r *Reporter) report() openapi.ReportVolumeRequest {
 	out := r.g.request()
 	out.UsedBytes, out.StoredBytes, out.UnstoredBytes = int64(s.Used), int64(s.Stored), int64(s.Unstored)
 	out.FreeingBytes, out.Checkpoint, out.FormatVersion = int64(min(s.Freeing, s.Stored)), s.Checkpoint, int32(s.Version)
+	out.LastSegment = s.Segment
 	if s.Unstored > 0 {
 		out.UnstoredSeconds = seconds(s.UnstoredSince)
 	}

@@ -77,7 +77,26 @@ func stateOf(s *openapi.CopySet) (*mirror.State, error) {
 	if out.Copies, err = copiesOf(s.Copies); err == nil {
 		out.Origins, err = copiesOf(s.Origins)
 	}
+	if err == nil && s.Retired != nil {
+		out.Deleted, err = deletedOf(s.Retired)
+	}
 	return out, err
+}
+
+func deletedOf(r *openapi.RetiredVolume) (*mirror.Deleted, error) {
+	at, ok := format.ParseNumber(r.Checkpoint)
+	if !ok {
+		return nil, fmt.Errorf("the server names the checkpoint %.100q, which is no name of an object", r.Checkpoint)
+	}
+	out := &mirror.Deleted{Checkpoint: at}
+	for _, text := range r.Clones {
+		id, ok := format.ParseID(text)
+		if !ok {
+			return nil, fmt.Errorf("the server names a clone %.100q, which is no UUID", text)
+		}
+		out.Clones = append(out.Clones, id)
+	}
+	return out, nil
 }
 
 func copiesOf(all []openapi.VolumeCopy) (out []mirror.Copy, err error) {

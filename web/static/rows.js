@@ -99,7 +99,7 @@ function volumeSize(v) {
 
 // diskCopy shows a copy on a daemon's disk. Before the volume is served for the first time, it lacks nothing.
 function diskCopy(c, served) {
-  return el("li", {}, ...spaced(link("daemons", c.daemon_id), c.state !== "ok" && tag(c.state), served && !c.complete && tag("incomplete"),
+  return el("li", {}, ...spaced(link("daemons", c.daemon_id), c.state !== "ok" && tag(c.state), (served && !c.complete || c.missing > 0) && tag("incomplete"),
     c.damaged && tag("damaged"), c.damaged && count(c.damaged, "object")));
 }
 

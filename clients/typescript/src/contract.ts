@@ -1994,6 +1994,11 @@ export interface components {
              *     writers will reach them. They notice it; it is not reported.
              */
             untried?: components["schemas"]["UntriedDaemon"][];
+            /**
+             * Format: int64
+             * @description When this number changes, the daemon reports its store disk at once, because the answer may ask for audits.
+             */
+            audit_round?: number;
         };
         /** @description A daemon that can't dial its own address. */
         UntriedDaemon: {
@@ -2168,6 +2173,8 @@ export interface components {
             error?: string;
             /** @description Other daemons shall not test whether they can connect to the address, such as when only clients can. */
             untested?: boolean;
+            /** @description The daemon audits copies when an answer asks for it. Daemons of older releases don't. */
+            audits?: boolean;
             /** @description All copies on the disk. */
             copies: components["schemas"]["StoredCopy"][];
             /** @description The disks that the daemon was asked to test, and to which it can't connect. */
@@ -2203,9 +2210,34 @@ export interface components {
             bytes: number;
             /**
              * Format: int32
-             * @description How many of its objects are damaged.
+             * @description How many of its objects are damaged or missing.
              */
             damaged?: number;
+            /**
+             * Format: int32
+             * @description How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
+             */
+            missing?: number;
+            /**
+             * Format: int64
+             * @description The round of the copy's last audit; absent if an audit is due, and 1 for a new copy.
+             */
+            audited?: number;
+        };
+        /** @description A complete copy, and what it must have. */
+        CopyAudit: {
+            copy_id: components["schemas"]["UUID"];
+            /**
+             * Format: int64
+             * @description What the daemon reports as `audited` when the audit has ended.
+             */
+            round: number;
+            /** @description The volume's newest registered checkpoint; absent if there is none. */
+            checkpoint?: string;
+            /** @description The volume's newest registered segment; absent if its gateway is of an older release. */
+            last_segment?: string;
+            /** @description For a deleted volume, the clones for which it is kept. The copy must have only what they need. */
+            clones?: components["schemas"]["UUID"][];
         };
         /** @description A copy on a daemon's disk that no volume lists. */
         UnlistedCopy: {
@@ -2230,6 +2262,8 @@ export interface components {
              *     can't reach.
              */
             test?: components["schemas"]["StoreAddress"][];
+            /** @description Copies that the daemon compares with what their volumes need. Its next reports count the objects that they lack. */
+            audit?: components["schemas"]["CopyAudit"][];
             /** Format: double */
             report_every_seconds: number;
         };
@@ -2660,7 +2694,7 @@ export interface components {
             volume_id: components["schemas"]["UUID"];
             daemon_id: components["schemas"]["ID"];
             disk_id: components["schemas"]["UUID"];
-            /** @description Whether it has everything that the volume needs. */
+            /** @description Whether it has got everything that the volume needs. `damaged` and `missing` count what it has lost since. */
             complete: boolean;
             state: components["schemas"]["VolumeCopyState"] | string;
             /**
@@ -2678,6 +2712,11 @@ export interface components {
              * @description How many of its objects are damaged.
              */
             damaged?: number;
+            /**
+             * Format: int32
+             * @description How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
+             */
+            missing?: number;
             /**
              * @description Host and port at which gateways reach it.
              * @example 10.0.0.1:7072
@@ -2731,6 +2770,8 @@ export interface components {
             origins?: components["schemas"]["VolumeCopy"][];
             /** @description Why no copy was added although one is wanted. */
             no_disk?: string;
+            /** @description Only for a deleted volume. Clones that are being deleted are left out. */
+            retired?: components["schemas"]["RetiredVolume"];
             /** @description JSON Web Token, signed with Ed25519, that the client presents to the daemons. */
             grant: string;
         };
@@ -2774,6 +2815,8 @@ export interface components {
              *     the gateway deletes nothing that it needs until a newer one is on record.
              */
             checkpoint?: string;
+            /** @description Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have. */
+            last_segment?: string;
             /**
              * Format: int32
              * @description The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
@@ -2844,6 +2887,8 @@ export interface components {
              *     the gateway deletes nothing that it needs until a newer one is on record.
              */
             checkpoint?: string;
+            /** @description Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have. */
+            last_segment?: string;
             /**
              * Format: int32
              * @description The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
@@ -3899,8 +3944,16 @@ export interface operations {
                  *     down. Its replicas are given up, and their logs are degraded until each has a new replica. The request is
                  *     refused if a log or a volume could not be opened without this daemon. If the daemon does return with this pool, it is
                  *     refused with `daemon-gone`, and the pool keeps its data.
+                 *
+                 *     If the daemon has copies of volumes, the daemons with the other copies first check that these have every object that the volumes
+                 *     need. That takes some seconds. If the checks have not ended after 8 seconds, the answer is `conflict`: repeat the request.
                  */
                 lost?: boolean;
+                /**
+                 * @description With `lost`: delete the daemon although the remaining copy of a volume has damaged or missing objects, which the daemon's disk may
+                 *     have intact. Reads of their blocks fail until the blocks are written again.
+                 */
+                accept_data_loss?: boolean;
             };
             header?: {
                 /**

@@ -1,0 +1,126 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// auditsLast is for how long the audits count that a request has asked for and could not await. The next request goes on with them.
+const auditsLast = 10 * time.Minute
+
+// errUnaudited means that the daemon can't be given up before other daemons have audited copies.
+var errUnaudited = errors.New("copies have to be audited")
+
+// GiveUp says how a lost daemon is deleted.
+type GiveUp struct {
+	// IfMatch is the ModRevision that the daemon must have, or 0.
+	IfMatch int64
+	// AcceptLoss allows it although the remaining copy of a volume has damaged or missing objects.
+	AcceptLoss bool
+	// Wait is how long the call waits for the audits.
+	Wait time.Duration
+}
+
+// GiveUpDaemon deletes a daemon that is lost; see [Store.DeleteDaemon]. Before its copies of volumes are given up, the daemons with the other copies
+// audit these.
+//
+// Errors: those of DeleteDaemon; ErrConflict also if the audits have not ended in time.
+func (s *Store) GiveUpDaemon(ctx context.Context, daemonID string, g GiveUp) error {
+	if err := checkID("daemon_id", daemonID); err != nil {
+		return err
+	}
+	waiting, cancel := context.WithTimeout(ctx, g.Wait)
+	defer cancel()
+	for {
+		seen, err := s.giveUpOrAudit(ctx, daemonID, &g)
+		if !errors.Is(err, errUnaudited) {
+			return err
+		}
+		for on := s.view.volumesOn(daemonID); on.seen <= seen || len(on.unaudited) > 0; on = s.view.volumesOn(daemonID) {
+			if !s.view.passes(waiting, on.seen) {
+				return &DaemonError{DaemonID: daemonID, Err: ErrConflict, Detail: fmt.Sprintf(
+					"other daemons are still checking the remaining copies of %s; repeat the request", named(on.unaudited))}
+			}
+		}
+	}
+}
+
+// giveUpOrAudit deletes the daemon. If the error is errUnaudited, the audits have been asked for, and the view is past the returned revision when it shows that.
+func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (seen int64, err error) {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	conflict := fmt.Errorf("delete daemon %s: %w", daemonID, ErrConflict)
+	verdict := retry(ctx, conflict, func() (bool, error) { return s.tryGiveUp(ctx, daemonID, g) })
+	ask := errors.Is(verdict, errUnaudited)
+	if !ask && !errors.Is(verdict, ErrLastCopies) {
+		return 0, verdict
+	}
+	err = retry(ctx, conflict, func() (done bool, err error) { // after a refusal, the next request has the copies audited anew
+		seen, done, err = s.tryAskAudits(ctx, daemonID, ask)
+		return done, err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return seen, verdict
+}
+
+// tryAskAudits begins a round of audits in the record of the daemon's disk, unless one lasts, or ends it. The daemon is down, so it does not write that record.
+func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (seen int64, done bool, err error) {
+	es, _, err := s.read(ctx, prefixStores+daemonID, prefixLive+daemonID)
+	if err != nil || !es[0].exists() || es[1].exists() {
+		return 0, true, err
+	}
+	rec, err := decode[diskRecord](es[0].key, es[0].value)
+	switch {
+	case err != nil, !ask && rec.AuditRound == 0:
+		return 0, true, err
+	case ask && rec.isAudited(rec.AuditRound):
+		return es[0].mod - 1, true, nil
+	case ask:
+		rec.AuditRound = s.view.nextAuditRound()
+	default:
+		rec.AuditRound = 0
+	}
+	_, done, err = s.commit(ctx, []clientv3.Cmp{es[0].unchanged(), es[1].unchanged()}, []clientv3.Op{put(es[0].key, rec)})
+	return es[0].mod, done, err
+}
+
+// isAudited says whether an audit in this round lets the disk's daemon be given up.
+func (d *diskRecord) isAudited(round int64) bool {
+	return d.AuditRound > 0 && round >= d.AuditRound && time.Since(time.UnixMilli(d.AuditRound)) < auditsLast
+}
+
+// nextAuditRound returns a round in which nothing has been audited, whatever the clocks of other servers have said.
+func (v *View) nextAuditRound() int64 {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	round := max(time.Now().UnixMilli(), v.t.auditRound)
+	for _, row := range v.t.disks {
+		for i := range row.rec.Copies {
+			round = max(round, row.rec.Copies[i].Audited)
+		}
+	}
+	return round + 1
+}
+
+// passes waits until the view is past a revision, and reports whether that was before ctx ended.
+func (v *View) passes(ctx context.Context, revision int64) bool {
+	for {
+		v.mu.RLock()
+		now, advanced := v.revision, v.advanced
+		v.mu.RUnlock()
+		if now > revision {
+			return ctx.Err() == nil
+		}
+		select {
+		case <-advanced:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package store
+
+import (
+	"slices"
+	"time"
+)
+
+// CopyAudit asks a daemon to compare a complete copy with what its volume needs. The record says that the copy has got everything; only the disk
+// knows whether it still has.
+type CopyAudit struct {
+	CopyID string
+	// Round is when the audit was asked for, in milliseconds since 1970. The daemon reports it as [StoredCopy.Audited].
+	Round int64
+	// Checkpoint and LastSegment are as in [VolumeReport].
+	Checkpoint, LastSegment string
+	// Clones are those for which a deleted volume is kept; nil for another volume.
+	Clones []string
+}
+
+// toAudit returns the audits that are due on a daemon's disk.
+func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
+	row := t.disks[daemonID]
+	if row == nil || !row.rec.Audits {
+		return nil
+	}
+	round := max(time.Now().UnixMilli(), t.auditRound)
+	for _, stored := range row.rec.Copies {
+		if t.sets[stored.VolumeID] == nil {
+			continue
+		}
+		set := t.sets[stored.VolumeID].in(t.life)
+		c := set.find(stored.CopyID)
+		a, known := t.auditOf(stored.VolumeID)
+		// A copy that lacks something is audited again and again, also if it is incomplete by now: the volume may no longer need these objects.
+		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.askedRound(&set))) {
+			a.CopyID, a.Round = stored.CopyID, round
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// auditOf returns what a complete copy of a volume must have, or false if that is not known or is nothing.
+func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
+	if left := t.keptFor(volumeID); left != nil {
+		return CopyAudit{Checkpoint: left.Checkpoint, Clones: left.Clones}, len(left.Clones) > 0
+	}
+	v := t.volumes[volumeID]
+	if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.isMoving() {
+		return a, false
+	}
+	if v.report != nil {
+		a.Checkpoint, a.LastSegment = v.report.Checkpoint, v.report.LastSegment
+	}
+	return a, true
+}
+
+// askedRound returns the round in which a volume's copies have to be audited because a daemon with one of them is being given up; else 0.
+func (t *tables) askedRound(set *copySetRecord) (round int64) {
+	for i := range set.Copies {
+		if row := t.disks[t.diskOwners[set.Copies[i].DiskID]]; row != nil {
+			round = max(round, row.rec.AuditRound)
+		}
+	}
+	return round
+}
+
+// KeptFor returns the last checkpoint of a deleted volume and the clones that still need its objects, or nil for another volume. A clone that is being
+// deleted needs nothing.
+func (v *View) KeptFor(volumeID string) *RetiredVolume {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return v.t.keptFor(volumeID)
+}
+
+func (t *tables) keptFor(volumeID string) *RetiredVolume {
+	left := t.retired[volumeID]
+	if left == nil {
+		return nil
+	}
+	return &RetiredVolume{Checkpoint: left.Checkpoint, Clones: slices.DeleteFunc(slices.Clone(left.Clones), func(id string) bool {
+		v := t.volumes[id]
+		return v != nil && v.rec != nil && !v.rec.DeletingSince.IsZero()
+	})}
+}
+
+// differ says whether the complete copies of an idle volume take different space, and one of them may have lost something since the volume was last open.
+// An audit knows only what the gateway has reported; a gateway has the volume's log. Its report then ends the doubt.
+func (t *tables) differ(volumeID string, set *copySetRecord) bool {
+	report := t.volumes[volumeID].report
+	if report == nil {
+		return false
+	}
+	sizes, doubted := map[int64]bool{}, false
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, daemonID := t.copyState(c)
+		atHand := state == CopyOK || state == CopyDraining
+		if !c.Complete || state == CopyLost || !atHand && report.LastSegment != "" { // then the audit of the other copy is enough
+			continue
+		}
+		stored, since := t.reported(c), t.daemons[daemonID].rec.RegisteredAt
+		sizes[stored.Bytes] = true
+		doubted = doubted || atHand && (since.After(report.At) || stored.Audited > report.At.UnixMilli())
+	}
+	return doubted && len(sizes) > 1
+}
