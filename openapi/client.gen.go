@@ -610,7 +610,8 @@ type ClientInterface interface {
 	//
 	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -621,7 +622,8 @@ type ClientInterface interface {
 	//
 	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -1980,7 +1982,8 @@ func (c *Client) VolumeArrived(ctx context.Context, volume VolumeRef, body Volum
 //
 // The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 // log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes any type of body and a specified content type.
 //
@@ -2001,7 +2004,8 @@ func (c *Client) ChangeCopiesWithBody(ctx context.Context, volume VolumeRef, con
 //
 // The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 // log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -6387,7 +6391,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6398,7 +6403,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -12211,7 +12217,8 @@ func (c *ClientWithResponses) VolumeArrivedWithResponse(ctx context.Context, vol
 //
 // The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 // log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12228,7 +12235,8 @@ func (c *ClientWithResponses) ChangeCopiesWithBodyWithResponse(ctx context.Conte
 //
 // The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
 // log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -1126,7 +1126,8 @@ paths:
       description: |
         The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
         log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-        delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+        delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+        daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
       requestBody:
         required: true
         content:
@@ -3457,7 +3458,7 @@ components:
           type: array
           description: |
             Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
-            any client.
+            any client. A volume that was deleted before its clones has no log to open.
           items: {$ref: '#/components/schemas/UUID'}
         test:
           type: array
@@ -4075,7 +4076,7 @@ components:
       additionalProperties: false
       properties:
         writer_id:
-          description: The writer of the volume's log, with its epoch and nonce; required for a change.
+          description: The writer of the volume's log, with its epoch and nonce; required for a change, unless the volume was deleted.
           allOf:
             - $ref: '#/components/schemas/WriterID'
         epoch: {$ref: '#/components/schemas/Epoch'}

@@ -1031,7 +1031,7 @@ type ChangeCopiesRequest struct {
 	// Remove Copies that are no longer needed. The last complete one is never removed.
 	Remove []UUID `json:"remove,omitempty,omitzero"`
 
-	// WriterID The writer of the volume's log, with its epoch and nonce; required for a change.
+	// WriterID The writer of the volume's log, with its epoch and nonce; required for a change, unless the volume was deleted.
 	WriterID WriterID `json:"writer_id,omitempty,omitzero"`
 }
 
@@ -3240,7 +3240,7 @@ type StoreTasks struct {
 	ReportEverySeconds float64 `json:"report_every_seconds"`
 
 	// Tend Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
-	// any client.
+	// any client. A volume that was deleted before its clones has no log to open.
 	Tend []UUID `json:"tend"`
 
 	// Test Disks of other daemons. The daemon connects to each, to find out whether other hosts can, and its next reports name those that it

@@ -66,11 +66,14 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	if !v.rec.onDisks() {
 		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w", v.rec.Name, ErrNotFound)
 	}
+	gateway := r.Writer.WriterID != ""
+	if r.changes() && !gateway {
+		return nil, invalid("writer_id", "is required for a change: only the volume's gateway may change its copies")
+	}
 	l, err := s.readLog(ctx, v.rec.LogID, prefixCopies+v.id)
 	if err != nil {
 		return nil, err
 	}
-	gateway := r.Writer.WriterID != ""
 	if gateway {
 		err = errors.Join(s.mayWrite(ctx, l, l.rec.recovering()), l.checkWriter(r.Writer))
 	} else {

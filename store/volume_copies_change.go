@@ -13,8 +13,8 @@ import (
 
 // ChangeCopiesRequest changes a volume's copies on behalf of its gateway. Without a change it only asks for them.
 type ChangeCopiesRequest struct {
-	// Writer is the writer of the volume's log; its Log field is not used. Without a WriterID, the client is not the gateway, and can't change
-	// anything.
+	// Writer is the writer of the volume's log; its Log field is not used. Without a WriterID, the client is not the gateway, and can change
+	// only the copies of a deleted volume.
 	Writer WriterRef
 	// Number is that of the set that the change is for.
 	Number int64
@@ -28,9 +28,6 @@ func (r *ChangeCopiesRequest) changes() bool {
 }
 
 func (r *ChangeCopiesRequest) check() error {
-	if r.changes() && r.Writer.WriterID == "" {
-		return invalid("writer_id", "is required for a change: only the volume's gateway may change its copies")
-	}
 	for _, f := range []struct {
 		name string
 		ids  []string

@@ -131,7 +131,7 @@ func TestClonesOnDisks(t *testing.T) {
 	if c := claims(t, s, changed(t, s, v, ChangeCopiesRequest{})); !equalSets(c.Write, origin) {
 		t.Errorf("who removes what no clone needs may use %+v", c)
 	}
-	// The gateway of the clone replaces copies that are lost.
+	// The gateway of a clone replaces copies that are lost, if it has the rights of the origin's owner.
 	all := changed(t, s, v, ChangeCopiesRequest{Writer: w})
 	if set := changed(t, s, v, ChangeCopiesRequest{Writer: w, Number: all.Number, Incomplete: origin[1:]}); set.Copies[1].Complete || set.Number != all.Number+1 {
 		t.Errorf("changed for the clone: %+v", set)

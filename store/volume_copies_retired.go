@@ -9,8 +9,8 @@ import (
 	caller "github.com/gravenio/graven/identity"
 )
 
-// retiredCopiesFor is copiesFor for a volume that was deleted before its clones. It has no gateway any more, so that of a clone may change its copies:
-// else a lost one could never be replaced.
+// retiredCopiesFor is copiesFor for a volume that was deleted before its clones. It has no gateway any more, so its copies are changed without a
+// writer, or with that of a clone. See mayKeep for who may do that.
 func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
 	es, at, err := s.readAt(ctx, prefixRetired+id, prefixCopies+id)
 	if err != nil {
@@ -32,18 +32,14 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	}
 	use.volumeID, use.origin, use.write = id, left.Origin, true
 	set := rec.in(use.ident.life)
+	// Without a clone's log, the deleted volume's record stands in the place of one.
+	l := &logEntries{log: es[0]}
 	if r.Writer.WriterID == "" {
-		return &copyChange{set: &set}, s.mayEmpty(ctx, &left, &rec)
+		err = s.mayKeep(ctx, &left, &set, false)
+	} else if l, err = s.cloneLogOf(ctx, id, &left, r.Writer); err == nil {
+		err = s.mayKeep(ctx, &left, &set, l.rec.recovering())
 	}
-	clone := s.view.cloneServedBy(id, r.Writer.WriterID)
-	if clone == "" {
-		return nil, fmt.Errorf("volume %s was deleted, and this gateway serves none of its clones: %w", left.Name, ErrNotFound)
-	}
-	l, err := s.readLog(ctx, clone)
 	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(s.mayWrite(ctx, l, l.rec.recovering()), l.checkWriter(r.Writer)); err != nil {
 		return nil, err
 	}
 	if !r.changes() {
@@ -100,22 +96,46 @@ func (v *View) cloneServedBy(retiredID, writerID string) string {
 	return ""
 }
 
-// mayEmpty returns an error unless the caller may delete objects of a volume that was deleted before its clones: its owners may, and those of the
-// last clone, with which the objects go.
-func (s *Store) mayEmpty(ctx context.Context, left *retiredRecord, set *copySetRecord) error {
+// cloneLogOf returns the log of the clone of a deleted volume that the caller serves as this writer.
+func (s *Store) cloneLogOf(ctx context.Context, id string, left *retiredRecord, w WriterRef) (*logEntries, error) {
+	clone := s.view.cloneServedBy(id, w.WriterID)
+	if clone == "" {
+		return nil, fmt.Errorf("volume %s was deleted, and this gateway serves none of its clones: %w", left.Name, ErrNotFound)
+	}
+	l, err := s.readLog(ctx, clone)
+	if err != nil {
+		return nil, err
+	}
+	return l, errors.Join(s.mayWrite(ctx, l, l.rec.recovering()), l.checkWriter(w))
+}
+
+// mayKeep returns an error unless the caller may read and change all copies of a deleted volume: its last owners may, and a daemon that has one
+// of the copies, or has opened a clone to repair it. To own a clone gives no such right, because other clients' clones need the same objects.
+func (s *Store) mayKeep(ctx context.Context, left *retiredRecord, set *copySetRecord, repairsClone bool) error {
 	p, ok := caller.In(ctx)
-	former := &logEntries{rec: logRecord{Name: volumeLogPrefix + left.Name, Owner: set.Owner, Groups: set.Groups}}
-	if !ok || former.rec.ownedBy(p) {
+	former := logRecord{Owner: set.Owner, Groups: set.Groups}
+	if !ok || former.ownedBy(p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.hasCopyIn(set, p.Name)) {
 		return nil
 	}
-	if len(left.Clones) == 1 {
-		clone, err := s.readVolume(ctx, left.Clones[0])
-		if err == nil {
-			l, err := s.readLog(ctx, clone.rec.LogID)
-			if err == nil && l.rec.ownedBy(p) {
-				return nil
-			}
-		}
+	return fmt.Errorf("%w: volume %s was deleted; %s is not one of its last owners, nor a daemon with one of its copies", ErrForeignLog, left.Name, p)
+}
+
+// hasCopyIn reports whether a daemon whose ID is bound to this name has one of the copies.
+func (v *View) hasCopyIn(set *copySetRecord, name string) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return slices.ContainsFunc(set.Copies, func(c copyRecord) bool {
+		state, daemonID := v.t.copyState(&c)
+		return state != CopyLost && v.t.daemons[daemonID].rec.isBoundTo(name)
+	})
+}
+
+// tendsRetired says whether the daemon has to repair or move the copies of a deleted volume. That does not depend on its clones: their gateways may
+// lack the right, and their owners can keep agents from opening them.
+func (t *tables) tendsRetired(daemonID, id string) bool {
+	if t.retired[id] == nil {
+		return false
 	}
-	return former.foreign(p)
+	set := t.sets[id].in(t.life)
+	return t.tender(&set) == daemonID && t.needsGateway(&set, false)
 }

@@ -13,6 +13,9 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 	}
 	var ids []string
 	for id := range t.onDisk[row.rec.DiskID] {
+		if t.tendsRetired(daemonID, id) {
+			ids = append(ids, id)
+		}
 		v := t.volumes[id]
 		if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.isMoving() { // the daemon may not reach the other store
 			continue
@@ -31,6 +34,7 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 }
 
 // originNeedsGateway says the same about a deleted volume from which this one was cloned, if no other clone is to look after that one.
+// Agents of an older release can repair a deleted volume only in this way.
 func (t *tables) originNeedsGateway(id string) bool {
 	for seen := map[string]bool{id: true}; ; {
 		o := t.originOf(id)

@@ -13,7 +13,8 @@ import (
 // originsEvery is how often a gateway looks whether a volume from which its own was cloned has been deleted.
 const originsEvery = 5 * time.Minute
 
-// origins are the copies of deleted volumes from which a gateway's volume was cloned. They have no gateway any more, so this one replaces those that are lost.
+// origins are the copies of deleted volumes from which a gateway's volume was cloned. They have no gateway any more, so this one replaces those
+// that are lost, if it has the rights of their owners or of a daemon. Otherwise an agent does it: see tendDeleted.
 type origins struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -58,16 +59,21 @@ func (o *origins) serve(ctx context.Context, g *gateway, who control.Gateway, id
 	c := control.NewCopies(g.api, id.String(), key)
 	c.Serve(who)
 	store, err := mirror.New(ctx, mirror.Options{Volume: id, Control: c, Logger: g.log, TLS: config, Grace: g.grace(), Rate: int(g.copyRate), Lost: g.lost})
-	if err != nil { // it exists, and only its own gateway may do this
+	if err != nil { // it exists, and only its own gateway may do this, or it was another client's
 		g.log.Debug("the copies of the volume from which this one was cloned are not this gateway's", "volume", id, "err", err)
 		return
 	}
 	o.mu.Lock()
 	o.stores[id] = store
 	o.mu.Unlock()
-	if err := store.Begin(ctx, nil, false, func() { store.Named(store.ToName()) }, func() {}); err != nil && ctx.Err() == nil {
+	if err := keepDeleted(ctx, store); err != nil && ctx.Err() == nil {
 		g.log.Warn("the copies of a deleted volume that this one needs can't be kept up", "volume", id, "err", err)
 	}
+}
+
+// keepDeleted has the copies of a deleted volume repaired and moved until the store is closed. No log names them, so each name counts at once.
+func keepDeleted(ctx context.Context, store *mirror.Store) error {
+	return store.Begin(ctx, nil, false, func() { store.Named(store.ToName()) }, func() {})
 }
 
 func (o *origins) isSettled() bool {

@@ -24,6 +24,13 @@ var errStalled = errors.New("nothing was copied for 5 minutes")
 
 // tend makes the copies of a volume complete that no gateway serves. A gateway takes the volume over at once.
 func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger) error {
+	api, err := a.client()
+	if err != nil {
+		return err
+	}
+	if _, err := findVolume(ctx, api, volumeID); openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return a.tendDeleted(ctx, api, volumeID, log)
+	}
 	dir, err := os.MkdirTemp("", "graven-")
 	if err != nil {
 		return err

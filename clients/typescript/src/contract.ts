@@ -661,7 +661,8 @@ export interface paths {
          * Get access to a volume's copies on the cluster's own disks, and change their list
          * @description The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
          *     log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-         *     delete objects. The ID of a volume that was deleted before its clones is accepted, and the gateway of a clone may change its list.
+         *     delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+         *     daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
          */
         post: operations["changeCopies"];
         delete?: never;
@@ -2254,7 +2255,7 @@ export interface components {
             remove: components["schemas"]["UUID"][];
             /**
              * @description Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
-             *     any client.
+             *     any client. A volume that was deleted before its clones has no log to open.
              */
             tend: components["schemas"]["UUID"][];
             /**
@@ -2727,7 +2728,7 @@ export interface components {
         };
         /** @description Without a change, only the list and the grant are wanted. */
         ChangeCopiesRequest: {
-            /** @description The writer of the volume's log, with its epoch and nonce; required for a change. */
+            /** @description The writer of the volume's log, with its epoch and nonce; required for a change, unless the volume was deleted. */
             writer_id?: components["schemas"]["WriterID"];
             epoch?: components["schemas"]["Epoch"];
             nonce?: components["schemas"]["Nonce"];
