@@ -96,12 +96,12 @@ func withDisk(t *testing.T, o *Options) string {
 }
 
 // storeGrant has the agent believe a key, and signs a grant with it.
-func storeGrant(t *testing.T, a *running, copyID, key string) string {
+func storeGrant(t *testing.T, a *running, volumeID, copyID, key string) string {
 	t.Helper()
 	k := signer(t, 11)
 	a.trust.setRing(grant.Ring{Keys: publicOf(t, k)})
 	token, err := grant.SignStore(k, grant.StoreClaims{
-		Cluster: a.pool.Identity().Cluster.String(), VolumeID: "v", Write: []string{copyID}, ClientKey: key, Period: a.trust.present(),
+		Cluster: a.pool.Identity().Cluster.String(), VolumeID: volumeID, Write: []string{copyID}, ClientKey: key, Period: a.trust.present(),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +125,7 @@ func TestStoreDisk(t *testing.T) {
 	gateway, kept, removed, volume := ca.load(identity.RoleClient, "gateway"), uuid.NewString(), uuid.NewString(), uuid.NewString()
 	for _, id := range []string{kept, removed} {
 		client := copies.NewClient(copies.ClientOptions{
-			Disk: first.DiskID, Copy: id, Address: first.Address, Grant: storeGrant(t, a, id, gateway.Key()),
+			Disk: first.DiskID, Copy: id, Address: first.Address, Grant: storeGrant(t, a, volume, id, gateway.Key()),
 			TLS: func(string) (*tls.Config, error) { return gateway.ClientOf(identity.RoleDaemon, a.ID()), nil },
 		})
 		defer client.Close()

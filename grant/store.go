@@ -21,6 +21,9 @@ type StoreClaims struct {
 	// Write lists the copies that the client may create, read and change, and Read those that it may only read.
 	Write []string `json:"write,omitempty"`
 	Read  []string `json:"read,omitempty"`
+	// Snapshots is empty, or has an element for each of Read: the ID of the snapshot to whose objects reading is limited, or "" for no limit.
+	// An older daemon ignores it, and allows to read the whole copy.
+	Snapshots []string `json:"snapshots,omitempty"`
 	// Period and ClientKey are as in Claims.
 	Period    uint64 `json:"period"`
 	ClientKey string `json:"client_key,omitempty"`
@@ -40,6 +43,8 @@ func (c StoreClaims) Check() error {
 		return bad("write", fmt.Sprintf("must list 1 to %d copies, together with read", MaxCopies))
 	case slices.Contains(c.Write, "") || slices.Contains(c.Read, ""):
 		return bad("write", "each copy needs an ID")
+	case len(c.Snapshots) > 0 && len(c.Snapshots) != len(c.Read):
+		return bad("snapshots", "must have an element for each copy in read")
 	case c.ClientKey != "" && !IsClientKey(c.ClientKey):
 		return bad("client_key", "must be 64 lower-case hexadecimal digits")
 	}
@@ -49,6 +54,14 @@ func (c StoreClaims) Check() error {
 // Allows reports whether the grant names a copy, for writing if that is wanted.
 func (c StoreClaims) Allows(copyID string, write bool) bool {
 	return slices.Contains(c.Write, copyID) || !write && slices.Contains(c.Read, copyID)
+}
+
+// Snapshot returns the ID of the snapshot to whose objects the reading of a copy is limited, or "" if there is no limit.
+func (c StoreClaims) Snapshot(copyID string) string {
+	if i := slices.Index(c.Read, copyID); i >= 0 && i < len(c.Snapshots) {
+		return c.Snapshots[i]
+	}
+	return ""
 }
 
 // CheckFresh is described at Claims.

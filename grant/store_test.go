@@ -7,7 +7,7 @@ import (
 )
 
 func storeGrant() StoreClaims {
-	return StoreClaims{Cluster: "c", VolumeID: "v", LogID: "l", Write: []string{"a"}, Read: []string{"b"}, Period: 7}
+	return StoreClaims{Cluster: "c", VolumeID: "v", LogID: "l", Write: []string{"a"}, Read: []string{"b"}, Snapshots: []string{"s"}, Period: 7}
 }
 
 func TestStoreGrants(t *testing.T) {
@@ -40,6 +40,9 @@ func TestStoreGrants(t *testing.T) {
 			t.Errorf("copy %s, write %v: %v", tc.copyID, tc.write, got)
 		}
 	}
+	if c.Snapshot("b") != "s" || c.Snapshot("a") != "" {
+		t.Errorf("reading is limited to %q and %q", c.Snapshot("b"), c.Snapshot("a"))
+	}
 	if err := c.CheckFresh(9); !errors.Is(err, ErrExpired) {
 		t.Errorf("an old grant: %v", err)
 	}
@@ -49,6 +52,7 @@ func TestStoreGrants(t *testing.T) {
 		"copies":    func(c *StoreClaims) { c.Write, c.Read = nil, nil },
 		"many":      func(c *StoreClaims) { c.Read = make([]string, MaxCopies+1) },
 		"no ID":     func(c *StoreClaims) { c.Read = []string{""} },
+		"snapshots": func(c *StoreClaims) { c.Snapshots = []string{"s", "t"} },
 		"key":       func(c *StoreClaims) { c.ClientKey = "x" },
 	} {
 		c := storeGrant()

@@ -4133,7 +4133,7 @@ components:
           items: {$ref: '#/components/schemas/VolumeCopy'}
         origins:
           type: array
-          description: Copies of the volumes from which this one was cloned, and whose objects it reads.
+          description: Copies of the volumes from which this one was cloned. The grant allows to read only what the cloned snapshots need.
           items: {$ref: '#/components/schemas/VolumeCopy'}
         no_disk:
           type: string

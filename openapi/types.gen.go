@@ -1155,7 +1155,7 @@ type CopySet struct {
 	// Number Each change of the list gives it another one.
 	Number int64 `json:"number"`
 
-	// Origins Copies of the volumes from which this one was cloned, and whose objects it reads.
+	// Origins Copies of the volumes from which this one was cloned. The grant allows to read only what the cloned snapshots need.
 	Origins []VolumeCopy `json:"origins,omitempty,omitzero"`
 
 	// Retired Only for a deleted volume. Clones that are being deleted are left out.

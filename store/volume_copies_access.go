@@ -104,12 +104,19 @@ func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 		return nil, err
 	}
 	out := &CopySet{Number: c.set.Number, MinCopies: c.set.MinCopies, NoDisk: c.noDisk}
-	out.Copies, out.Origins = s.view.copiesWithOrigins(use.volumeID, c.set, use.origin)
+	var snapshots map[string]string
+	out.Copies, out.Origins, snapshots = s.view.copiesWithOrigins(use.volumeID, c.set, use.origin)
 	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), ClientKey: use.key}
 	if own := idsOfCopies(out.Copies); use.write {
 		claims.Write, claims.LogID = own, use.logID
 	} else {
 		claims.Read = append(own, claims.Read...)
+	}
+	if len(out.Origins) > 0 {
+		claims.Snapshots = make([]string, len(claims.Read)-len(out.Origins)) // no limit for its own copies
+		for i := range out.Origins {
+			claims.Snapshots = append(claims.Snapshots, snapshots[out.Origins[i].VolumeID])
+		}
 	}
 	if len(claims.Write)+len(claims.Read) > 0 {
 		out.Grant, err = g.store(claims)
@@ -126,14 +133,14 @@ func idsOfCopies(cs []VolumeCopy) []string {
 }
 
 // copiesWithOrigins returns the copies of a volume, and those of the volumes from which it was cloned, the nearest first. If these are too many for
-// a grant, each volume is left with its best ones.
-func (v *View) copiesWithOrigins(id string, set *copySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy) {
+// a grant, each volume is left with its best ones. snapshots has, by the ID of each origin, the snapshot through which the volume descends from it.
+func (v *View) copiesWithOrigins(id string, set *copySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	own = v.t.shownCopies(id, set)
+	own, snapshots = v.t.shownCopies(id, set), map[string]string{}
 	var sets [][]VolumeCopy
 	for seen := map[string]bool{id: true}; o != nil && !seen[o.VolumeID]; o = v.t.originOf(o.VolumeID) {
-		seen[o.VolumeID] = true
+		seen[o.VolumeID], snapshots[o.VolumeID] = true, o.SnapshotID
 		if cs := v.t.volumeCopies(o.VolumeID); len(cs) > 0 {
 			slices.SortStableFunc(cs, func(a, b VolumeCopy) int { return b.rank() - a.rank() })
 			sets = append(sets, cs)
@@ -145,7 +152,7 @@ func (v *View) copiesWithOrigins(id string, set *copySetRecord, o *VolumeOrigin)
 	for _, cs := range sets {
 		origins = append(origins, cs[:min(most, len(cs))]...)
 	}
-	return own, origins[:min(len(origins), grant.MaxCopies-len(own))]
+	return own, origins[:min(len(origins), grant.MaxCopies-len(own))], snapshots
 }
 
 // maxOrigins is from how many volumes one may have been cloned, each from the next. A grant names a copy of each, and those of the volume itself.

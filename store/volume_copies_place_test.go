@@ -66,7 +66,7 @@ func TestChainOfClones(t *testing.T) {
 				set.Copies = append(set.Copies, copyRecord{CopyID: uuid.NewString(), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true})
 			}
 			left := retiredRecord{version: current(), Name: "old", Origin: rec.Origin}
-			rec.Origin = &VolumeOrigin{VolumeID: id, Volume: "old", Snapshot: "monday"}
+			rec.Origin = &VolumeOrigin{VolumeID: id, SnapshotID: uuid.NewString(), Volume: "old", Snapshot: "monday"}
 			rev, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixRetired+id, left), put(prefixCopies+id, set), put(prefixVolumes+v.VolumeID, rec)})
 			if err == nil {
 				err = s.View().WaitRevision(t.Context(), rev)
@@ -78,7 +78,9 @@ func TestChainOfClones(t *testing.T) {
 	}
 	longer(maxOrigins)
 	clone := makeClone(t, s, v)
-	set := changed(t, s, clone, ChangeCopiesRequest{Writer: ref(open(t, s, clone.Log.LogID, asGateway))})
+	w := ref(open(t, s, clone.Log.LogID, asGateway))
+	w.ClientKey = strings.Repeat("a", 64) // the longest grant that there is
+	set := changed(t, s, clone, ChangeCopiesRequest{Writer: w})
 	read := map[string]bool{}
 	for _, c := range set.Origins {
 		read[c.VolumeID] = true

@@ -187,3 +187,40 @@ func TestDaemonTendsDeletedOrigin(t *testing.T) {
 		t.Errorf("after the move: %+v", tasks)
 	}
 }
+
+// A grant limits each volume from which a clone descends to the snapshot through which it does, whether that volume exists or was deleted.
+func TestGrantNamesTheSnapshotOfEachOrigin(t *testing.T) {
+	t.Parallel()
+	s := shared.store
+	v, middle, _ := clonedOnDisks(t, s)
+	w, second := servedBy(t.Context(), t, s, middle), snapshot("monday")
+	second.SnapshotID = uuid.NewString()
+	if err := s.ReportSnapshots(t.Context(), middle.VolumeID, w, listed(1, second)); err != nil {
+		t.Fatal(err)
+	}
+	last := heldClone(t, s, middle, w)
+	want := map[string]string{v.VolumeID: middle.ClonedFrom.SnapshotID, middle.VolumeID: second.SnapshotID}
+	limited := func(what string, of *Volume, r ChangeCopiesRequest, origins int) {
+		t.Helper()
+		set := changed(t, s, of, r)
+		c := claims(t, s, set)
+		for _, o := range set.Origins {
+			if got := c.Snapshot(o.CopyID); got != want[o.VolumeID] || c.Allows(o.CopyID, true) {
+				t.Errorf("%s: a copy of an origin is limited to %q, want %s", what, got, want[o.VolumeID])
+			}
+		}
+		if len(set.Origins) != origins || c.Snapshot(set.Copies[0].CopyID) != "" {
+			t.Errorf("%s: %+v", what, c)
+		}
+	}
+	gateway := ChangeCopiesRequest{Writer: servedBy(t.Context(), t, s, last)}
+	limited("a reader", last, ChangeCopiesRequest{}, 4)
+	limited("the gateway", last, gateway, 4)
+	if err := s.CloseLog(t.Context(), w); err != nil {
+		t.Fatal(err)
+	}
+	retire(t, s, middle)
+	retire(t, s, v)
+	limited("after the origins' deletion", last, gateway, 4)
+	limited("who repairs the deleted clone", middle, ChangeCopiesRequest{}, 2)
+}

@@ -14,7 +14,10 @@
 // has asked for an object that the copy lacks.
 //
 // With [Guarded], a client needs a store grant to change a copy, and with TLS also to read it. A grant must be new when the copy sees it first,
-// and then stays valid.
+// and then stays valid. It allows to create and change only copies of the volume that it names.
+//
+// A grant that is limited to a snapshot, as that of a clone is for its origins, allows to read only what package volume/internal/scope accepts. It gets no
+// list and no names of damaged objects, and an excerpt in place of each checkpoint but the snapshot's own.
 //
 // [Client] is one copy as an [objects.Store].
 //

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -33,6 +34,8 @@ type handler struct {
 	// verified has the claims of grants whose signature was verified, by digest.
 	verified *lru.Cache[string, grant.StoreClaims]
 	puts     chan struct{} // has an element for each PUT that runs
+	guard    *scope.Guard
+	excerpts chan struct{} // has an element for each excerpt of a checkpoint that is being sent
 	silence  time.Duration
 }
 
@@ -48,7 +51,10 @@ func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 	if err != nil {
 		panic(err) // only for a size below 1
 	}
-	h := &handler{disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts), silence: silence}
+	h := &handler{
+		disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts),
+		guard: scope.New(), excerpts: make(chan struct{}, maxExcerpts), silence: silence,
+	}
 	mux := http.NewServeMux()
 	const object = "/v1/copies/{copy}/{volume}/{kind}/{number}"
 	mux.Handle("GET "+object, h.object(h.get))
@@ -72,6 +78,7 @@ type exchange struct {
 
 	accepted string // digest of a grant that the copy has to remember
 	log      string // ID of the volume's log, as the grant names it
+	snapshot string // ID of the snapshot to whose objects the grant is limited; "" for no limit
 }
 
 // serve returns a handler for requests to this disk.
@@ -206,6 +213,18 @@ func (h *handler) get(x *exchange, name format.Name) error {
 	if err != nil {
 		return err
 	}
+	if x.snapshot != "" {
+		return h.getLimited(x, name, size)
+	}
+	return x.sendObject(name, size)
+}
+
+func (x *exchange) sendObject(name format.Name, size int64) error {
+	return x.send(size, func(p []byte, off int64) error { return x.h.disk.read(x.copy, name, off, p) })
+}
+
+// send answers with the part of so many bytes that the request names.
+func (x *exchange) send(size int64, read func(p []byte, off int64) error) error {
 	header := x.r.Header.Get("Range")
 	part, err := parseRange(header, size)
 	if err != nil {
@@ -214,7 +233,7 @@ func (h *handler) get(x *exchange, name format.Name) error {
 	buf := make([]byte, min(part.n, buffer))
 	for begun := false; part.n > 0 || !begun; begun = true {
 		p := buf[:min(part.n, buffer)]
-		if err := h.disk.read(x.copy, name, part.off, p); err != nil && begun {
+		if err := read(p, part.off); err != nil && begun {
 			panic(http.ErrAbortHandler) // the client asks for the rest, and gets the error as an answer
 		} else if err != nil {
 			return err
@@ -252,7 +271,11 @@ func (h *handler) room(x *exchange) error {
 	if s.Err != nil {
 		return s.Err
 	}
-	return x.answer(room{s.Free, s.Size, h.disk.damagedOf(x.copy, shownDamaged), h.disk.doubtsOf(x.copy)})
+	r := room{Free: s.Free, Size: s.Size}
+	if x.snapshot == "" {
+		r.Damaged, r.Doubts = h.disk.damagedOf(x.copy, shownDamaged), h.disk.doubtsOf(x.copy)
+	}
+	return x.answer(r)
 }
 
 // answer sends a value as JSON.

@@ -17,6 +17,9 @@ import (
 
 // list sends the list in one answer, which breaks off if the disk fails meanwhile.
 func (h *handler) list(x *exchange) error {
+	if x.snapshot != "" {
+		return fmt.Errorf("%w: a clone may not list the objects of its origin", ErrRights)
+	}
 	begun := false
 	w := bufio.NewWriterSize(writerFunc(func(p []byte) (int, error) {
 		if !begun {

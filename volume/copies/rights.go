@@ -39,7 +39,7 @@ func (x *exchange) permit(write bool) error {
 		}
 		x.h.verified.Add(digest, claims)
 	}
-	x.log = claims.LogID
+	x.log, x.snapshot = claims.LogID, claims.Snapshot(x.r.PathValue("copy"))
 	if err := x.covers(&claims, cluster, write); err != nil || known {
 		return err
 	}
@@ -63,10 +63,20 @@ func (x *exchange) covers(c *grant.StoreClaims, cluster string, write bool) erro
 		return fmt.Errorf("%w: it is for cluster %s, not for %s", ErrRights, c.Cluster, cluster)
 	case !c.Allows(id, write):
 		return fmt.Errorf("%w: it does not name copy %.40q, or allows only to read it", ErrRights, id)
+	case write && c.VolumeID != x.volume():
+		return fmt.Errorf("%w: it is for volume %s, and the copy is one of volume %.40q", ErrRights, c.VolumeID, x.volume())
 	case x.r.TLS != nil && (c.ClientKey == "" || len(x.r.TLS.PeerCertificates) == 0 || c.ClientKey != grant.ClientKey(x.r.TLS.PeerCertificates[0])):
 		return fmt.Errorf("%w: it is for the client key %q, and the connection uses another", ErrRights, c.ClientKey)
 	}
 	return nil
+}
+
+// volume returns the ID of the volume whose copy the request uses or creates.
+func (x *exchange) volume() string {
+	if x.copy == nil {
+		return x.r.URL.Query().Get("volume")
+	}
+	return x.copy.volume.String()
 }
 
 func (d *Disk) knows(c *volumeCopy, digest string) bool {

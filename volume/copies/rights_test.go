@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"math/big"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -24,7 +23,7 @@ type plane struct {
 	period uint64
 }
 
-func newPlane(t *testing.T, seed byte) *plane {
+func newPlane(t testing.TB, seed byte) *plane {
 	t.Helper()
 	key, err := grant.NewKey([]byte(strings.Repeat(string(seed), ed25519.SeedSize)))
 	if err != nil {
@@ -40,7 +39,7 @@ func newPlane(t *testing.T, seed byte) *plane {
 func (p *plane) trust() (grant.Ring, string, uint64) { return p.ring, "cluster", p.period }
 
 // grant signs a grant for the copy, after it was changed.
-func (p *plane) grant(t *testing.T, change func(*grant.StoreClaims)) string {
+func (p *plane) grant(t testing.TB, change func(*grant.StoreClaims)) string {
 	t.Helper()
 	c := grant.StoreClaims{Cluster: "cluster", VolumeID: ownerID, Write: []string{copyID}, Period: p.period}
 	if change != nil {
@@ -140,7 +139,7 @@ func TestAcceptedGrants(t *testing.T) {
 }
 
 // certificate returns a new one, and its key as grants name it.
-func certificate(t *testing.T) (tls.Certificate, string) {
+func certificate(t testing.TB) (tls.Certificate, string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -163,18 +162,7 @@ func TestRightsWithTLS(t *testing.T) {
 	t.Parallel()
 	d := withCopy(t)
 	p := newPlane(t, 'a')
-	s := httptest.NewUnstartedServer(Guarded(d, p.trust))
-	s.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
-	s.StartTLS()
-	defer s.Close()
-	own, key := certificate(t)
-	c := NewClient(ClientOptions{
-		Disk: d.Status().Disk, Copy: copyID, Address: strings.TrimPrefix(s.URL, "https://"),
-		TLS: func(string) (*tls.Config, error) {
-			return &tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true}, nil //nolint:gosec // the test's own server
-		},
-	})
-	defer c.Close()
+	c, key := secured(t, d, p)
 	_, others := certificate(t)
 	for _, tc := range []struct {
 		what, grant string

@@ -2767,7 +2767,7 @@ export interface components {
              */
             min_copies: number;
             copies: components["schemas"]["VolumeCopy"][];
-            /** @description Copies of the volumes from which this one was cloned, and whose objects it reads. */
+            /** @description Copies of the volumes from which this one was cloned. The grant allows to read only what the cloned snapshots need. */
             origins?: components["schemas"]["VolumeCopy"][];
             /** @description Why no copy was added although one is wanted. */
             no_disk?: string;

@@ -1,0 +1,94 @@
+package scope
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/gravenio/graven/volume/format"
+)
+
+const (
+	// maxAllowed is how many accepted objects a guard remembers, in about 16 MiB. They have up to 512 GiB.
+	maxAllowed = 64 << 10
+	// maxTrees is how many maps of snapshots a guard keeps, and treeMemory how many bytes they may take together. That of a TiB takes up to 8 MiB.
+	maxTrees   = 1024
+	treeMemory = 128 << 20
+	// doubtTime is how long an object is accepted that the snapshot may need. Then the copy may have got what it lacked.
+	doubtTime = time.Minute
+)
+
+// ErrOutside means that the snapshot does not need the object, or that the copy does not have the snapshot.
+var ErrOutside = errors.New("a clone may read only what its snapshot needs")
+
+// Objects is the part of an objects.Store that a guard reads.
+type Objects interface {
+	Get(ctx context.Context, name string, off int64, p []byte) error
+	Tail(ctx context.Context, name string, most int64) ([]byte, error)
+	List(ctx context.Context, prefix string, visit func(name string, size int64) error) error
+}
+
+// Snapshot is a snapshot in one copy of its volume.
+type Snapshot struct {
+	Copy       string
+	Volume, ID format.ID
+}
+
+// Guard remembers what it has found out about snapshots. Make it with New.
+type Guard struct {
+	allowed  *lru.Cache[use, time.Time] // until when; zero for an object that is known to be needed
+	trees    *lru.Cache[Snapshot, *tree]
+	decoding chan struct{} // capacity 1: has an element while a checkpoint is decoded, which may take hundreds of MiB
+}
+
+// use is an object that is read for a snapshot.
+type use struct {
+	Snapshot
+	name format.Name
+}
+
+// New returns a guard that knows nothing yet.
+func New() *Guard {
+	allowed, err1 := lru.New[use, time.Time](maxAllowed)
+	trees, err2 := lru.New[Snapshot, *tree](maxTrees)
+	if err := errors.Join(err1, err2); err != nil {
+		panic(err) // only for a size below 1
+	}
+	return &Guard{allowed: allowed, trees: trees, decoding: make(chan struct{}, 1)}
+}
+
+// Allows returns nil if a clone of the snapshot may read an object of the snapshot's volume, and ErrOutside if not. Other errors are the store's.
+func (g *Guard) Allows(ctx context.Context, store Objects, s Snapshot, name format.Name) error {
+	if until, ok := g.allowed.Get(use{s, name}); ok && (until.IsZero() || time.Now().Before(until)) {
+		return nil
+	}
+	t, err := g.treeOf(ctx, store, s)
+	if err != nil {
+		return err
+	}
+	switch v, err := g.judge(ctx, store, t, name); {
+	case err != nil:
+		return err
+	case v == needless:
+		return ErrOutside
+	case v == perhaps:
+		g.allowed.Add(use{s, name}, time.Now().Add(doubtTime))
+	default:
+		g.allowed.Add(use{s, name}, time.Time{})
+	}
+	return nil
+}
+
+// takeTurn waits until no checkpoint is being decoded.
+func (g *Guard) takeTurn(ctx context.Context) error {
+	select {
+	case g.decoding <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (g *Guard) endTurn() { <-g.decoding }

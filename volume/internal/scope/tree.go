@@ -1,0 +1,150 @@
+package scope
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// maxCheckpoint is the size of the largest checkpoint, in bytes.
+const maxCheckpoint = 192 << 20
+
+// tree is a snapshot and the top of its map.
+type tree struct {
+	format.Snapshot
+	volume format.ID
+	top    *format.Checkpoint // the snapshot's own; nil if it can't be read
+}
+
+func (t *tree) memory() uint64 {
+	if t.top == nil {
+		return 0
+	}
+	return t.top.Memory()
+}
+
+// treeOf returns a snapshot's tree.
+func (g *Guard) treeOf(ctx context.Context, store Objects, s Snapshot) (*tree, error) {
+	known, ok := g.trees.Get(s)
+	if ok && known.isCurrent(ctx, store) {
+		return known, nil
+	}
+	if err := g.takeTurn(ctx); err != nil {
+		return nil, err
+	}
+	defer g.endTurn()
+	if t, ok := g.trees.Get(s); ok && t != known { // another request has read it meanwhile
+		return t, nil
+	}
+	top, err := newest(ctx, store, s.Volume)
+	if err != nil {
+		return nil, err
+	}
+	entry := find(top, s.ID)
+	if entry == nil {
+		return nil, fmt.Errorf("%w, and the copy's newest checkpoint has no snapshot %v", ErrOutside, s.ID)
+	}
+	t := &tree{Snapshot: *entry, volume: s.Volume}
+	t.Holders = nil
+	if t.top, err = readEither(ctx, store, s.Volume, entry.Checkpoint); err != nil && !isLost(err) {
+		return nil, err
+	}
+	g.keep(s, t)
+	return t, nil
+}
+
+// isCurrent reports whether a tree that was read earlier can be used. Its checkpoint goes if a crashed gateway had not committed it, or if the
+// snapshot is deleted: then the ID may name another one. A checkpoint that was missing may have been copied since.
+func (t *tree) isCurrent(ctx context.Context, store Objects) bool {
+	exists := slices.ContainsFunc(checkpointKinds, func(kind format.Kind) bool {
+		_, err := store.Tail(ctx, format.Name{Volume: t.volume, Kind: kind, Number: t.Checkpoint}.String(), 1)
+		return err == nil
+	})
+	return exists && t.top != nil
+}
+
+// keep remembers a tree, and forgets those that were used longest ago if they take too much memory.
+func (g *Guard) keep(s Snapshot, t *tree) {
+	g.trees.Add(s, t)
+	total := uint64(0)
+	for _, one := range g.trees.Values() {
+		total += one.memory()
+	}
+	for total > treeMemory && g.trees.Len() > 1 {
+		_, oldest, _ := g.trees.RemoveOldest()
+		total -= oldest.memory()
+	}
+}
+
+// find returns a snapshot of a checkpoint, or nil.
+func find(top *format.Checkpoint, id format.ID) *format.Snapshot {
+	i := slices.IndexFunc(top.Snapshots, func(s format.Snapshot) bool { return s.ID == id })
+	if i < 0 {
+		return nil
+	}
+	return &top.Snapshots[i]
+}
+
+// checkpointKinds are the kinds of a checkpoint's two objects. Read-only.
+var checkpointKinds = []format.Kind{format.KindCheckpoint, format.KindCopy}
+
+// newest returns the newest checkpoint of a volume that can be read. If the gateway deletes it meanwhile, the next one in the list is that of a
+// snapshot, which lists that snapshot and all before it.
+func newest(ctx context.Context, store Objects, volume format.ID) (*format.Checkpoint, error) {
+	var all []format.Number
+	for _, kind := range checkpointKinds {
+		err := store.List(ctx, fmt.Sprintf("%v/%c/", volume, kind), func(text string, _ int64) error {
+			if n, ok := format.ParseName(text); ok {
+				all = append(all, n.Number)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(all, func(a, b format.Number) int {
+		return cmp.Or(cmp.Compare(b.Epoch, a.Epoch), cmp.Compare(b.Number, a.Number), cmp.Compare(b.Nonce, a.Nonce))
+	})
+	for _, n := range slices.Compact(all) {
+		if top, err := readEither(ctx, store, volume, n); !isLost(err) {
+			return top, err
+		}
+	}
+	return nil, fmt.Errorf("%w, and the copy has no intact checkpoint that says what that is", ErrOutside)
+}
+
+// readEither reads a checkpoint from the first of its two objects that is intact.
+func readEither(ctx context.Context, store Objects, volume format.ID, n format.Number) (top *format.Checkpoint, err error) {
+	for _, kind := range checkpointKinds {
+		if top, err = read(ctx, store, format.Name{Volume: volume, Kind: kind, Number: n}); !isLost(err) {
+			break
+		}
+	}
+	return top, err
+}
+
+// read reads one object of a checkpoint.
+func read(ctx context.Context, store Objects, name format.Name) (*format.Checkpoint, error) {
+	b, err := store.Tail(ctx, name.String(), maxCheckpoint)
+	if err != nil {
+		return nil, err
+	}
+	name.Kind = format.KindCheckpoint
+	top, err := format.DecodeCheckpoint(b, name)
+	if err != nil {
+		return nil, err
+	}
+	return top, nil
+}
+
+// isLost reports whether an error says that an object is missing, damaged, or of a newer release.
+func isLost(err error) bool {
+	return slices.ContainsFunc([]error{objects.ErrNotExist, objects.ErrShort, objects.ErrUnreadable, objects.ErrRefused, format.ErrCorrupt, format.ErrVersion},
+		func(kind error) bool { return errors.Is(err, kind) })
+}
