@@ -24,6 +24,8 @@ type StoreClaims struct {
 	// Snapshots is empty, or has an element for each of Read: the ID of the snapshot to whose objects reading is limited, or "" for no limit.
 	// An older daemon ignores it, and allows to read the whole copy.
 	Snapshots []string `json:"snapshots,omitempty"`
+	// Owners are those of the volume; zero in a grant of an older server.
+	Owners Owners `json:"owners,omitzero"`
 	// Period and ClientKey are as in Claims.
 	Period    uint64 `json:"period"`
 	ClientKey string `json:"client_key,omitempty"`

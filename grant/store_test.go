@@ -2,12 +2,15 @@ package grant
 
 import (
 	"errors"
+	"math"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 )
 
 func storeGrant() StoreClaims {
-	return StoreClaims{Cluster: "c", VolumeID: "v", LogID: "l", Write: []string{"a"}, Read: []string{"b"}, Snapshots: []string{"s"}, Period: 7}
+	return StoreClaims{Cluster: "c", VolumeID: "v", LogID: "l", Write: []string{"a"}, Read: []string{"b"}, Snapshots: []string{"s"}, Owners: Owners{"d", 1, 2}, Period: 7}
 }
 
 func TestStoreGrants(t *testing.T) {
@@ -60,5 +63,19 @@ func TestStoreGrants(t *testing.T) {
 		if _, err := SignStore(k, c); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// The largest grant that a server can issue fits into a token, whose limit older daemons have, too.
+func TestLargestStoreGrant(t *testing.T) {
+	t.Parallel()
+	id := strings.Repeat("0", 36)
+	ids := slices.Repeat([]string{id}, MaxCopies)
+	_, err := SignStore(key(t, 1), StoreClaims{
+		Cluster: id, VolumeID: id, LogID: id, Read: ids, Snapshots: ids, Period: math.MaxUint64, ClientKey: strings.Repeat("a", 64),
+		Owners: Owners{OwnersDigest("alice", nil), math.MaxUint64, math.MaxInt64},
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }

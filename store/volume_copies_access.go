@@ -57,8 +57,14 @@ type copyUse struct {
 	volumeID string
 	logID    string // "" if it was deleted
 	origin   *VolumeOrigin
+	owners   grant.Owners
 	write    bool
 	key      string // the client's, or ""
+}
+
+// ownersAt returns the owners that a record names, as a grant has them.
+func (u *copyUse) ownersAt(record entry, owner string, groups []string) grant.Owners {
+	return grant.Owners{Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.life, Revision: record.mod}
 }
 
 // copiesFor checks the client's rights, and changes the copies of a volume if that is wanted. It returns nil if the change has to be tried again.
@@ -86,6 +92,7 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 		return nil, err
 	}
 	use.volumeID, use.logID, use.origin, use.write = v.id, v.rec.LogID, v.rec.Origin, gateway || !v.rec.DeletingSince.IsZero()
+	use.owners = use.ownersAt(l.log, l.rec.Owner, l.rec.Groups)
 	rec, err := decodeIf[copySetRecord](l.extra[0]) // there is none if a server of an older release has cloned the volume
 	if err != nil {
 		return nil, err
@@ -106,7 +113,7 @@ func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 	out := &CopySet{Number: c.set.Number, MinCopies: c.set.MinCopies, NoDisk: c.noDisk}
 	var snapshots map[string]string
 	out.Copies, out.Origins, snapshots = s.view.copiesWithOrigins(use.volumeID, c.set, use.origin)
-	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), ClientKey: use.key}
+	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), Owners: use.owners, ClientKey: use.key}
 	if own := idsOfCopies(out.Copies); use.write {
 		claims.Write, claims.LogID = own, use.logID
 	} else {

@@ -31,6 +31,7 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 		return nil, err
 	}
 	use.volumeID, use.origin, use.write = id, left.Origin, true
+	use.owners = use.ownersAt(es[0], rec.Owner, rec.Groups)
 	set := rec.in(use.ident.life)
 	// Without a clone's log, the deleted volume's record stands in the place of one.
 	l := &logEntries{log: es[0]}

@@ -224,3 +224,31 @@ func TestGrantNamesTheSnapshotOfEachOrigin(t *testing.T) {
 	limited("after the origins' deletion", last, gateway, 4)
 	limited("who repairs the deleted clone", middle, ChangeCopiesRequest{}, 2)
 }
+
+// By a grant's owners, a daemon can tell whether the volume was given away after another grant: also after its deletion, and after a restore of etcd.
+func TestGrantNamesTheOwners(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	v, _, _ := clonedOnDisks(t, s)
+	last := claims(t, s, changed(t, s, v, ChangeCopiesRequest{})).Owners
+	for _, step := range []struct {
+		what   string
+		do     func() error
+		others bool
+	}{
+		{"another owner", func() error { return s.SetLogOwner(t.Context(), v.Log.LogID, Ownership{Owner: "alice"}, 0) }, true},
+		{"a group", func() error { return s.SetLogOwner(t.Context(), v.Log.LogID, Ownership{Groups: []string{"g"}}, 0) }, true},
+		{"a gateway", func() error { return s.CloseLog(t.Context(), servedBy(t.Context(), t, s, v)) }, false},
+		{"the deletion", func() error { _, err := s.RetireVolume(t.Context(), v.VolumeID, 0); return err }, false},
+		{"a restore", func() error { setBack(t, "other", s); return nil }, false},
+	} {
+		if err := step.do(); err != nil {
+			t.Fatal(err)
+		}
+		now := claims(t, s, changed(t, s, v, ChangeCopiesRequest{})).Owners
+		if !now.After(last) || (now.Digest != last.Digest) != step.others {
+			t.Errorf("after %s: %+v, before: %+v", step.what, now, last)
+		}
+		last = now
+	}
+}

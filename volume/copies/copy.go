@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -59,6 +60,7 @@ type volumeCopy struct {
 	bytes, objects uint64
 	damaged        map[string]struct{} // by name
 	grants         []string            // see record
+	owners         grant.Owners        // the same
 	scrub          progress
 	audit          audit
 	changed        bool // the record has to be stored

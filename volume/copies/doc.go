@@ -14,7 +14,7 @@
 // has asked for an object that the copy lacks.
 //
 // With [Guarded], a client needs a store grant to change a copy, and with TLS also to read it. A grant must be new when the copy sees it first,
-// and then stays valid. It allows to create and change only copies of the volume that it names.
+// and then stays valid until the copy sees a later grant that names other owners of the volume. It allows to create and change only copies of the volume that it names.
 //
 // A grant that is limited to a snapshot, as that of a clone is for its origins, allows to read only what package volume/internal/scope accepts. It gets no
 // list and no names of damaged objects, and an excerpt in place of each checkpoint but the snapshot's own.
@@ -35,7 +35,7 @@
 //
 //	graven-disk                  the disk's ID, the daemon's, and how often the disk was opened
 //	copies/COPY/                 a folder store, whose ID is the copy's; see package volume/objects
-//	copies/COPY/graven-copy      the volume's ID, accepted grants, damaged objects, and how far the scrub is
+//	copies/COPY/graven-copy      the volume's ID, accepted grants and the newest owners in them, damaged objects, and how far the scrub is
 //	copies/COPY.new/             a copy that is being created
 //	copies/removed-COPY/         one that is being removed
 //

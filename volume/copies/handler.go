@@ -76,9 +76,10 @@ type exchange struct {
 	copy *volumeCopy // nil if there is none
 	conn *http.ResponseController
 
-	accepted string // digest of a grant that the copy has to remember
-	log      string // ID of the volume's log, as the grant names it
-	snapshot string // ID of the snapshot to whose objects the grant is limited; "" for no limit
+	accepted string       // digest of a grant that the copy has to remember
+	owners   grant.Owners // that this grant names, if it is for the copy's volume
+	log      string       // ID of the volume's log, as the grant names it
+	snapshot string       // ID of the snapshot to whose objects the grant is limited; "" for no limit
 }
 
 // serve returns a handler for requests to this disk.

@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"time"
+
+	"github.com/gravenio/graven/grant"
 )
 
 // record is the content of the copy's own file.
@@ -14,6 +16,9 @@ type record struct {
 	Grants  []string `json:"grants,omitempty"`
 	Damaged []string `json:"damaged,omitempty"` // names of objects
 	Scrub   progress `json:"scrub"`
+
+	// Owners are the newest that an accepted grant has named for the volume.
+	Owners grant.Owners `json:"owners,omitzero"`
 }
 
 // progress says how far the scrub of a copy is.
@@ -24,7 +29,7 @@ type progress struct {
 
 // record returns what the copy's file should have. The disk's lock is held.
 func (c *volumeCopy) record() *record {
-	return &record{Volume: c.volume.String(), Grants: slices.Clone(c.grants), Damaged: slices.Sorted(maps.Keys(c.damaged)), Scrub: c.scrub}
+	return &record{Volume: c.volume.String(), Grants: slices.Clone(c.grants), Damaged: slices.Sorted(maps.Keys(c.damaged)), Scrub: c.scrub, Owners: c.owners}
 }
 
 // keep stores the copy's record, unless the copy is being removed.

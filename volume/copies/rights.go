@@ -18,7 +18,8 @@ const maxGrants = 256
 type Trust func() (keys grant.Ring, cluster string, period uint64)
 
 // permit returns an ErrRights if the client may not use the copy. To change something, it needs a grant in any case; to read, only with TLS,
-// as for replicas. A grant must be fresh when the copy sees it first. Then it stays valid, so that an outage of the control plane stops nobody.
+// as for replicas. A grant must be fresh when the copy sees it first. Then it stays valid, so that an outage of the control plane stops nobody,
+// until the volume has other owners.
 func (x *exchange) permit(write bool) error {
 	if x.h.trust == nil || !write && x.r.TLS == nil {
 		return nil
@@ -30,8 +31,9 @@ func (x *exchange) permit(write bool) error {
 	keys, cluster, period := x.h.trust()
 	sum := sha256.Sum256([]byte(token))
 	digest := hex.EncodeToString(sum[:16])
-	known, retired := x.copy != nil && x.h.disk.knows(x.copy, digest), false
+	known, owners := x.h.disk.knows(x.copy, digest)
 	claims, verified := x.h.verified.Get(digest)
+	retired := false
 	if !known || !verified { // to verify a signature takes longer than to read a block
 		var err error
 		if claims, retired, err = keys.VerifyStore(token); err != nil {
@@ -40,21 +42,33 @@ func (x *exchange) permit(write bool) error {
 		x.h.verified.Add(digest, claims)
 	}
 	x.log, x.snapshot = claims.LogID, claims.Snapshot(x.r.PathValue("copy"))
-	if err := x.covers(&claims, cluster, write); err != nil || known {
+	own := claims.VolumeID == x.volume()
+	if err := x.covers(&claims, cluster, write, own); err != nil {
 		return err
+	}
+	if own && isOfFormerOwners(&claims, owners) {
+		return fmt.Errorf("%w: the volume's owner or groups have changed since it was issued; get a new grant", ErrRights)
+	}
+	if known && lasts(&claims, own, owners) {
+		return nil
 	}
 	if err := claims.CheckFresh(period); err != nil {
 		return fmt.Errorf("%w: %w; get a new one", ErrRights, err)
 	}
+	if known {
+		return nil
+	}
 	if retired {
 		return fmt.Errorf("%w: its key is retired; get a new grant", ErrRights)
 	}
-	x.accepted = digest
+	if x.accepted = digest; own {
+		x.owners = claims.Owners
+	}
 	return nil
 }
 
-// covers compares a grant with the request.
-func (x *exchange) covers(c *grant.StoreClaims, cluster string, write bool) error {
+// covers compares a grant with the request. own says that it is for the volume whose copy this is.
+func (x *exchange) covers(c *grant.StoreClaims, cluster string, write, own bool) error {
 	id := x.r.PathValue("copy")
 	switch {
 	case cluster == "":
@@ -63,7 +77,7 @@ func (x *exchange) covers(c *grant.StoreClaims, cluster string, write bool) erro
 		return fmt.Errorf("%w: it is for cluster %s, not for %s", ErrRights, c.Cluster, cluster)
 	case !c.Allows(id, write):
 		return fmt.Errorf("%w: it does not name copy %.40q, or allows only to read it", ErrRights, id)
-	case write && c.VolumeID != x.volume():
+	case write && !own:
 		return fmt.Errorf("%w: it is for volume %s, and the copy is one of volume %.40q", ErrRights, c.VolumeID, x.volume())
 	case x.r.TLS != nil && (c.ClientKey == "" || len(x.r.TLS.PeerCertificates) == 0 || c.ClientKey != grant.ClientKey(x.r.TLS.PeerCertificates[0])):
 		return fmt.Errorf("%w: it is for the client key %q, and the connection uses another", ErrRights, c.ClientKey)
@@ -79,10 +93,14 @@ func (x *exchange) volume() string {
 	return x.copy.volume.String()
 }
 
-func (d *Disk) knows(c *volumeCopy, digest string) bool {
+// knows reports whether a copy has accepted a grant, and returns the newest owners that it has seen. The copy may be nil.
+func (d *Disk) knows(c *volumeCopy, digest string) (bool, grant.Owners) {
+	if c == nil {
+		return false, grant.Owners{}
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Contains(c.grants, digest)
+	return slices.Contains(c.grants, digest), c.owners
 }
 
 // remember stores that the copy has accepted the request's grant. If the disk can't store it, the next request tries again.
@@ -96,6 +114,9 @@ func (x *exchange) remember() {
 	if !known {
 		c.grants = append(c.grants[max(0, len(c.grants)+1-maxGrants):], x.accepted)
 	}
+	if x.owners.After(c.owners) {
+		c.owners = x.owners
+	}
 	d.mu.Unlock()
 	if known || d.keep(c) == nil {
 		return
@@ -103,4 +124,15 @@ func (x *exchange) remember() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c.grants = slices.DeleteFunc(c.grants, func(g string) bool { return g == x.accepted })
+}
+
+// isOfFormerOwners reports whether a volume has got other owners since a grant for it was issued. newest are those that the copy has seen last.
+func isOfFormerOwners(c *grant.StoreClaims, newest grant.Owners) bool {
+	return c.Owners.Digest != "" && c.Owners.Digest != newest.Digest && newest.After(c.Owners)
+}
+
+// lasts reports whether an accepted grant stays valid when it is no longer fresh. That of an older server names no owners, and may allow too much: to
+// read all of a clone's origin, or to write a deleted volume, which has no log. Its holder gets a new grant when this one is refused.
+func lasts(c *grant.StoreClaims, own bool, newest grant.Owners) bool {
+	return c.Owners.Digest != "" || own && newest.Digest == "" && (len(c.Write) == 0 || c.LogID != "")
 }

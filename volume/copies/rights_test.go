@@ -98,7 +98,7 @@ func TestAcceptedGrants(t *testing.T) {
 	d := withCopy(t)
 	p := newPlane(t, 'a')
 	name, b := object(t, format.KindSegment, 1, 3)
-	used, other := p.grant(t, nil), p.grant(t, func(c *grant.StoreClaims) { c.Read = []string{newID()} })
+	used, other := p.grant(t, ownedBy("", "alice", 1, 10)), p.grant(t, func(c *grant.StoreClaims) { c.Read = []string{newID()} })
 	c := serve(t, d, Guarded(d, p.trust))
 	c.SetGrant(used)
 	if err := c.Put(t.Context(), name, b); err != nil {
