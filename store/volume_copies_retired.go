@@ -36,9 +36,9 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	// Without a clone's log, the deleted volume's record stands in the place of one.
 	l := &logEntries{log: es[0]}
 	if r.Writer.WriterID == "" {
-		err = s.mayKeep(ctx, &left, &set, false)
+		err = s.mayKeep(ctx, id, &left, &set, false)
 	} else if l, err = s.cloneLogOf(ctx, id, &left, r.Writer); err == nil {
-		err = s.mayKeep(ctx, &left, &set, l.rec.recovering())
+		err = s.mayKeep(ctx, id, &left, &set, l.rec.recovering())
 	}
 	if err != nil {
 		return nil, err
@@ -112,31 +112,51 @@ func (s *Store) cloneLogOf(ctx context.Context, id string, left *retiredRecord, 
 
 // mayKeep returns an error unless the caller may read and change all copies of a deleted volume: its last owners may, and a daemon that has one
 // of the copies, or has opened a clone to repair it. To own a clone gives no such right, because other clients' clones need the same objects.
-func (s *Store) mayKeep(ctx context.Context, left *retiredRecord, set *copySetRecord, repairsClone bool) error {
+func (s *Store) mayKeep(ctx context.Context, id string, left *retiredRecord, set *copySetRecord, repairsClone bool) error {
 	p, ok := caller.In(ctx)
 	former := logRecord{Owner: set.Owner, Groups: set.Groups}
-	if !ok || former.ownedBy(p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.hasCopyIn(set, p.Name)) {
+	if !ok || former.ownedBy(p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.isHolder(id, set, p.Name)) {
 		return nil
 	}
 	return fmt.Errorf("%w: volume %s was deleted; %s is not one of its last owners, nor a daemon with one of its copies", ErrForeignLog, left.Name, p)
 }
 
-// hasCopyIn reports whether a daemon whose ID is bound to this name has one of the copies.
-func (v *View) hasCopyIn(set *copySetRecord, name string) bool {
+// isHolder reports whether a daemon whose ID is bound to this name has a copy of a deleted volume.
+func (v *View) isHolder(id string, set *copySetRecord, name string) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return slices.ContainsFunc(set.Copies, func(c copyRecord) bool {
-		state, daemonID := v.t.copyState(&c)
-		return state != CopyLost && v.t.daemons[daemonID].rec.isBoundTo(name)
-	})
+	for diskID, daemonID := range v.t.diskOwners {
+		if d := v.t.daemons[daemonID]; d == nil || d.rec == nil || !d.rec.isBoundTo(name) {
+			continue
+		}
+		listed := slices.ContainsFunc(set.Copies, func(c copyRecord) bool { return c.DiskID == diskID })
+		if listed || set.complete() == 0 && slices.ContainsFunc(v.t.unlisted(daemonID), func(c StoredCopy) bool { return c.VolumeID == id }) {
+			return true
+		}
+	}
+	return false
 }
 
-// tendsRetired says whether the daemon has to repair or move the copies of a deleted volume. That does not depend on its clones: their gateways may
-// lack the right, and their owners can keep agents from opening them.
-func (t *tables) tendsRetired(daemonID, id string) bool {
-	if t.retired[id] == nil {
-		return false
+// retiredToTend returns the deleted volumes whose copies the daemon has to repair or move. That does not depend on their clones, whose gateways may
+// lack the right, and whose owners can keep agents from opening them.
+func (t *tables) retiredToTend(daemonID, diskID string) (ids []string) {
+	for id := range t.onDisk[diskID] {
+		if set := t.retiredSet(id); set != nil && t.tender(set) == daemonID && t.needsGateway(set, false) {
+			ids = append(ids, id)
+		}
 	}
-	set := t.sets[id].in(t.life)
-	return t.tender(&set) == daemonID && t.needsGateway(&set, false)
+	for _, c := range t.unlisted(daemonID) { // see movedCopies
+		if set := t.retiredSet(c.VolumeID); set != nil && set.complete() == 0 && t.tender(set) == "" {
+			ids = append(ids, c.VolumeID)
+		}
+	}
+	return ids
+}
+
+// retiredSet returns the copies of a volume that was deleted before its clones, or nil for another volume.
+func (t *tables) retiredSet(id string) *copySetRecord {
+	if t.retired[id] == nil || t.sets[id] == nil {
+		return nil
+	}
+	return new(t.sets[id].in(t.life))
 }

@@ -252,3 +252,30 @@ func TestGrantNamesTheOwners(t *testing.T) {
 		last = now
 	}
 }
+
+// After a restore of etcd, all copies of a deleted volume may be on daemons that its list does not name, and those in the list may be gone. No clone's
+// gateway has to find them.
+func TestDaemonFindsMovedCopiesOfDeletedOrigin(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	v, _, ds := clonedOnDisks(t, s)
+	retire(t, s, v)
+	setBack(t, "other", s)
+	for _, d := range ds {
+		expire(t, s, prefixLive+d.DaemonID)
+	}
+	r := daemonReq(t)
+	ctx, d := as(t, "cert-"+r.DaemonID, caller.RoleDaemon), disk(r)
+	if _, err := s.Register(ctx, r); err != nil {
+		t.Fatal(err)
+	}
+	report(t, s, d)
+	refusedCopies(ctx, t, s, "before the daemon has reported a copy", v, WriterRef{})
+	d.Copies = []StoredCopy{{CopyID: uuid.NewString(), VolumeID: v.VolumeID}}
+	if tasks := report(t, s, d); !slices.Equal(tasks.Tend, []string{v.VolumeID}) {
+		t.Errorf("the daemon tends %v", tasks.Tend)
+	}
+	if set, err := s.ChangeCopies(ctx, v.VolumeID, ChangeCopiesRequest{}); err != nil || !slices.Contains(idsOfCopies(set.Copies), d.Copies[0].CopyID) {
+		t.Errorf("the daemon gets %+v, %v", set, err)
+	}
+}

@@ -11,11 +11,8 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 	if row == nil || !t.offers(daemonID) {
 		return nil
 	}
-	var ids []string
+	ids := t.retiredToTend(daemonID, row.rec.DiskID)
 	for id := range t.onDisk[row.rec.DiskID] {
-		if t.tendsRetired(daemonID, id) {
-			ids = append(ids, id)
-		}
 		v := t.volumes[id]
 		if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.isMoving() { // the daemon may not reach the other store
 			continue
