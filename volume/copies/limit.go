@@ -17,21 +17,40 @@ const maxExcerpts = 4
 // getLimited answers a GET whose grant is limited to a snapshot. The object exists. A refusal is an ErrRights, after which a gateway asks other
 // copies and waits. It must not take the object for lost: this copy may only lack the checkpoints.
 func (h *handler) getLimited(x *exchange, name format.Name, size int64) error {
-	id, ok := format.ParseID(x.snapshot)
-	if !ok {
-		return fmt.Errorf("%w: its snapshot %.40q is no UUID", ErrRights, x.snapshot)
-	}
-	s, store := scope.Snapshot{Copy: x.copy.id, Volume: x.copy.volume, ID: id}, stored{h.disk, x.copy}
-	switch err := h.guard.Allows(x.r.Context(), store, s, name); {
+	s, err := h.limit(x, name)
+	switch {
 	case err == nil:
 		return x.sendObject(name, size)
 	case errors.Is(err, scope.ErrOutside) && (name.Kind == format.KindCheckpoint || name.Kind == format.KindCopy):
 		return h.sendExcerpt(x, s, name)
-	case errors.Is(err, scope.ErrOutside):
-		return fmt.Errorf("%w: object %s: %w", ErrRights, name, err)
-	default:
-		return err
 	}
+	return err
+}
+
+// limit returns the snapshot to which a grant is limited, and an ErrRights if that snapshot does not need the object.
+func (h *handler) limit(x *exchange, name format.Name) (scope.Snapshot, error) {
+	id, ok := format.ParseID(x.snapshot)
+	s := scope.Snapshot{Copy: x.copy.id, Volume: x.copy.volume, ID: id}
+	if !ok {
+		return s, fmt.Errorf("%w: its snapshot %.40q is no UUID", ErrRights, x.snapshot)
+	}
+	err := h.guard.Allows(x.r.Context(), stored{h.disk, x.copy}, s, name)
+	if errors.Is(err, scope.ErrOutside) {
+		err = fmt.Errorf("%w: object %s: %w", ErrRights, name, err)
+	}
+	return s, err
+}
+
+// mayVerify returns an error if the copy lacks an object, or if the grant is limited to a snapshot that does not need the object.
+func (h *handler) mayVerify(x *exchange, name format.Name) error {
+	if x.snapshot == "" {
+		return nil
+	}
+	_, err := h.disk.length(x.copy, name)
+	if err == nil {
+		_, err = h.limit(x, name)
+	}
+	return err
 }
 
 // sendExcerpt answers with what a clone needs of a checkpoint.

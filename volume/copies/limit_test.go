@@ -270,3 +270,16 @@ func BenchmarkReadWithGrant(b *testing.B) {
 		})
 	}
 }
+
+// A clone can have the objects of its snapshot repaired, and learns nothing about the others.
+func TestCloneVerifiesItsObjects(t *testing.T) {
+	t.Parallel()
+	o := newOrigin(t)
+	c := o.clone(t, monday.String())
+	for what, want := range map[string]error{"its segment": ErrDamaged, "a later segment": ErrRights} {
+		o.damage(t, what, 1000)
+		if err := c.Verify(t.Context(), o.names[what]); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", what, err, want)
+		}
+	}
+}
