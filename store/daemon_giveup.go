@@ -79,7 +79,7 @@ func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (se
 	switch {
 	case err != nil, !ask && rec.AuditRound == 0:
 		return 0, true, err
-	case ask && rec.isAudited(rec.AuditRound):
+	case ask && answers(rec.AuditRound, rec.AuditRound):
 		return es[0].mod - 1, true, nil
 	case ask:
 		rec.AuditRound = s.view.nextAuditRound()
@@ -88,11 +88,6 @@ func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (se
 	}
 	_, done, err = s.commit(ctx, []clientv3.Cmp{es[0].unchanged(), es[1].unchanged()}, []clientv3.Op{put(es[0].key, rec)})
 	return es[0].mod, done, err
-}
-
-// isAudited says whether an audit in this round lets the disk's daemon be given up.
-func (d *diskRecord) isAudited(round int64) bool {
-	return d.AuditRound > 0 && round >= d.AuditRound && time.Since(time.UnixMilli(d.AuditRound)) < auditsLast
 }
 
 // nextAuditRound returns a round in which nothing has been audited, whatever the clocks of other servers have said.

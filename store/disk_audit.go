@@ -55,14 +55,20 @@ func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 	return a, true
 }
 
-// askedRound returns the round in which a volume's copies have to be audited because a daemon with one of them is being given up; else 0.
-func (t *tables) askedRound(set *copySetRecord) (round int64) {
+// askedRound returns the round in which a volume's copies have to be audited because one of them is being removed or given up; else 0.
+func (t *tables) askedRound(set *copySetRecord) int64 {
+	round := set.AuditRound
 	for i := range set.Copies {
 		if row := t.disks[t.diskOwners[set.Copies[i].DiskID]]; row != nil {
 			round = max(round, row.rec.AuditRound)
 		}
 	}
 	return round
+}
+
+// answers says whether an audit in a round counts for the round that was asked for, which is 0 if there is none.
+func answers(round, asked int64) bool {
+	return asked > 0 && round >= asked && time.Since(time.UnixMilli(asked)) < auditsLast
 }
 
 // KeptFor returns the last checkpoint of a deleted volume and the clones that still need its objects, or nil for another volume. A clone that is being

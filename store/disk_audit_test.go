@@ -108,6 +108,19 @@ func TestAudits(t *testing.T) {
 		want(t, "an object is missing", a.giveUp(false), ErrLastCopies)
 		want(t, "the loss is accepted", a.giveUp(true), nil)
 	})
+	t.Run("an older gateway removes no copy before the audit", func(t *testing.T) {
+		a := newAuditedVolume(t, s, VolumeReport{StoredBytes: 32})
+		remove := func() error {
+			r := ChangeCopiesRequest{Writer: ref(open(t, s, a.v.Log.LogID, asGateway, takeover)), Number: 1, Remove: []string{a.v.Copies[1].CopyID}}
+			_, err := s.ChangeCopies(t.Context(), a.v.VolumeID, r)
+			return err
+		}
+		want(t, "before the audit", remove(), ErrConflict)
+		a.audit(1, 24)
+		want(t, "an object is missing", remove(), ErrConflict)
+		a.audit(0, 32)
+		want(t, "after the repair", remove(), nil)
+	})
 	t.Run("a smaller copy is not enough without the last segment", func(t *testing.T) {
 		a := newAuditedVolume(t, s, VolumeReport{StoredBytes: 32})
 		expire(t, s, prefixLive+a.ds[1].DaemonID)

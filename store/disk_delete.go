@@ -104,7 +104,7 @@ func (t *tables) copiesBeside(volumeID string, set *copySetRecord, disk *diskRow
 		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
 		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
 		if audited && t.disks[daemonID].rec.Audits && stored.Damaged <= stored.Missing { // no audit mends other damage
-			o.unaudited = o.unaudited || !disk.rec.isAudited(stored.Audited)
+			o.unaudited = o.unaudited || !answers(stored.Audited, disk.rec.AuditRound)
 		}
 	}
 	return o

@@ -14,7 +14,7 @@ type diskTables struct {
 	sets       map[string]*copySetRecord   // by volume ID
 	onDisk     map[string]map[string]bool  // the IDs of the volumes whose sets have a copy on a disk, by disk ID
 	unneeded   map[string]map[string]int64 // by daemon ID and copy ID, since which revision
-	auditRound int64                       // the highest one that a disk's record has had
+	auditRound int64                       // the highest one that a record has had
 	room       *placement.Index            // the daemons, with the space on their disks
 }
 
@@ -66,7 +66,7 @@ func (t *tables) removeDisk(daemonID string) {
 
 func (t *tables) setCopies(volumeID string, rec *copySetRecord, mod int64) {
 	t.removeCopies(volumeID)
-	t.sets[volumeID] = rec
+	t.sets[volumeID], t.auditRound = rec, max(t.auditRound, rec.AuditRound)
 	for i := range rec.Copies {
 		c := &rec.Copies[i]
 		c.mod = mod

@@ -62,6 +62,8 @@ type copySetRecord struct {
 	// Owner and Groups are those of the volume's log, once the volume is deleted and only its clones need the copies.
 	Owner  string   `json:"owner,omitempty"`
 	Groups []string `json:"groups,omitempty"`
+	// AuditRound is not 0 while the removal of a copy waits for audits of the others.
+	AuditRound int64 `json:"audit_round,omitempty"`
 }
 
 type copyRecord struct {

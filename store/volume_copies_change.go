@@ -102,6 +102,11 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 	if err := c.apply(r, adopted); err != nil {
 		return nil, err
 	}
+	if len(c.removed) > 0 && len(r.Complete) == 0 { // a recovery gives copies up that can't be read
+		if done, err := s.auditBeforeRemoval(ctx, v, l, set, &next); err != nil || !done {
+			return nil, err
+		}
+	}
 	switch err := c.add(s.view, r, l); {
 	case err != nil:
 		return nil, err

@@ -79,6 +79,7 @@ func TestNeeds(t *testing.T) {
 			var r needs.Reported
 			r.Checkpoint, _ = format.ParseNumber(s.Checkpoint)
 			r.Segment, _ = format.ParseNumber(s.Segment)
+			r.NoSegment = s.Segment == ""
 			has := listed(t, store, id, true)
 			delete(has, lost)
 			found, err := needs.OfCopy(ctx, without(store, lost), id, has, r)
@@ -88,6 +89,7 @@ func TestNeeds(t *testing.T) {
 			return found.Sizes
 		}
 		sameObjects(t, "by the report", ofCopy(v.Stats(), format.Name{}), stored)
+		sameObjects(t, "by the report of an older gateway", ofCopy(Stats{Checkpoint: v.Stats().Checkpoint}, format.Name{}), stored)
 		for lost := range stored {
 			if _, ok := ofCopy(v.Stats(), lost)[lost]; !ok {
 				t.Errorf("the loss of %v is not noticed", lost)

@@ -157,7 +157,7 @@ func (d *Disk) needed(ctx context.Context, c *volumeCopy, a *Audit, listed map[f
 		b, err := d.folder.Tail(ctx, path.Join(c.dir(), name), min(most, MaxObject))
 		return b, errors.Join(err, ctx.Err())
 	}
-	var r needs.Reported
+	r := needs.Reported{NoSegment: a.Segment == ""}
 	r.Checkpoint, _ = format.ParseNumber(a.Checkpoint)
 	r.Segment, _ = format.ParseNumber(a.Segment)
 	if len(a.Clones) == 0 {

@@ -8,9 +8,11 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// Reported is how far a volume had come when its gateway last reported. A number is zero if there is no such object, or if the report does not name it.
+// Reported is how far a volume had come when its gateway last reported. A number is zero if there is no such object.
 type Reported struct {
 	Checkpoint, Segment format.Number
+	// NoSegment says that the gateway is of a release that does not report its segments. Then the copy must have those before its own newest segment.
+	NoSegment bool
 }
 
 // OfCopy returns what a complete copy must have, whose objects are listed. The report may be old: a gateway deletes what a checkpoint needs as soon as
@@ -25,7 +27,13 @@ func OfCopy(ctx context.Context, read Reader, volume format.ID, listed map[forma
 		maps.Insert(f.Sizes, ofCheckpoint(volume, at, top))
 		last = top.LastSegment
 	}
-	if at != r.Checkpoint {
+	if r.NoSegment {
+		for n := range listed {
+			if n.Kind == format.KindSegment && isAfter(n.Number, r.Segment) {
+				r.Segment = n.Number
+			}
+		}
+	} else if at != r.Checkpoint {
 		return &f.Found, nil
 	}
 	return &f.Found, f.segments(ctx, r.Segment, last)
