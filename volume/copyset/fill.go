@@ -6,7 +6,7 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// Compared takes the objects that a copy must have. has is what the copy had before the other copies were listed.
+// Compared takes the objects that a copy must have. has is what the copy had when it was listed.
 func (s *Set) Compared(id format.ID, needed iter.Seq[format.Name], has func(format.Name) bool) {
 	m := s.copies[id]
 	if m == nil {

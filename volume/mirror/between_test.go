@@ -60,7 +60,7 @@ func TestCopyIsEmptiedWhileItIsCompared(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.state.Copies[1].Complete = false
-	var listed atomic.Bool
+	var otherListed atomic.Bool
 	opened := make(chan *Store, 1)
 	meanwhile := sync.OnceFunc(func() {
 		s := <-opened
@@ -69,15 +69,14 @@ func TestCopyIsEmptiedWhileItIsCompared(t *testing.T) {
 		c.put(s, 3) // makes it again
 	})
 	o := c.options()
-	o.Patience, o.Transport = time.Minute, &watched{&http.Transport{}, func(r *http.Request) {
-		switch {
-		case !r.URL.Query().Has("prefix"):
-		case r.URL.Host == c.hosts[1].address:
-			listed.Store(true)
-		case listed.Load():
+	transport := &afterLists{f: func(host string) {
+		if host == c.hosts[1].address && otherListed.Load() {
 			meanwhile()
 		}
+		otherListed.Store(host == c.hosts[0].address)
 	}}
+	t.Cleanup(transport.CloseIdleConnections)
+	o.Patience, o.Transport = time.Minute, transport
 	opened <- c.gateway(o, []format.ID{c.state.Copies[0].ID})
 	c.eventually("it is complete", c.isComplete("d1", "d2"))
 	if len(opened) > 0 || !c.has(c.hosts[1], n, b) {

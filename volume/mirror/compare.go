@@ -25,12 +25,17 @@ func (s *Store) compare(ctx context.Context, m *member, thorough bool) (wanted m
 			return nil, err
 		}
 	}
+	if wanted, err = s.namesOfOthers(ctx, m); err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	for n := range s.storing { // its PUT finds out whether the copy takes it; every other PUT of a listed object has ended
+		delete(wanted, n)
+	}
+	s.mu.Unlock()
 	has, err := s.names(ctx, m)
 	if err != nil {
 		return nil, fmt.Errorf("list the copy: %w", err)
-	}
-	if wanted, err = s.namesOfOthers(ctx, m); err != nil {
-		return nil, err
 	}
 	for n, size := range has {
 		if other, ok := wanted[n]; ok && other != size {
@@ -79,14 +84,14 @@ func (s *Store) namesOfOthers(ctx context.Context, m *member) (map[format.Name]i
 	return all, nil
 }
 
-// addNeeded adds what the volume needs to wanted, except for what was given up. An object that the copy has, and that is too short, is inspected.
+// addNeeded adds what the volume needs to wanted, except for what was given up. An object that is too short is taken out of has.
 func (s *Store) addNeeded(wanted, has map[format.Name]int64, needed *needs.Set) {
 	s.mu.Lock()
 	givenUp := maps.Clone(s.givenUp)
 	s.mu.Unlock()
 	for n, least := range needed.All {
 		if size, ok := has[n]; ok && size < least {
-			s.Suspect(n.String())
+			delete(has, n)
 		}
 		if !givenUp[n] {
 			wanted[n] = max(wanted[n], least)

@@ -138,6 +138,9 @@ func (s *Store) fill(ctx context.Context, m *member) error {
 			return err
 		}
 	}
+	if copied > 0 {
+		s.measure.repaired()
+	}
 	s.name()
 	wake(s.wake)
 	if before && copied > 0 { // the other one may have had what was deleted

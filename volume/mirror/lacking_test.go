@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -209,4 +210,63 @@ func TestFencedGatewayAfterARestore(t *testing.T) {
 	}
 	fenced.Store(false)
 	c.eventually("the present gateway calls them complete", c.isComplete("d1", "d2"))
+}
+
+// An incomplete copy that is down has the only intact instance of an object. It stays until the new copy has read everything.
+func TestLackingIntactInstance(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	o := c.options()
+	o.Patience, o.Grace = 200*time.Millisecond, time.Millisecond
+	s, n, _ := c.measured(o)
+	c.spoil(c.hosts[0], n, 5000)
+	c.hosts[1].stop()
+	c.put(s, 3)
+	c.eventually("the gateway says why it does not go on", func() bool { return s.Progress().Err != nil })
+	c.rounds()
+	if _, all := c.complete(); all != 3 {
+		t.Fatalf("a copy was removed: %q", c.log)
+	}
+	c.hosts[1].start()
+	_, b := c.object(1, 3)
+	c.eventually("two copies remain, and both have the object", func() bool {
+		names, all := c.complete()
+		return all == 2 && len(names) == 2 && !slices.ContainsFunc(c.hosts, func(h *host) bool { return slices.Contains(names, h.name) && !c.has(h, n, b) })
+	})
+}
+
+// afterLists calls a function after each list that a copy has sent.
+type afterLists struct {
+	http.Transport
+	f func(host string)
+}
+
+func (a *afterLists) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := a.Transport.RoundTrip(r)
+	if r.URL.Query().Has("prefix") {
+		a.f(r.URL.Host)
+	}
+	return answer, err
+}
+
+// A drain ends although the volume stores an object whenever a copy is listed.
+func TestDrainOfABusyVolume(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	o := c.options()
+	var busy atomic.Pointer[Store]
+	var number atomic.Uint64
+	transport := &afterLists{f: func(string) {
+		if s := busy.Load(); s != nil {
+			n, b := c.object(number.Add(1), 1)
+			_ = s.Put(t.Context(), n.String(), b) // it fails when the test ends
+		}
+	}}
+	t.Cleanup(transport.CloseIdleConnections)
+	o.Transport = transport
+	busy.Store(c.gateway(o, nil))
+	c.mu.Lock()
+	c.hosts[0].draining = true
+	c.mu.Unlock()
+	c.eventually("the drained copy is replaced", c.isComplete("d2", "d3"))
 }

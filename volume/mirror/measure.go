@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
@@ -25,13 +26,23 @@ type measure struct {
 
 	mu     sync.Mutex // held while the maps of a deleted volume are read
 	clones []format.ID
-	found  *needs.Set // what these clones need; nil if the maps have to be read
+	found  *needs.Set // what these clones need
+	until  time.Time  // when the maps have to be read again, because a part of them could not be; zero if all could
 }
 
 // Measure is how the volume says which objects it needs. All copies are compared with that.
 func (s *Store) Measure(source needs.Source) {
 	s.measure.source.Store(&source)
 	s.doubtAll()
+}
+
+// repaired says that a copy has got an object, which may be a part of the maps that could not be read.
+func (m *measure) repaired() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.until.IsZero() {
+		m.found = nil
+	}
 }
 
 // doubtAll has all copies compared again.
@@ -60,17 +71,17 @@ func (s *Store) needs(ctx context.Context) (*needs.Set, error) {
 	m := &s.measure
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.found != nil && slices.Equal(m.clones, deleted.Clones) {
+	if m.found != nil && slices.Equal(m.clones, deleted.Clones) && (m.until.IsZero() || time.Now().Before(m.until)) {
 		return m.found, nil
 	}
 	found, err := needs.OfDeleted(ctx, s.intact, s.opts.Volume, deleted.Checkpoint, deleted.Clones)
 	if err != nil {
 		return nil, fmt.Errorf("find the objects that the clones of the deleted volume need: %w", err)
 	}
-	if m.found, m.clones = nil, deleted.Clones; len(found.Unusable) == 0 {
-		m.found = found.Set()
+	if m.found, m.clones, m.until = found.Set(), deleted.Clones, (time.Time{}); len(found.Unusable) > 0 {
+		m.until = time.Now().Add(s.opts.Every)
 	}
-	return found.Set(), nil
+	return m.found, nil
 }
 
 // intact reads a whole object from a copy that has it intact, if there is one.

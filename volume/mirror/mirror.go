@@ -74,6 +74,7 @@ type Store struct {
 	naming   []format.ID               // by the last head that was begun
 	suspects map[format.Name]bool      // objects to be checked in all copies
 	hopeless map[format.Name]time.Time // objects with blocks that are damaged in all copies, and since when
+	storing  map[format.Name]int       // objects for which so many PUTs run
 	givenUp  map[format.Name]bool      // needed objects that no copy has
 	noDisk   time.Time                 // when no other disk had room; zero if one has
 	filling  progress
@@ -106,7 +107,7 @@ func New(ctx context.Context, o Options) (*Store, error) {
 		opts: o, log: o.Logger, prefix: o.Volume.String() + "/", set: copyset.New(state.record()),
 		wake: make(chan struct{}, 1), changing: make(chan struct{}, 1), renamed: func() {}, sweep: func() {},
 		members: map[format.ID]*member{}, suspects: map[format.Name]bool{}, hopeless: map[format.Name]time.Time{},
-		givenUp: map[format.Name]bool{},
+		storing: map[format.Name]int{}, givenUp: map[format.Name]bool{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.learn(state)

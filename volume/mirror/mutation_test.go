@@ -21,6 +21,7 @@ func mutations() []mutate.Mutation {
 		one("a needed object was not deleted, whatever a copy says", "source.go", "needed != nil && needed.Keeps(n) {", "needed != nil && false {"),
 		one("the copies that stay are compared before another one goes", "tend.go", "_, err := s.compare(s.ctx, m, true)", "var err error"),
 		one("no copy goes before the volume says what it needs", "tend.go", "if _, err := s.needs(s.ctx); err != nil {", "if false {"),
+		one("an incomplete copy stays unless its place is needed", "tend.go", "hinders := s.wantsCopy() && ", "hinders := "),
 		one("the log's replicas confirm the gateway", "mirror.go", "len(c.Complete)+len(c.Remove) > 0 {\n\t\tif err := s.opts.Confirm", "false {\n\t\tif err := s.opts.Confirm"),
 	}
 }

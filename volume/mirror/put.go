@@ -46,13 +46,19 @@ func (s *Store) PutByRecipe(ctx context.Context, text string, b, recipe []byte) 
 		return err
 	}
 	p := &putting{s: s, name: n, b: b, recipe: recipe, failed: map[format.ID]error{}}
-	if err := p.run(ctx); err != nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.set.Retry(n)
-		return err
+	s.mu.Lock()
+	s.storing[n]++
+	s.mu.Unlock()
+	err = p.run(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.storing[n]--; s.storing[n] == 0 {
+		delete(s.storing, n)
 	}
-	return nil
+	if err != nil {
+		s.set.Retry(n)
+	}
+	return err
 }
 
 func (p *putting) run(ctx context.Context) error {

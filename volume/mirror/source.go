@@ -38,6 +38,11 @@ func (s *Store) fetch(ctx context.Context, m *member, n format.Name) ([]byte, er
 			return b, nil
 		case err == nil:
 			damaged = append(damaged, b)
+			s.mu.Lock()
+			if o != m { // it is repaired, too
+				s.set.Damaged(o.id, n)
+			}
+			s.mu.Unlock()
 		case errors.Is(err, objects.ErrNotExist):
 			lacking[o.id] = true
 		case o.is().Condition != Lost:

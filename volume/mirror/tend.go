@@ -227,16 +227,21 @@ func (s *Store) next() (what string, c Change, wanted bool) {
 	if id, ok := s.needless(); ok {
 		return "remove", Change{Remove: []format.ID{id}}, true
 	}
+	if s.wantsCopy() && len(s.members) < copyset.Most && (s.noDisk.IsZero() || time.Since(s.noDisk) > time.Minute) {
+		return "add", Change{Add: true}, true
+	}
+	return "", c, false
+}
+
+// wantsCopy reports whether too few copies can stay. The lock is held.
+func (s *Store) wantsCopy() bool {
 	good := 0
 	for _, m := range s.members {
 		if s.isGood(m) {
 			good++
 		}
 	}
-	if good < copyset.Wanted && len(s.members) < copyset.Most && (s.noDisk.IsZero() || time.Since(s.noDisk) > time.Minute) {
-		return "add", Change{Add: true}, true
-	}
-	return "", c, false
+	return good < copyset.Wanted
 }
 
 // isGood reports whether a copy can stay.
@@ -259,7 +264,8 @@ func (s *Store) needless() (worst format.ID, found bool) {
 		if c.Condition == Lost && !c.Complete && s.hasWhole(id) {
 			return id, true
 		}
-		hinders := !s.isGood(m) && s.set.IsHindrance(id, stays)
+		// Only if its place is needed: until the new copy has read each object, this one may have the only intact instance.
+		hinders := s.wantsCopy() && !s.isGood(m) && s.set.IsHindrance(id, stays)
 		if !hinders && !s.set.IsSpare(id, stays) {
 			continue
 		}
