@@ -118,7 +118,7 @@ func (q *audits) report(before map[string]copies.Copy, now []copies.Copy) {
 		if c.Missing > 0 && was.Missing == 0 {
 			q.log.Error("a copy lacks objects that its volume needs", "copy", c.ID, "volume", c.Volume, "objects", c.Missing)
 		}
-		if c.Missing != was.Missing || c.Bytes != was.Bytes && c.Audited != was.Audited || was.Audited < round && c.Audited >= round {
+		if c.Missing != was.Missing || c.Missing == 0 && c.Bytes != was.Bytes && c.Audited != was.Audited || was.Audited < round && c.Audited >= round {
 			signal(q.news)
 		}
 	}

@@ -108,6 +108,7 @@ func (d *storeDisk) copies(disk *copies.Disk) []openapi.StoredCopy {
 			if !c.Removing { // that goes on by itself
 				one := openapi.StoredCopy{
 					CopyID: c.ID, VolumeID: c.Volume, Bytes: int64(c.Bytes), Damaged: int32(len(c.Damaged)), Missing: int32(c.Missing), Audited: c.Audited,
+					MissingSum: int64(c.MissingSum),
 				}
 				if c.Err != nil { // it must not count as intact
 					one.Damaged = 1

@@ -3408,6 +3408,11 @@ components:
           description: |
             How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
           minimum: 0
+        missing_sum:
+          type: integer
+          format: int64
+          description: A checksum of the names of the missing objects. Copies with the same one can't repair each other.
+          minimum: 0
         audited:
           type: integer
           format: int64

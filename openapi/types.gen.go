@@ -3267,6 +3267,9 @@ type StoredCopy struct {
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
 	Missing int32 `json:"missing,omitempty,omitzero"`
 
+	// MissingSum A checksum of the names of the missing objects. Copies with the same one can't repair each other.
+	MissingSum int64 `json:"missing_sum,omitempty,omitzero"`
+
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11

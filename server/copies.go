@@ -12,7 +12,9 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	b := r.Body
 	copies := make([]store.StoredCopy, len(b.Copies))
 	for i, c := range b.Copies {
-		copies[i] = store.StoredCopy{CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes, Damaged: int(c.Damaged), Missing: int(c.Missing), Audited: c.Audited}
+		copies[i] = store.StoredCopy{
+			CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes, Damaged: int(c.Damaged), Missing: int(c.Missing), MissingSum: c.MissingSum, Audited: c.Audited,
+		}
 	}
 	var unreachable []store.UnreachableDisk
 	for _, u := range b.Unreachable {

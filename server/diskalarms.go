@@ -33,7 +33,7 @@ func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 			detail = fmt.Sprintf("%s: none of its copies is known to be complete (%s): a gateway, or an agent with a copy, checks them as soon as it serves the volume", w.Title, why)
 		case len(at) == 0 && lacking:
 			detail = fmt.Sprintf("%s: no copy that can be read has all its objects (%s): each object is repaired from any copy that has it, so start the agents that are down, "+
-				"and do not give their disks up", w.Title, why)
+				"and do not give their disks up; `graven volume check` lists the objects that no copy has", w.Title, why)
 		case lacking:
 			detail = fmt.Sprintf("%s has only one complete copy, on %s (%s): the missing objects are being copied", w.Title, at[0], why)
 		case len(at) == 0:

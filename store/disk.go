@@ -34,6 +34,8 @@ type StoredCopy struct {
 	// Damaged counts its damaged and missing objects, and Missing the latter.
 	Damaged int `json:"damaged,omitempty"`
 	Missing int `json:"missing,omitempty"`
+	// MissingSum is a checksum of the names of the missing objects.
+	MissingSum int64 `json:"missing_sum,omitempty"`
 	// Audited is the round of its last audit; 0 if one is due.
 	Audited int64 `json:"audited,omitempty"`
 }

@@ -46,7 +46,7 @@ func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 		return CopyAudit{Checkpoint: left.Checkpoint, Clones: left.Clones}, len(left.Clones) > 0
 	}
 	v := t.volumes[volumeID]
-	if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.isMoving() {
+	if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.Stores[0].URL != ClusterStore { // it is only on its way there
 		return a, false
 	}
 	if v.report != nil {

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/google/uuid"
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // auditedVolume is an idle volume whose two daemons audit their copies.
@@ -38,7 +41,7 @@ func (a *auditedVolume) audit(missing int, bytes int64) CopyAudit {
 		a.t.Fatalf("asked for: %+v", asked)
 	}
 	c := &a.ds[0].Copies[0]
-	c.Audited, c.Missing, c.Damaged, c.Bytes = asked[0].Round, missing, missing, bytes
+	c.Audited, c.Missing, c.Damaged, c.MissingSum, c.Bytes = asked[0].Round, missing, missing, int64(missing), bytes
 	report(a.t, a.s, a.ds[0])
 	return asked[0]
 }
@@ -78,6 +81,31 @@ func TestAudits(t *testing.T) {
 			t.Error("the volume is tended after the repair")
 		}
 	})
+	t.Run("what all copies lack can not be repaired", func(t *testing.T) {
+		a := newAuditedVolume(t, s, last)
+		for i := range a.ds {
+			c := &a.ds[i].Copies[0]
+			c.Missing, c.Damaged, c.MissingSum = 1, 1, 7
+			report(t, s, a.ds[i])
+		}
+		if a.isTended() {
+			t.Error("the volume is opened in vain")
+		}
+		a.ds[1].Copies[0].MissingSum = 8
+		if report(t, s, a.ds[1]); !a.isTended() {
+			t.Error("copies that lack different objects are left alone")
+		}
+	})
+	t.Run("a volume that moves elsewhere still needs its copies", func(t *testing.T) {
+		a := newAuditedVolume(t, s, last)
+		rec, _ := recordIn[volumeRecord](t, s, prefixVolumes+a.v.VolumeID)
+		rec.Stores = append(rec.Stores, VolumeStore{StoreID: uuid.NewString(), URL: "file:///mnt/store"})
+		if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixVolumes+a.v.VolumeID, rec)}); err != nil || !ok {
+			t.Fatal(err)
+		}
+		expire(t, s, prefixLive+a.ds[1].DaemonID)
+		want(t, "before the audit", a.giveUp(false), ErrConflict)
+	})
 	t.Run("copies of different size are compared once", func(t *testing.T) {
 		a := newAuditedVolume(t, s, last)
 		if a.ds[0].Copies[0].Bytes = 8; a.isTended() {
@@ -106,6 +134,8 @@ func TestAudits(t *testing.T) {
 		want(t, "before the audit", a.giveUp(false), ErrConflict)
 		a.audit(1, 24)
 		want(t, "an object is missing", a.giveUp(false), ErrLastCopies)
+		expire(t, s, prefixLive+a.ds[0].DaemonID)
+		want(t, "the complete copy is down, too", a.giveUp(false), ErrLastCopies)
 		want(t, "the loss is accepted", a.giveUp(true), nil)
 	})
 	t.Run("an older gateway removes no copy before the audit", func(t *testing.T) {

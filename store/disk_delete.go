@@ -83,7 +83,7 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 type otherCopies struct {
 	hereComplete bool // the copy on the disk is complete
 	atHand       bool // some copy works
-	// These speak of complete copies that can be read: one that is unavailable may be lost, too.
+	// These speak of complete copies. One that is unavailable may be lost, too, so it is never intact.
 	intact, damaged, unaudited bool
 }
 
@@ -94,7 +94,11 @@ func (t *tables) copiesBeside(volumeID string, set *copySetRecord, disk *diskRow
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
-		if c.DiskID == here.DiskID || state != CopyOK && state != CopyDraining {
+		if c.DiskID == here.DiskID {
+			continue
+		}
+		if state != CopyOK && state != CopyDraining {
+			o.damaged = o.damaged || c.Complete && !here.Complete && t.reported(c).Damaged > 0
 			continue
 		}
 		if o.atHand = o.atHand || state == CopyOK; !c.Complete {

@@ -143,8 +143,14 @@ func (t *tables) reported(c *copyRecord) StoredCopy {
 	return StoredCopy{}
 }
 
-// isDamaged says whether the copy's daemon has reported damaged or missing objects.
-func (t *tables) isDamaged(c *copyRecord) bool { return t.reported(c).Damaged > 0 }
+// isRepairable says whether the copy's daemon has reported damaged objects, or missing ones that another copy at hand may have.
+func (t *tables) isRepairable(set *copySetRecord, c *copyRecord) bool {
+	stored := t.reported(c)
+	return stored.Damaged > stored.Missing || stored.Missing > 0 && slices.ContainsFunc(set.Copies, func(o copyRecord) bool {
+		state, _ := t.copyState(&o)
+		return (state == CopyOK || state == CopyDraining) && t.reported(&o).MissingSum != stored.MissingSum
+	})
+}
 
 // shownCopies returns the public form of a volume's copies. set may be newer than the view's.
 func (t *tables) shownCopies(volumeID string, set *copySetRecord) []VolumeCopy {

@@ -75,7 +75,7 @@ func (t *tables) needsGateway(set *copySetRecord, neverOpened bool) bool {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
 		switch {
-		case state == CopyOK && t.isDamaged(c), state == CopyFailed && t.failingFor(daemonID) == 0: // its disk works, and has lost something
+		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.failingFor(daemonID) == 0: // its disk works, and has lost something
 			return true
 		case state == CopyOK && (c.Complete || neverOpened):
 			good++

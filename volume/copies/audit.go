@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"maps"
 	"path"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
@@ -21,6 +24,8 @@ const (
 	auditAttempts = 3
 	// notAsked is the round of a new copy: there is nothing to audit yet.
 	notAsked = 1
+	// missesAfter is how long after an audit a missed object makes the next one due. Readers repeat their requests, and the result has to be reported first.
+	missesAfter = 10 * time.Second
 )
 
 // Audit says against what a complete copy is measured. The control plane has it from the volume's gateway.
@@ -40,12 +45,25 @@ type audit struct {
 	doubts  uint64        // how often the copy may have lost something, or has got it back
 	missing []string      // names of objects, in order
 	recent  []format.Name // segments that were stored and not deleted, the oldest first
+	ended   time.Time     // the last audit
+	missed  bool          // a client has missed an object since the last audit began
 	changes uint64        // objects that were stored or deleted
 	deletes uint64
 }
 
 // doubt makes an audit due.
 func (a *audit) doubt() { a.round, a.doubts = 0, a.doubts+1 }
+
+// sum returns a checksum of the names of the missing objects; 0 if there is none.
+func (a *audit) sum() uint32 { return crc32.ChecksumIEEE([]byte(strings.Join(a.missing, " "))) }
+
+// heed makes an audit due for objects that clients have missed, if it is time.
+func (a *audit) heed() {
+	if a.missed && time.Since(a.ended) >= missesAfter {
+		a.missed = false
+		a.doubt()
+	}
+}
 
 // changed notes that an object was stored or deleted.
 func (a *audit) changed(n format.Name, stored bool) {
@@ -65,10 +83,10 @@ func (a *audit) changed(n format.Name, stored bool) {
 
 // missed notes that a client has asked for an object that the copy lacks. Only an audit can say whether it is needed.
 func (d *Disk) missed(c *volumeCopy, name format.Name) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if _, known := slices.BinarySearch(c.audit.missing, name.String()); !known {
-		c.audit.doubt()
+	if !d.isMissing(c, name) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		c.audit.missed = true
 	}
 }
 
@@ -92,6 +110,7 @@ func (d *Disk) Audit(ctx context.Context, a Audit) (err error) {
 
 func (d *Disk) auditOnce(ctx context.Context, c *volumeCopy, a *Audit) error {
 	d.mu.Lock()
+	c.audit.missed, c.audit.ended = false, time.Now() // and again when it has ended
 	before := c.audit
 	before.recent = slices.Clone(before.recent)
 	d.mu.Unlock()
@@ -111,9 +130,9 @@ func (d *Disk) auditOnce(ctx context.Context, c *volumeCopy, a *Audit) error {
 	var missing []string
 	damaged := slices.Clone(found.Unusable)
 	for n, least := range found.Sizes {
-		if size, ok := listed[n]; !ok {
+		if size, ok := listed[n]; !ok && d.isStillMissing(c, n) {
 			missing = append(missing, n.String())
-		} else if size < least {
+		} else if ok && size < least {
 			damaged = append(damaged, n)
 		}
 	}
@@ -127,6 +146,27 @@ func (d *Disk) auditOnce(ctx context.Context, c *volumeCopy, a *Audit) error {
 		}
 	}
 	return nil
+}
+
+// isStillMissing reports whether an object that was not listed has not arrived since, and is not arriving: segments are stored several at a time.
+func (d *Disk) isStillMissing(c *volumeCopy, n format.Name) bool {
+	file := path.Join(c.dir(), n.String())
+	d.mu.Lock()
+	_, busy := d.writing[file]
+	d.mu.Unlock()
+	_, err := d.root.Stat(file)
+	if busy {
+		d.missed(c, n) // it may fail to arrive
+	}
+	return err != nil && (!busy || d.isMissing(c, n))
+}
+
+// isMissing reports whether the last audit has found an object missing.
+func (d *Disk) isMissing(c *volumeCopy, n format.Name) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, known := slices.BinarySearch(c.audit.missing, n.String())
+	return known
 }
 
 // isBefore reports whether a segment was stored after all that the audit names.
@@ -196,7 +236,7 @@ func (d *Disk) audited(c *volumeCopy, a *Audit, before *audit, listed map[format
 	if !slices.Equal(now.missing, missing) {
 		now.doubts++ // for the volume's gateway
 	}
-	now.missing = missing
+	now.missing, now.ended = missing, time.Now()
 	now.recent = slices.DeleteFunc(now.recent, func(n format.Name) bool { return !a.isBefore(n) })
 	return nil
 }

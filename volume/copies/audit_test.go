@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
@@ -18,6 +19,13 @@ func audited(t *testing.T, d *Disk, a Audit) Copy {
 		t.Fatal(err)
 	}
 	return d.Copies()[0]
+}
+
+// later makes the last audit an old one.
+func later(d *Disk) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.copies[copyID].audit.ended = time.Time{}
 }
 
 func removeFile(t *testing.T, d *Disk, name string) {
@@ -86,7 +94,12 @@ func TestAuditIsDue(t *testing.T) {
 	}
 	for what, happen := range map[string]func(){
 		"a scrub": func() { scrubbed(t, d, scrubPass) },
-		"a read":  func() { _, _ = c.Tail(t.Context(), name, 1) },
+		"a read": func() {
+			if _, err := c.Tail(t.Context(), name, 1); err == nil || d.Copies()[0].Audited == 0 {
+				t.Errorf("a read has undone the audit before it could be reported: %v", err)
+			}
+			later(d)
+		},
 		"a start": func() {
 			if err := d.Close(); err != nil {
 				t.Fatal(err)

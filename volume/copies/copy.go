@@ -40,6 +40,7 @@ type Copy struct {
 	Bytes, Objects uint64
 	Damaged        []string // names of damaged and missing objects, in order
 	Missing        int      // how many of them are missing
+	MissingSum     uint32   // a checksum of the names of the missing ones
 	Audited        int64    // the round of the last audit, or 0 if one is due; see [Disk.Audit]
 	Removing       bool     // Remove has begun, and has to be called again
 	// Err says why the copy can't be used, if its own file is damaged.
@@ -155,9 +156,11 @@ func (d *Disk) Copies() []Copy {
 	defer d.mu.Unlock()
 	all := make([]Copy, 0, len(d.copies))
 	for _, c := range d.copies {
+		c.audit.heed()
 		all = append(all, Copy{
 			ID: c.id, Volume: c.volume.String(), Bytes: c.bytes, Objects: c.objects,
-			Damaged: c.toRepair(), Missing: len(c.audit.missing), Audited: c.audit.round, Removing: c.removing, Err: c.err,
+			Damaged: c.toRepair(), Missing: len(c.audit.missing), MissingSum: c.audit.sum(),
+			Audited: c.audit.round, Removing: c.removing, Err: c.err,
 		})
 	}
 	slices.SortFunc(all, func(a, b Copy) int { return cmp.Compare(a.ID, b.ID) })

@@ -210,7 +210,7 @@ func (h *handler) delete(x *exchange, name format.Name) error {
 }
 
 func (h *handler) get(x *exchange, name format.Name) error {
-	size, err := h.disk.length(x.copy, name)
+	size, err := h.length(x, name)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/scope"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // maxExcerpts is how many excerpts of checkpoints are in memory at a time.
@@ -41,13 +42,18 @@ func (h *handler) limit(x *exchange, name format.Name) (scope.Snapshot, error) {
 	return s, err
 }
 
-// mayVerify returns an error if the copy lacks an object, or if the grant is limited to a snapshot that does not need the object.
-func (h *handler) mayVerify(x *exchange, name format.Name) error {
-	if x.snapshot == "" {
-		return nil
+// length returns how many bytes an object has. If the copy lacks an object that the client may need, an audit becomes due.
+func (h *handler) length(x *exchange, name format.Name) (int64, error) {
+	size, err := h.disk.length(x.copy, name)
+	if errors.Is(err, objects.ErrNotExist) && h.mayNeed(x, name) == nil {
+		h.disk.missed(x.copy, name)
 	}
-	_, err := h.disk.length(x.copy, name)
-	if err == nil {
+	return size, err
+}
+
+// mayNeed returns an ErrRights if the grant is limited to a snapshot that does not need an object.
+func (h *handler) mayNeed(x *exchange, name format.Name) (err error) {
+	if x.snapshot != "" {
 		_, err = h.limit(x, name)
 	}
 	return err

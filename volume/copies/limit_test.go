@@ -283,3 +283,17 @@ func TestCloneVerifiesItsObjects(t *testing.T) {
 		}
 	}
 }
+
+// Only an object that its snapshot needs lets a clone cause an audit of the origin's copy.
+func TestCloneMissesAnObject(t *testing.T) {
+	t.Parallel()
+	o := newOrigin(t)
+	c := o.clone(t, monday.String())
+	for _, what := range []string{"a later segment", "its segment"} {
+		removeFile(t, o.disk, o.names[what])
+		_, err := c.Tail(t.Context(), o.names[what], 1)
+		if due := o.disk.Copies()[0].Audited == 0; err == nil || due != (what == "its segment") {
+			t.Errorf("%s: an audit is due: %v; %v", what, due, err)
+		}
+	}
+}

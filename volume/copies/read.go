@@ -17,11 +17,7 @@ const maxDamaged = 16 << 10
 
 // length returns how many bytes an object has.
 func (d *Disk) length(c *volumeCopy, name format.Name) (int64, error) {
-	size, err := d.folder.Size(path.Join(c.dir(), name.String()))
-	if errors.Is(err, objects.ErrNotExist) {
-		d.missed(c, name)
-	}
-	return size, err
+	return d.folder.Size(path.Join(c.dir(), name.String()))
 }
 
 // read fills p with the object's bytes from off on. An object that the medium can't read is a damaged one.
@@ -78,5 +74,6 @@ func (c *volumeCopy) toRepair() []string {
 func (d *Disk) doubtsOf(c *volumeCopy) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	c.audit.heed()
 	return fmt.Sprintf("%x-%d", d.opened, c.audit.doubts)
 }

@@ -2221,6 +2221,11 @@ export interface components {
             missing?: number;
             /**
              * Format: int64
+             * @description A checksum of the names of the missing objects. Copies with the same one can't repair each other.
+             */
+            missing_sum?: number;
+            /**
+             * Format: int64
              * @description The round of the copy's last audit; absent if an audit is due, and 1 for a new copy.
              */
             audited?: number;
