@@ -19,9 +19,8 @@
 //
 // # What it assumes
 //
-// etcd is OldestEtcd or newer; Dial checks this. No other program writes below /graven/. All
-// servers have the same schema version. Daemons persist their incarnation before they register
-// with it.
+// etcd is OldestEtcd or newer; Dial checks this. No other program writes below /graven/.
+// Daemons persist their incarnation before they register with it.
 //
 // # Concurrency
 //
@@ -30,7 +29,8 @@
 //
 // # In etcd
 //
-// All values are JSON objects with a schema version "v".
+// All values are JSON objects with a schema version "v". A server refuses a version that it does not know. The cluster's record has version 2 once
+// there are records that servers of releases without clones would mishandle, which stops these (servers_schema.go).
 //
 //	key                                    value (Go type)                        lasts
 //	/graven/cluster                        cluster ID, etcd's ID, generation      for ever
@@ -102,6 +102,7 @@
 //	transaction         compares
 //	identity            the key is absent
 //	new generation      the cluster's record unchanged
+//	change schema       the cluster's record unchanged; no server is newer than the view
 //	Register            daemon, live, pool, addresses and gone unchanged; space, if it is absent
 //	Heartbeat           most write nothing; a rewrite of live: live unchanged, and each new
 //	                    address unchanged

@@ -290,13 +290,13 @@ func gone(ctx context.Context, key string) error {
 func handed(_ clientv3.OpResponse, err error) error { return err }
 
 // recordOf is a key's value as etcd has it, nil if there is none.
-func recordOf[T interface{ schemaVersion() int }](t *testing.T, key string) (*T, entry) {
+func recordOf[T versioned](t *testing.T, key string) (*T, entry) {
 	t.Helper()
 	return recordIn[T](t, shared.store, key)
 }
 
 // recordIn is recordOf for a store on another etcd than the shared one.
-func recordIn[T interface{ schemaVersion() int }](t *testing.T, s *Store, key string) (*T, entry) {
+func recordIn[T versioned](t *testing.T, s *Store, key string) (*T, entry) {
 	t.Helper()
 	es, _, err := s.read(context.WithoutCancel(t.Context()), key)
 	if err != nil {

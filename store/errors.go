@@ -57,7 +57,7 @@ var (
 	ErrLogInUse = errors.New("store: log is in use")
 	// ErrVolumeLog: the log belongs to a volume; see VolumeLogError.
 	ErrVolumeLog = errors.New("store: log belongs to a volume")
-	// ErrOlderServers: the request needs all API servers to know what this release does; see serverLevel.
+	// ErrOlderServers: the request needs all API servers to know what this release does; see clonesLevel.
 	ErrOlderServers = errors.New("store: this can't be done while API servers of an older release run")
 	// ErrNotServed: no gateway serves the volume.
 	ErrNotServed = errors.New("store: no gateway serves the volume")

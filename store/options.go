@@ -82,6 +82,9 @@ type Options struct {
 	// SubscriberBuffer is how many changes are kept for a slow subscriber before its subscription
 	// ends with ErrSlow; 256 if zero.
 	SubscriberBuffer int
+	// AllowDowngrade keeps etcd readable for servers of the previous release, so that one of them can start when no server of this release runs.
+	// Servers of still older releases, which destroy clones, are then not refused either.
+	AllowDowngrade bool
 	// Lease sends keep-alives to etcd. It is required for a client without a connection (see
 	// Embedded), and nil otherwise.
 	Lease pb.LeaseClient

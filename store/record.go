@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// schema is the schema version of all values.
+// schema is the schema version of all values, except for ringSchema and guardedSchema.
 const schema = 1
 
 type version struct {
@@ -186,22 +186,31 @@ type idemRecord struct {
 
 func (v version) schemaVersion() int { return v.V }
 
+// newestSchema is the highest schema version in which this program reads a record.
+func (version) newestSchema() int { return schema }
+
+// versioned is a value in etcd.
+type versioned interface {
+	schemaVersion() int
+	newestSchema() int
+}
+
 // decode decodes a value. It refuses other schema versions, because an older server must not
 // misread a newer record.
-func decode[T interface{ schemaVersion() int }](key string, value []byte) (T, error) {
+func decode[T versioned](key string, value []byte) (T, error) {
 	var rec T
 	if err := json.Unmarshal(value, &rec); err != nil {
 		return rec, fmt.Errorf("store: value of %s: %w", key, err)
 	}
-	if v := rec.schemaVersion(); v != schema {
+	if v := rec.schemaVersion(); v < schema || v > rec.newestSchema() {
 		return rec, fmt.Errorf("store: value of %s has schema version %d, this program knows %d: "+
-			"use one version of the servers", key, v, schema)
+			"use one version of the servers", key, v, rec.newestSchema())
 	}
 	return rec, nil
 }
 
 // decodeIf returns the record of a key, or the zero value if the key does not exist.
-func decodeIf[T interface{ schemaVersion() int }](e entry) (rec T, err error) {
+func decodeIf[T versioned](e entry) (rec T, err error) {
 	if !e.exists() {
 		return rec, nil
 	}

@@ -9,11 +9,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// serverLevel rises with each release whose servers protect something that older ones don't. An upgrade should not leave those for
-// long: for those before level 1, which write no serverRecord, the log of a volume is a log like any other; those before level 2 delete a volume
-// whose clones need its data, give a volume's new log epochs that the old one has had, leave the copies of a deleted volume on the daemons' disks, and let a
-// host open a volume that is on another one.
-const serverLevel = 2
+// The level of servers rises with each release that protects something that older ones don't. Servers before level 1 write no serverRecord, and for
+// them the log of a volume is a log like any other.
+const (
+	// clonesLevel is the first whose servers handle all records well; see needsGuard.
+	clonesLevel = 2
+	// serverLevel is that of this release, the first that reads guardedSchema.
+	serverLevel = 3
+)
 
 // serverRecord stands beside a server's key in the election.
 type serverRecord struct {
@@ -24,17 +27,24 @@ type serverRecord struct {
 // announce says which level this server has, as long as the lease lives.
 func (s *Store) announce(ctx context.Context, lease clientv3.LeaseID) error {
 	rec := serverRecord{version{schema}, serverLevel}
+	if s.opts.AllowDowngrade { // so that the other servers keep etcd readable, too
+		rec.Level = clonesLevel
+	}
 	_, err := s.client.Do(ctx, put(fmt.Sprintf("%s%x", prefixServers, int64(lease)), rec, clientv3.WithLease(lease)))
 	return err
 }
 
-// OlderServers returns the names of the API servers that run a release before this one's level.
+// OlderServers returns the names of the API servers that run a release without clones.
 func (v *View) OlderServers() []string {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
+	return v.t.olderServers()
+}
+
+func (t *tables) olderServers() []string {
 	var names []string
-	for key, c := range v.t.candidates {
-		if v.t.servers[strings.TrimPrefix(key, keyElection+"/")] < serverLevel {
+	for key, c := range t.candidates {
+		if t.servers[strings.TrimPrefix(key, keyElection+"/")] < clonesLevel {
 			names = append(names, c.name)
 		}
 	}
@@ -42,7 +52,7 @@ func (v *View) OlderServers() []string {
 	return slices.Compact(names)
 }
 
-// noOlderServers returns an error that names the API servers of a release before this one's level, if there are any.
+// noOlderServers returns an error that names the API servers of a release without clones, if there are any.
 func (v *View) noOlderServers() error {
 	if older := v.OlderServers(); len(older) > 0 {
 		return fmt.Errorf("%w: %s; upgrade them first", ErrOlderServers, strings.Join(older, ", "))

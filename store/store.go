@@ -62,7 +62,7 @@ func New(client *clientv3.Client, o Options) (*Store, error) {
 	s := &Store{client: client, opts: o, log: o.Logger, keeper: newKeeper(o.Lease), late: newKeeper(o.Lease)}
 	s.late.late = true
 	s.view = newView(o.MaxLag)
-	s.view.bounds = s.journalBounds
+	s.view.bounds, s.view.downgrade = s.journalBounds, o.AllowDowngrade
 	s.view.t.history = history.NewTable(o.HistoryStep, time.Now())
 	s.plans.changes, s.outages = s.view.Changes(), s.view.Changes()
 	s.refusals = newRefusals(o.RefusalWindow)
@@ -85,6 +85,7 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { return s.watchHealth(ctx) })
 	g.Go(func() error { return s.keepPeriods(ctx) })
 	g.Go(func() error { return s.shareActivity(ctx) })
+	g.Go(func() error { return s.keepSchema(ctx) })
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return nil

@@ -20,6 +20,9 @@ type View struct {
 	stalled chan struct{} // the watch lags behind etcd; capacity 1
 	bounds  func(journalClass) (entries, bytes int)
 
+	schemaDue chan struct{} // the cluster's record needs another schema version; capacity 1
+	downgrade bool          // Options.AllowDowngrade
+
 	mu       sync.RWMutex
 	t        *tables
 	revision int64
@@ -35,13 +38,14 @@ type View struct {
 
 func newView(maxLag time.Duration) *View {
 	return &View{
-		maxLag:   maxLag,
-		nudge:    make(chan struct{}, 1),
-		grown:    make(chan struct{}, 1),
-		stalled:  make(chan struct{}, 1),
-		t:        newTables(),
-		advanced: make(chan struct{}),
-		ended:    make(chan struct{}),
+		maxLag:    maxLag,
+		nudge:     make(chan struct{}, 1),
+		grown:     make(chan struct{}, 1),
+		stalled:   make(chan struct{}, 1),
+		schemaDue: make(chan struct{}, 1),
+		t:         newTables(),
+		advanced:  make(chan struct{}),
+		ended:     make(chan struct{}),
 	}
 }
 

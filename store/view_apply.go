@@ -37,7 +37,7 @@ func (t *tables) set(e entry, now time.Time) error {
 			t.refresh(id)
 		})
 	case tableLogs:
-		return load(e, func(rec *logRecord) { t.setLog(id, rec, e.mod) })
+		return loadGuarded(t, e, func(rec *logRecord) { t.setLog(id, rec, e.mod) })
 	case tableWriters:
 		return load(e, func(rec *writerRecord) {
 			if l := t.logs[id]; l != nil {
@@ -47,20 +47,20 @@ func (t *tables) set(e entry, now time.Time) error {
 			}
 		})
 	case tableVolumes:
-		return load(e, func(rec *volumeRecord) {
+		return loadGuarded(t, e, func(rec *volumeRecord) {
 			t.setVolume(id, rec, e.mod)
 			t.logChanged(rec.LogID)
 		})
 	case tableVolumeReports:
 		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case tableSnapshots:
-		return load(e, func(rec *snapshotsRecord) { t.volumeRow(id).snapshots = rec.Snapshots })
+		return loadGuarded(t, e, func(rec *snapshotsRecord) { t.volumeRow(id).snapshots = rec.Snapshots })
 	case tableSnapshotTasks:
 		return load(e, func(rec *snapshotTaskRecord) { t.setSnapshotTask(id, rec, e.made) })
 	case tableClones:
-		return load(e, func(rec *cloneRecord) { t.setClone(id, rec) })
+		return loadGuarded(t, e, func(rec *cloneRecord) { t.setClone(id, rec) })
 	case tableHosts:
-		return load(e, func(rec *hostsRecord) {
+		return loadGuarded(t, e, func(rec *hostsRecord) {
 			t.volumeRow(id).hosts = rec
 			t.snapshotsChanged(id)
 		})
@@ -68,11 +68,11 @@ func (t *tables) set(e entry, now time.Time) error {
 		volumeID, _, _ := strings.Cut(id, "/")
 		t.snapshotsChanged(volumeID)
 	case tableRetired:
-		return load(e, func(rec *retiredRecord) { t.retired[id] = rec })
+		return loadGuarded(t, e, func(rec *retiredRecord) { t.retired[id] = rec })
 	case tableStores:
 		return load(e, func(rec *diskRecord) { t.setDisk(id, rec, e.mod) })
 	case tableCopies:
-		return load(e, func(rec *copySetRecord) { t.setCopies(id, rec, e.mod) })
+		return loadGuarded(t, e, func(rec *copySetRecord) { t.setCopies(id, rec, e.mod) })
 	case tableUnneeded:
 		t.setUnneeded(id, e.mod)
 	case tableTasks:
@@ -94,7 +94,7 @@ func (t *tables) set(e entry, now time.Time) error {
 			t.daemonChanged(daemonID)
 		})
 	case tableCluster:
-		return load(e, func(rec *clusterRecord) { t.life = rec.Life })
+		return load(e, func(rec *clusterRecord) { t.life, t.schema.cluster, t.schema.mod = rec.Life, rec, e.mod })
 	case tableEvents:
 		t.journal.set(id, e)
 	case tableKeys:
@@ -132,7 +132,7 @@ func (t *tables) setGranting(e entry, now time.Time) error {
 	return nil
 }
 
-func load[T interface{ schemaVersion() int }](e entry, use func(*T)) error {
+func load[T versioned](e entry, use func(*T)) error {
 	rec, err := decode[T](e.key, e.value)
 	if err != nil {
 		return err

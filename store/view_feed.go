@@ -89,6 +89,7 @@ func (v *View) replace(t *tables, rev int64, ended <-chan struct{}) bool {
 	t.inherit(v.t)
 	v.t, v.filled, v.trouble = t, true, nil
 	v.noteGrowth()
+	v.noteSchema()
 	// After a rollback the revision is lower than before. All waiters are woken and check again.
 	v.revision, v.wanted, v.changed = 0, 0, 0
 	v.advance(rev)
@@ -177,6 +178,7 @@ func (v *View) apply(resp *clientv3.WatchResponse) error {
 		}
 	}
 	v.noteGrowth()
+	v.noteSchema()
 	if n := len(resp.Events); n > 0 {
 		v.changed = resp.Events[n-1].Kv.ModRevision
 		v.advance(v.changed)

@@ -52,6 +52,7 @@ type tables struct {
 	plannerMod int64
 	candidates map[string]candidate // for the leader election, by key
 	servers    map[string]int       // their levels, by lease
+	schema     schemaRow
 	ring       *keyRing
 	period     periodRow
 }

@@ -34,6 +34,7 @@ type devFlags struct {
 	ttl, spin                    time.Duration
 	pool                         size
 	tls, sized                   bool // sized: --pool-size is set
+	downgrade                    bool
 	origins                      []string
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
@@ -75,6 +76,7 @@ with the command printed for it.`,
 	tcpSpinFlag(f, &fl.spin)
 	originsFlag(f, &fl.origins)
 	f.BoolVar(&fl.tls, "tls", false, "use TLS and certificates everywhere: API, daemons and etcd")
+	downgradeFlag(f, &fl.downgrade)
 	asSettings(f, "api")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		fl.sized = f.Changed("pool-size")
@@ -201,7 +203,7 @@ func (d *dev) run(ctx context.Context) error {
 	}
 	defer d.etcd.Close()
 	d.say(d.out, "etcd    pid %-7d %s", os.Getpid(), d.etcd.Endpoint())
-	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, Lease: d.etcd.Lease}); err != nil {
+	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, AllowDowngrade: d.downgrade, Lease: d.etcd.Lease}); err != nil {
 		return err
 	}
 	volumes, err := d.volumeStore(ctx)

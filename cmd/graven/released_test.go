@@ -18,7 +18,8 @@ type released struct {
 	*cluster
 	t       *testing.T
 	dir     string
-	program string // that serves and reads the data
+	program string   // that serves and reads the data
+	flags   []string // more for `graven dev`
 }
 
 // TestReleasedData opens what the programs of earlier releases have stored before everything was killed, compares all of it, and writes
@@ -66,7 +67,7 @@ func TestReleasedData(t *testing.T) {
 
 func (r *released) start(daemons int) {
 	r.t.Helper()
-	r.cluster = startDevOf(r.t, r.program, filepath.Join(r.dir, "data"), "--daemons", fmt.Sprint(daemons), "--ttl", "2s", "--pool-size", "512MiB")
+	r.cluster = startDevOf(r.t, r.program, filepath.Join(r.dir, "data"), append([]string{"--daemons", fmt.Sprint(daemons), "--ttl", "2s", "--pool-size", "512MiB"}, r.flags...)...)
 }
 
 // run runs a command of the program, which has to succeed.

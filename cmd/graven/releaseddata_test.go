@@ -268,7 +268,9 @@ func (r *released) goBack(release string, logs []string) {
 		r.ok(r.stop())
 		return all
 	}
+	r.flags = []string{"--allow-downgrade"}
 	want := read(r.program)
+	r.flags = nil
 	if got := read(releasedProgram(r.t, release)); !slices.Equal(got, want) {
 		r.t.Errorf("after the downgrade:\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}

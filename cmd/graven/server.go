@@ -25,6 +25,7 @@ type serverFlags struct {
 	endpoints                     []string
 	listen, level, audit, volumes string
 	ttl                           time.Duration
+	downgrade                     bool
 	who                           identityFlags
 }
 
@@ -37,7 +38,12 @@ func (fl *serverFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&fl.audit, "audit-log", "", "append audit records, as JSON lines, to this `FILE` (default the server's log)")
 	f.StringVar(&fl.volumes, "volume-store", "", "`FOLDER` or S3 URL where clients create volumes unless they name another store")
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
+	downgradeFlag(f, &fl.downgrade)
 	asSettings(f)
+}
+
+func downgradeFlag(f *pflag.FlagSet, allow *bool) {
+	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for the previous release; releases without clones, which destroy them, are then not refused either")
 }
 
 func newServer(a *app) *cobra.Command {
@@ -81,7 +87,7 @@ only, unless --insecure is set. docs/security.md describes roles and rights.`,
 			return err
 		}
 		defer watchExpiry(cmd.Context(), a.loaded, fl.who.etcdLoaded)()
-		return serveExternal(cmd.Context(), fl.endpoints, dial, ln, fl.ttl, o)
+		return serveExternal(cmd.Context(), fl.endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, AllowDowngrade: fl.downgrade}, o)
 	}
 	return cmd
 }
@@ -107,7 +113,7 @@ func (fl *serverFlags) options(a *app, log *slog.Logger) (o server.Options, dial
 	return o, dial, err
 }
 
-func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptions, ln net.Listener, ttl time.Duration, o server.Options) error {
+func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptions, ln net.Listener, so store.Options, o server.Options) error {
 	defer ln.Close()
 	log := o.Logger
 	etcd, err := store.Dial(ctx, endpoints, dial)
@@ -115,7 +121,8 @@ func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptio
 		return withHint(err, "%s", noEtcdHint(endpoints, http.ProxyFromEnvironment))
 	}
 	defer etcd.Close()
-	st, err := store.New(etcd.Client, store.Options{Logger: log, DaemonTTL: ttl, WriterTTL: ttl, Lease: etcd.Lease})
+	so.Logger, so.Lease = log, etcd.Lease
+	st, err := store.New(etcd.Client, so)
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 t
 // Releases, by their commits.
 const (
 	lastRelease  = "0718df5" // the one before this one
+	beforeGuard  = "e025f02" // the last one whose servers can't read a cluster's record that stops older ones
 	beforeShort  = "622b36d" // the last one without short checkpoints
 	beforeClones = "453564f" // the last one without clones, store disks and lists of hosts
 	firstVolumes = "0bae252" // the last one that makes volumes of format version 1
@@ -213,7 +214,7 @@ func (u *upgrade) replaceAll(program string) {
 		l.stop()
 	}
 	for _, s := range u.Servers() {
-		u.restart(s.Process, program)
+		u.serves(s, program)
 	}
 	for _, a := range u.Agents() {
 		u.restart(a.Process, program)

@@ -20,14 +20,7 @@ func TestVolumeCopiesBesideReleased(t *testing.T) {
 	}
 	s := newSite(t, 0)
 	h := &copiesLoad{&torture{site: s, program: today, random: rand.New(rand.NewPCG(1, 0)), sockets: t.TempDir(), flags: []string{"--log-level", "info"}}}
-	use := func(n int, program string) {
-		t.Helper()
-		srv := h.Servers()[n]
-		h.ok(srv.Stop())
-		srv.Use(program)
-		h.ok(srv.Start())
-		h.ok(srv.Ready(h.ctx()))
-	}
+	use := func(n int, program string) { h.serves(h.Servers()[n], program) }
 	use(1, old)
 	h.addAgent(true)
 	h.addAgent(true)
@@ -57,8 +50,9 @@ func TestVolumeCopiesBesideReleased(t *testing.T) {
 	h.putObjects()
 	h.awaitCopies("v1", "d1", "d2")
 
-	// An old server in between, an old command and an old agent change nothing.
-	use(1, old)
+	// An old server is refused from now on. An old command and an old agent change nothing.
+	h.refusesRecords(h.Servers()[1], old)
+	use(1, today)
 	h.putObjects()
 	p := startProgram(t, nil, old, "volume", "serve", "other", "--socket", filepath.Join(h.sockets, "other"), "--api", h.api)
 	if status := p.exit(t); status == 0 || !strings.Contains(p.stderr(), "cluster://") {
@@ -68,7 +62,6 @@ func TestVolumeCopiesBesideReleased(t *testing.T) {
 	runOf(t, old, "volume", "show", "v1", "--api", h.api)
 	h.stopGateway()
 	h.compareStored()
-	use(1, today)
 	h.awaitCopies("v1", "d1", "d2")
 	if v := shown[openapi.Volume](h.site, "volume", "show", "other"); len(v.Copies) != 2 {
 		t.Errorf("the other volume has the copies %+v", v.Copies)
