@@ -550,7 +550,8 @@ type ClientInterface interface {
 	//
 	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both.
+	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor one of a volume that a command of an older release has open.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -561,7 +562,8 @@ type ClientInterface interface {
 	//
 	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both.
+	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor one of a volume that a command of an older release has open.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -1862,7 +1864,8 @@ func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, req
 //
 // With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 // to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both.
+// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor one of a volume that a command of an older release has open.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1883,7 +1886,8 @@ func (c *Client) CreateVolumeWithBody(ctx context.Context, params *CreateVolumeP
 //
 // With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 // to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both.
+// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor one of a volume that a command of an older release has open.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -6327,7 +6331,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both.
+	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor one of a volume that a command of an older release has open.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6338,7 +6343,8 @@ type ClientWithResponsesInterface interface {
 	//
 	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both.
+	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor one of a volume that a command of an older release has open.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -12117,7 +12123,8 @@ func (c *ClientWithResponses) ListVolumesWithResponse(ctx context.Context, param
 //
 // With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 // to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both.
+// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor one of a volume that a command of an older release has open.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12134,7 +12141,8 @@ func (c *ClientWithResponses) CreateVolumeWithBodyWithResponse(ctx context.Conte
 //
 // With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
 // to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both.
+// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor one of a volume that a command of an older release has open.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

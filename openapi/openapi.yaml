@@ -881,7 +881,8 @@ paths:
       description: |
         With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
         to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-        let `graven volume serve` open both.
+        let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+        can't be cloned (409), nor one of a volume that a command of an older release has open.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
@@ -4371,6 +4372,13 @@ components:
           description: Size of the disk; counts only with `snapshots`.
           allOf:
             - $ref: '#/components/schemas/VolumeSize'
+        deleting:
+          type: array
+          description: |
+            The snapshots that the gateway is about to delete; counts only with `snapshots`. They get no further clones, and the `hold` tasks of
+            their clones are handed out first. Carry these out before the deletion.
+          maxItems: 1024
+          items: {$ref: '#/components/schemas/UUID'}
         list_number:
           type: integer
           format: int64
@@ -4475,6 +4483,11 @@ components:
           description: |
             Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
             of an older release would serve an empty disk.
+        keeps_clones:
+          type: boolean
+          description: |
+            Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Without it, a writer named `volume command` is
+            refused (409) while a clone waits for a snapshot of the volume.
         host_entry:
           description: |
             The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second

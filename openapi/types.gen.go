@@ -2034,6 +2034,10 @@ type NextSnapshotTask struct {
 
 // NextSnapshotTaskRequest defines model for NextSnapshotTaskRequest.
 type NextSnapshotTaskRequest struct {
+	// Deleting The snapshots that the gateway is about to delete; counts only with `snapshots`. They get no further clones, and the `hold` tasks of
+	// their clones are handed out first. Carry these out before the deletion.
+	Deleting []UUID `json:"deleting,omitempty,omitzero"`
+
 	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
 	//
 	// Example: 3
@@ -2092,6 +2096,10 @@ type OpenLogRequest struct {
 	// HostEntry The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
 	// only with `writes`. Without an entry, a gateway is refused if a command has put the volume on another host.
 	HostEntry UUID `json:"host_entry,omitempty,omitzero"`
+
+	// KeepsClones Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Without it, a writer named `volume command` is
+	// refused (409) while a clone waits for a snapshot of the volume.
+	KeepsClones bool `json:"keeps_clones,omitempty,omitzero"`
 
 	// LeaseTTLSeconds Requested lease, in seconds. The server refuses one that is too short for it (`ttl-too-short`).
 	//

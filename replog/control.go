@@ -71,6 +71,8 @@ type OpenRequest struct {
 	Volume bool
 	// Clone must be set, too, if that volume is a clone: it says that the gateway knows this.
 	Clone bool
+	// KeepsClones says that the caller holds a snapshot of that volume for its new clones before it deletes the snapshot.
+	KeepsClones bool
 	// Host is the name of this host; the machine's if "".
 	Host string
 	// HostEntry is the ID of its entry in that volume's list of hosts, and Writes says that the volume's guest waits there with a write.

@@ -117,12 +117,14 @@
 //	GiveUpDaemon        daemon unchanged, live absent; no list of copies newer than the view
 //	CreateLog           name absent; per daemon: record, live and space unchanged; the cluster's record
 //	                    unchanged; key absent; with a volume: its name absent; with a clone: its origin's
-//	                    volume unchanged; in place of a volume's log: the volume unchanged, and as DeleteLog
+//	                    volume, writer and list of snapshots unchanged, and no snapshot task newer than the view; in
+//	                    place of a volume's log: the volume unchanged, and as DeleteLog
 //	adopt a set         log unchanged; per daemon of a member that comes back: record, live and space
 //	                    unchanged; the daemon of a replica that is condemned not given up; the
 //	                    cluster's record unchanged
 //	OpenLog             log and grant keys unchanged, writer unchanged or absent; the cluster's record
-//	                    unchanged; key absent; a volume's: the volume unchanged, and for a gateway its hosts
+//	                    unchanged; key absent; a volume's: the volume unchanged, and for a gateway its hosts;
+//	                    for a command of an older release, no clone is newer than the view
 //	RotateKeys          grant keys unchanged
 //	RetireKey           grant keys unchanged
 //	let a key sign      grant keys unchanged; no live record is newer than the view in which none
@@ -246,6 +248,10 @@
 // also writes its record by the origin, which makes that impossible to delete. Any server hands it to the origin's gateway as a task, whenever there is
 // one, until it has reported that it holds the snapshot; by then, its checkpoint is on record. The transaction that deletes the clone changes
 // the record, and it goes when the gateway has reported that it has let go. Both tasks can be carried out twice.
+//
+// A snapshot is not deleted while a clone waits for it (volume_clone_waiting.go). From a client's task to delete it, or the writer's report that it is
+// about to, the snapshot gets no further clones, and the holds of those that wait come before any other task. Commands of older releases make no such
+// report, so they and waiting clones exclude each other.
 //
 // # Journal
 //

@@ -136,6 +136,9 @@ type opening struct {
 	leaseTaken bool
 	promised   promises
 	host       *hostOpen // nil unless it is a gateway's
+
+	keepsClones bool           // see spareClones
+	clonesIf    []clientv3.Cmp // the same
 }
 
 func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
@@ -164,6 +167,9 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	}
 	if w := l.writerRec; w != nil && !o.mayFence(w) {
 		return nil, &InUseError{LogID: l.id, Writer: w.Writer}
+	}
+	if err := s.spareClones(ctx, o, l, owner); err != nil {
+		return nil, err
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
 		return nil, again(err)
@@ -212,7 +218,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 		return nil, err
 	}
 	_, ok, err := s.commit(ctx,
-		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, rememberIf),
+		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, rememberIf),
 		slices.Concat([]clientv3.Op{told, put(l.log.key, rec), put(l.writer.key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
 	if errors.Is(err, errLeaseLost) {
 		s.revokeLease(ctx, o.lease) // it may be the lost one
@@ -254,7 +260,7 @@ func (o *opening) next(l *logEntries) (logRecord, writerRecord, error) {
 		rec.LostGateway = l.rec.unclosedGateway()
 	}
 	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
-	return rec, writerRecord{version: current(), Writer: w, TTLSeconds: rec.TTLSeconds}, nil
+	return rec, writerRecord{version: current(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
 }
 
 // enterGeneration updates a record to the present cluster generation. After a restore, a replica

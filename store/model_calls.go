@@ -140,6 +140,9 @@ type OpenLogRequest struct {
 	Volume bool `json:"volume,omitempty"`
 	// Clone is set by a gateway that knows that its volume is a clone. Others can't open the log of one.
 	Clone bool `json:"clone,omitempty"`
+	// KeepsClones is set by a command that announces the deletion of a snapshot; see SnapshotReport.Deleting. Other commands can't open a volume
+	// while a clone waits for one of its snapshots.
+	KeepsClones bool `json:"keeps_clones,omitempty"`
 	// HostEntry is the gateway's entry in the volume's list of hosts, and Writes says that its guest waits with a write; see package hostlist.
 	HostEntry string `json:"host_entry,omitempty"`
 	Writes    bool   `json:"writes,omitempty"`

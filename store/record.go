@@ -161,6 +161,8 @@ type writerRecord struct {
 	version
 	Writer
 	TTLSeconds int64 `json:"ttl_seconds"`
+	// KeepsClones says that the writer deletes no snapshot for which a clone waits.
+	KeepsClones bool `json:"keeps_clones,omitempty"`
 }
 
 type condemnedRecord struct {

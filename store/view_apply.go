@@ -54,7 +54,10 @@ func (t *tables) set(e entry, now time.Time) error {
 	case tableVolumeReports:
 		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case tableSnapshots:
-		return loadGuarded(t, e, func(rec *snapshotsRecord) { t.volumeRow(id).snapshots = rec.Snapshots })
+		return loadGuarded(t, e, func(rec *snapshotsRecord) {
+			v := t.volumeRow(id)
+			v.snapshots, v.deleting = rec.Snapshots, rec.Deleting
+		})
 	case tableSnapshotTasks:
 		return load(e, func(rec *snapshotTaskRecord) { t.setSnapshotTask(id, rec, e.made) })
 	case tableClones:

@@ -71,12 +71,15 @@ func (v *View) lookAtSnapshots(volumeID string, look func(*tables, *volumeRow) b
 }
 
 // NextSnapshotTask waits for a snapshot task of a volume and returns the oldest that has no result, or nil when ctx ends. If no client waits for one,
-// it is one for a clone; without releases, for a new one only.
+// it is one for a clone; without releases, for a new one only. The hold of a snapshot that is about to be deleted comes before all others.
 func (v *View) NextSnapshotTask(ctx context.Context, volumeID string, releases bool) *SnapshotTask {
 	var next *snapshotTaskRow
 	var clone *SnapshotTask
 	v.awaitSnapshots(ctx, volumeID, func(_ *tables, row *volumeRow) bool {
 		if row == nil {
+			return true
+		}
+		if clone = row.urgentHold(); clone != nil {
 			return true
 		}
 		for _, task := range row.tasks {

@@ -11,6 +11,7 @@ type volumeRow struct {
 	mod       int64
 	report    *VolumeReport
 	snapshots []Snapshot
+	deleting  []string // IDs of the snapshots that its writer is about to delete
 	hosts     *hostsRecord
 	tasks     map[string]*snapshotTaskRow // by ID
 	clones    map[string]*cloneRecord     // by ID

@@ -81,9 +81,13 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 	if from == nil {
 		return nil, nil, fmt.Errorf("snapshot %s of volume %s: %w", clip(v.from.Snapshot), parent.rec.Name, ErrNotFound)
 	}
+	cmps, err := s.mayClone(ctx, parent, from)
+	if err != nil {
+		return nil, nil, err
+	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.rec.Stores
 	v.rec.Origin = &VolumeOrigin{VolumeID: parent.id, SnapshotID: from.SnapshotID, Volume: parent.rec.Name, Snapshot: from.Name}
-	return []clientv3.Cmp{parent.volume.unchanged()}, []clientv3.Op{put(cloneKey(parent.id, v.id), v.rec.Origin.clone(v.rec.Name, cloneWanted))}, nil
+	return append(cmps, parent.volume.unchanged()), []clientv3.Op{put(cloneKey(parent.id, v.id), v.rec.Origin.clone(v.rec.Name, cloneWanted))}, nil
 }
 
 // mayEnd returns an error if the volume has clones, and otherwise the comparison that none is being created. l is its log.
@@ -123,7 +127,7 @@ func (c cloneRecord) answered(key string, r *SnapshotTaskResult) (clientv3.Op, b
 func (c *cloneRecord) task(cloneID string) *SnapshotTask {
 	t := SnapshotTask{TaskID: cloneID, SnapshotID: c.SnapshotID, Name: c.Snapshot}
 	switch {
-	case c.State == cloneWanted && c.Error == "":
+	case c.waits():
 		t.Kind = SnapshotHold
 	case c.State == cloneDeleted:
 		t.Kind = SnapshotRelease

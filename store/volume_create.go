@@ -29,7 +29,8 @@ type CreateVolumeRequest struct {
 //
 // With the store ClusterStore, its copies are placed in the same transaction.
 //
-// Errors: those of CreateLog; NoDiskError and ErrOlderServers for ClusterStore; for a clone also ErrNotFound, ErrForeignLog, ErrOlderServers, and ErrConflict if its origin is being deleted.
+// Errors: those of CreateLog; NoDiskError and ErrOlderServers for ClusterStore; for a clone also ErrNotFound, ErrForeignLog, ErrOlderServers, and ErrConflict if its origin or the snapshot is being deleted, or a
+// command of an older release has the origin open.
 func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volume, error) {
 	if err := r.check(); err != nil {
 		return nil, err

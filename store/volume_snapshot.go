@@ -75,6 +75,9 @@ type snapshotsRecord struct {
 	Epoch     uint64     `json:"epoch"`
 	Number    int64      `json:"number"`
 	Snapshots []Snapshot `json:"snapshots"`
+	// Deleting and Waits are those of the SnapshotReport.
+	Deleting []string `json:"deleting,omitempty"`
+	Waits    bool     `json:"waits,omitempty"`
 }
 
 // snapshotTaskRecord is a task, and its result once the gateway has reported it.

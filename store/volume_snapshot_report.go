@@ -17,6 +17,11 @@ type SnapshotReport struct {
 	Snapshots []Snapshot
 	// SizeBytes is the size of the disk. It counts only with a list, and only if it is not 0.
 	SizeBytes int64
+	// Deleting has the IDs of the snapshots that the gateway is about to delete. They get no further clones, and the holds for their waiting clones
+	// come before any other task. It counts only with a list.
+	Deleting []string
+	// Waits says that the gateway waits for tasks. It counts only with a list.
+	Waits bool
 	// Number counts the different lists and sizes that the gateway has reported.
 	Number int64
 	// RolledBackTo names the snapshot to which the disk was rolled back just now, or is "".
@@ -59,8 +64,8 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 }
 
 func (r *SnapshotReport) check() error {
-	if len(r.Snapshots) > MaxSnapshots {
-		return invalid("snapshots", "must be at most %d, not %d", MaxSnapshots, len(r.Snapshots))
+	if n := max(len(r.Snapshots), len(r.Deleting)); n > MaxSnapshots {
+		return invalid("snapshots", "must be at most %d, not %d", MaxSnapshots, n)
 	}
 	if r.SizeBytes != 0 {
 		if err := checkVolumeSize(r.SizeBytes); err != nil {
@@ -73,6 +78,11 @@ func (r *SnapshotReport) check() error {
 			return err
 		}
 		if err := checkSnapshotName("snapshots.name", one.Name); err != nil {
+			return err
+		}
+	}
+	for _, id := range r.Deleting {
+		if err := checkUUID("deleting", id); err != nil {
 			return err
 		}
 	}
@@ -135,11 +145,22 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 		}
 		ops = append(ops, told)
 	}
-	if len(ops) == 0 {
-		return true, nil
+	return s.commitSnapshots(ctx, l, len(after.Deleting) > 0, cmps, ops)
+}
+
+// commitSnapshots makes the writes, if there are any. While snapshots are about to be deleted, it returns only when the view, from which the gateway
+// gets its tasks, has all their clones.
+func (s *Store) commitSnapshots(ctx context.Context, l *logEntries, deleting bool, cmps []clientv3.Cmp, ops []clientv3.Op) (ok bool, err error) {
+	rev := l.asOf.revision
+	if len(ops) > 0 {
+		if rev, ok, err = s.commit(ctx, cmps, ops); !ok {
+			return false, err
+		}
 	}
-	_, ok, err := s.commit(ctx, cmps, ops)
-	return ok, err
+	if deleting {
+		return true, s.view.WaitRevision(ctx, rev)
+	}
+	return true, nil
 }
 
 // apply returns the record of the reported list, or before if that stays, and the size of the disk, which is on record as size. A size that
@@ -152,7 +173,9 @@ func (r *SnapshotReport) apply(before *snapshotsRecord, epoch uint64, size int64
 	case len(r.Snapshots)+len(before.Snapshots) == 0 && now == size:
 		return before, size
 	}
-	return &snapshotsRecord{version: current(), Epoch: epoch, Number: r.Number, Snapshots: dated(r.Snapshots, before.Snapshots)}, now
+	return &snapshotsRecord{
+		version: current(), Epoch: epoch, Number: r.Number, Snapshots: dated(r.Snapshots, before.Snapshots), Deleting: r.Deleting, Waits: r.Waits,
+	}, now
 }
 
 // dated returns the reported snapshots. Those on record keep their time: a gateway reports only ages, which no clock can get wrong by much.

@@ -72,6 +72,10 @@ type snapshotVolume struct {
 	*volumeEntries
 	snapshots []Snapshot
 	served    bool
+
+	log        *logEntries
+	list       entry  // of the snapshots
+	takesTasks uint64 // the epoch of the writer that has reported the list, if it waits for tasks
 }
 
 func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshotVolume, error) {
@@ -92,7 +96,11 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 	}
 	list, err := decodeIf[snapshotsRecord](l.extra[0])
-	return &snapshotVolume{v, list.Snapshots, l.writerRec != nil && !l.writerRec.Recovering}, err
+	out := &snapshotVolume{volumeEntries: v, snapshots: list.Snapshots, served: l.writerRec != nil && !l.writerRec.Recovering, log: l, list: l.extra[0]}
+	if list.Waits {
+		out.takesTasks = list.Epoch
+	}
+	return out, err
 }
 
 // carryOut gives a task to the volume's gateway and waits for its result. It returns the snapshot that the gateway has taken, if any. e is what the

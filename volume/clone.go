@@ -20,6 +20,9 @@ type Origin struct {
 // ErrNotHeld means that the checkpoint does not say that the clone needs the snapshot.
 var ErrNotHeld = errors.New("volume: the snapshot is not kept for the clone")
 
+// ErrClones means that a snapshot can't have another clone.
+var ErrClones = fmt.Errorf("volume: the snapshot has %d clones, which is the maximum", format.MaxHolders)
+
 // HoldSnapshot keeps what a snapshot needs for a clone of it, or no longer. It returns when a checkpoint says so. The clone can be opened when that
 // checkpoint, or a newer one, is on record.
 func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, needs bool) error {
@@ -30,7 +33,7 @@ func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, ne
 	ok := v.layout.Hold(snapshot, clone, needs)
 	v.mu.Unlock()
 	if !ok {
-		return fmt.Errorf("volume: the snapshot has %d clones, which is the maximum", format.MaxHolders)
+		return ErrClones
 	}
 	v.startMerge()
 	held := false

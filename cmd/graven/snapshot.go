@@ -99,8 +99,9 @@ func newSnapshotRm(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm VOLUME@SNAPSHOT...",
 		Short: "Delete snapshots",
-		Long: `Delete snapshots, for good and without a question. The disk and the other
-snapshots stay as they are. The store's space is freed soon afterwards.
+		Long: `Delete snapshots, for good and without a question. The disk, the other
+snapshots and all clones stay as they are. The store's space is freed soon
+afterwards, except for what clones need.
 
 A volume that no gateway serves is opened for this, so its store must be
 reachable from this host. The command then frees space for up to a second. The

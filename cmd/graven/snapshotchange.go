@@ -84,13 +84,17 @@ func (c *snapshots) remove(ctx context.Context, names []string, removed func(nam
 	if len(left) == 0 {
 		return nil
 	}
-	return c.open(ctx, "", func(v *volume.Volume) error {
-		for _, s := range left {
-			id, _ := format.ParseID(s.SnapshotID)
-			if err := v.DeleteSnapshot(ctx, id); err != nil {
-				return c.explain(err, s.Name)
-			}
+	ids := make([]format.ID, len(left))
+	for i, s := range left {
+		ids[i], _ = format.ParseID(s.SnapshotID)
+	}
+	return c.openGateway(ctx, "", func(g *gateway) error {
+		n, err := g.snaps.Delete(ctx, ids...)
+		for _, s := range left[:n] {
 			removed(s.Name)
+		}
+		if err != nil {
+			return c.explain(err, left[n].Name)
 		}
 		return nil
 	})
@@ -136,6 +140,10 @@ func (c *snapshots) find(ctx context.Context, name string) (*openapi.Snapshot, e
 
 // open opens the volume in this process for a change, and reports the new list. rolledBackTo is for the journal.
 func (c *snapshots) open(ctx context.Context, rolledBackTo string, change func(*volume.Volume) error) error {
+	return c.openGateway(ctx, rolledBackTo, func(g *gateway) error { return change(g.vol) })
+}
+
+func (c *snapshots) openGateway(ctx context.Context, rolledBackTo string, change func(*gateway) error) error {
 	log, err := newLogger(c.logTo(), "warn")
 	if err != nil {
 		return err
@@ -151,7 +159,7 @@ func (c *snapshots) open(ctx context.Context, rolledBackTo string, change func(*
 		} else {
 			stop = runAside(ctx, g.report.Run) // what a long import overwrites is deleted after its reports
 		}
-		err := change(g.vol)
+		err := change(&g)
 		stop()
 		if err == nil {
 			if rerr := g.snaps.Report(ctx, rolledBackTo); rerr != nil {

@@ -44,7 +44,7 @@ func (g *gateway) openLog(ctx context.Context) error {
 	case g.tending != "":
 		who, r.Recovering = g.tending, true // any gateway takes the log over
 	case g.brief:
-		who = "volume command"
+		who, r.KeepsClones = "volume command", true
 	}
 	open := logOpenOf(g.api, g.reach, who, r, o)
 	open.control = recordedOpen{open.control, g}

@@ -66,13 +66,14 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		host = "unknown"
 	}
 	key := uuid.NewString()
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "host_entry", "writes"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
 		LeaseTTLSeconds: openapi.LeaseTTL(c.ttl / time.Second),
 		MinEpoch:        int64(r.MinEpoch),
 		Takeover:        r.Takeover,
 		TakeoverFrom:    r.TakeoverFrom,
 		Volume:          r.Volume,
 		Clone:           r.Clone,
+		KeepsClones:     r.KeepsClones,
 		HostEntry:       r.HostEntry,
 		Writes:          r.Writes,
 		Recovering:      r.Recovering || r.Reading,

@@ -2,10 +2,12 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -23,7 +25,8 @@ func (s *Snapshots) hold(ctx context.Context, snapshot format.ID, t *openapi.Sna
 		return true, fmt.Errorf("the clone's ID %q is no UUID", t.TaskID)
 	}
 	if err := s.disk.HoldSnapshot(ctx, snapshot, clone, true); err != nil {
-		return ctx.Err() == nil, err // one that takes long goes on, and the task comes again
+		// After any other error the task comes again, to this gateway or the next: a result would end the clone.
+		return errors.Is(err, volume.ErrNoSnapshot) || errors.Is(err, volume.ErrClones), err
 	}
 	if err := s.report(context.WithoutCancel(ctx)); err != nil {
 		s.log.Warn("the control plane does not know yet that a snapshot is kept for a clone; retrying", "err", err)

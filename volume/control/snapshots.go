@@ -58,6 +58,9 @@ type Snapshots struct {
 	taken  time.Time             // when a server last took the list; zero if it has to be sent again
 	result *openapi.SnapshotTaskResult
 
+	deleting []format.ID // the snapshots that are about to be deleted
+	changed  bool        // that has changed since the last list was sent
+
 	releases time.Time // from when on clones' snapshots are released
 }
 
@@ -132,12 +135,13 @@ func (s *Snapshots) next(ctx context.Context, wait time.Duration, rolledBackTo s
 		WaitSeconds: int32(wait / time.Second), Result: s.result, RolledBackTo: rolledBackTo, NoReleases: time.Now().Before(s.releases),
 	}
 	if now, size := s.disk.Snapshots(), s.disk.Size(); s.due(now) {
-		if s.number == 0 || !same(now, s.list) || size != s.size {
-			s.number, s.list, s.size = s.number+1, now, size
+		if s.number == 0 || s.changed || !same(now, s.list) || size != s.size {
+			s.number, s.list, s.size, s.changed = s.number+1, now, size, false
 		}
+		r.Deleting = s.announced()
 		r.Snapshots, r.SizeBytes, r.ListNumber, s.taken = reported(now), int64(size), s.number, time.Time{}
 	}
-	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), wait+answerTime)
+	ctx = apiclient.WithTimeout(apiclient.Optional(apiclient.Repeatable(ctx), "deleting"), wait+answerTime)
 	rsp, err := s.api.NextSnapshotTaskWithResponse(ctx, s.g.Volume, r)
 	if err == nil {
 		err = openapi.Check(rsp)
@@ -203,7 +207,7 @@ func (s *Snapshots) carryOut(ctx context.Context, t *openapi.SnapshotTask) *open
 	case t.Kind == openapi.SnapshotTaskCreate:
 		_, err = s.disk.TakeSnapshot(ctx, id, t.Name)
 	case t.Kind == openapi.SnapshotTaskDelete:
-		err = s.disk.DeleteSnapshot(ctx, id)
+		_, err = s.Delete(ctx, id)
 	case t.Kind == openapi.SnapshotTaskHold:
 		var done bool
 		if done, err = s.hold(ctx, id, t); !done {

@@ -490,7 +490,8 @@ export interface paths {
          * Create a volume and its log
          * @description With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
          *     to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-         *     let `graven volume serve` open both.
+         *     let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
+         *     can't be cloned (409), nor one of a volume that a command of an older release has open.
          */
         post: operations["createVolume"];
         delete?: never;
@@ -2995,6 +2996,11 @@ export interface components {
             /** @description Size of the disk; counts only with `snapshots`. */
             size_bytes?: components["schemas"]["VolumeSize"];
             /**
+             * @description The snapshots that the gateway is about to delete; counts only with `snapshots`. They get no further clones, and the `hold` tasks of
+             *     their clones are handed out first. Carry these out before the deletion.
+             */
+            deleting?: components["schemas"]["UUID"][];
+            /**
              * Format: int64
              * @description Counts the different lists and sizes that this gateway has reported. Those with a lower number than the recorded one were
              *     delayed on their way, and are ignored.
@@ -3071,6 +3077,11 @@ export interface components {
              *     of an older release would serve an empty disk.
              */
             clone?: boolean;
+            /**
+             * @description Set with `volume` by a writer that reports `deleting` before it deletes a snapshot. Without it, a writer named `volume command` is
+             *     refused (409) while a clone waits for a snapshot of the volume.
+             */
+            keeps_clones?: boolean;
             /**
              * @description The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
              *     only with `writes`. Without an entry, a gateway is refused if a command has put the volume on another host.

@@ -1,0 +1,109 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// A new clone waits until the writer of its origin's log holds the snapshot for it. This file keeps the snapshot from being deleted meanwhile.
+
+// commandName is the writer's name of a command that opens a volume, in all releases.
+const commandName = "volume command"
+
+// waits reports whether the snapshot has yet to be held for the clone.
+func (c *cloneRecord) waits() bool { return c.State == cloneWanted && c.Error == "" }
+
+// isDeleting reports whether the volume's writer is about to delete a snapshot, or a client has asked for that.
+func (v *volumeRow) isDeleting(snapshotID string) bool {
+	for _, task := range v.tasks {
+		if task.rec.Kind == SnapshotDelete && task.rec.SnapshotID == snapshotID && task.rec.Result == nil {
+			return true
+		}
+	}
+	return slices.Contains(v.deleting, snapshotID)
+}
+
+// urgentHold returns the task for a waiting clone whose snapshot is about to be deleted, or nil.
+func (v *volumeRow) urgentHold() *SnapshotTask {
+	for id, c := range v.clones {
+		if c.waits() && v.isDeleting(c.SnapshotID) {
+			return c.task(id)
+		}
+	}
+	return nil
+}
+
+// mayClone returns an error if the snapshot could be deleted before it is held for a new clone, and otherwise the comparisons that this stays so.
+func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot) ([]clientv3.Cmp, error) {
+	if err := s.view.WaitRevision(ctx, v.log.asOf.revision); err != nil {
+		return nil, err
+	}
+	s.view.mu.RLock()
+	row, seen := s.view.t.volumes[v.id], s.view.revision
+	deleting := row != nil && row.isDeleting(from.SnapshotID)
+	s.view.mu.RUnlock()
+	switch w := v.log.writerRec; {
+	case deleting:
+		return nil, &worded{ErrConflict, fmt.Sprintf("snapshot %s of volume %s is being deleted; if its deletion was interrupted, repeat it", from.Name, v.rec.Name)}
+	case w != nil && w.Name == commandName && !w.KeepsClones && w.Epoch != v.takesTasks:
+		return nil, &worded{ErrConflict, fmt.Sprintf("a command of an older release on host %s has volume %s open, and could delete the snapshot: "+
+			"repeat the request when that command has ended", w.Host, v.rec.Name)}
+	}
+	noNewerTask := clientv3.Compare(clientv3.CreateRevision(snapshotTaskKey(v.id, "")), "<", seen+1).WithPrefix()
+	return []clientv3.Cmp{v.list.unchanged(), v.log.writer.unchanged(), noNewerTask}, nil
+}
+
+// spareClones refuses a command of a release that deletes snapshots without regard to waiting clones, while the volume has one. Such a command does not
+// say why it opens the volume. If it has a clone of the volume open, it comes to hold the snapshot for that.
+func (s *Store) spareClones(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
+	o.keepsClones, o.clonesIf = o.req.KeepsClones, nil
+	if v == nil || o.req.Name != commandName || o.keepsClones {
+		return nil
+	}
+	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil {
+		return err
+	}
+	s.view.mu.RLock()
+	defer s.view.mu.RUnlock()
+	var waiting string
+	if waiting, o.keepsClones = s.view.t.waitingClone(v.id, &o.req); o.keepsClones {
+		return nil
+	}
+	if waiting != "" {
+		return &worded{ErrConflict, fmt.Sprintf("volume %s does not keep the snapshot for its clone %s yet, and this command is of an older release, which could delete it: "+
+			"upgrade the command, or run `graven volume serve %[2]s` once", v.rec.Name, waiting)}
+	}
+	o.clonesIf = []clientv3.Cmp{noNewerClone(v.id, s.view.revision)}
+	return nil
+}
+
+// waitingClone returns the name of a waiting clone of a volume, or "", and whether the process of the request has one of the clones open.
+func (t *tables) waitingClone(volumeID string, r *OpenLogRequest) (name string, hasOne bool) {
+	row := t.volumes[volumeID]
+	if row == nil {
+		return "", false
+	}
+	for id, c := range row.clones {
+		if c.waits() {
+			name = t.volumeName(id, c.Name)
+		}
+		// A gateway may give its host another name than the machine's, by which it opens the origin.
+		if w := t.volumeWriter(id); w != nil && w.PID == r.PID && (w.Host == r.Host || c.waits()) {
+			return "", true
+		}
+	}
+	return name, false
+}
+
+// volumeWriter returns the writer of a volume's log, or nil.
+func (t *tables) volumeWriter(id string) *writerRecord {
+	if v := t.volumes[id]; v != nil && v.rec != nil {
+		if l := t.logs[v.rec.LogID]; l != nil && l.writer != nil {
+			return l.writer.rec
+		}
+	}
+	return nil
+}
