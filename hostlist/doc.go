@@ -10,6 +10,8 @@
 // A command pins an entry: it stays until another command removes it. A gateway that enters its host itself does not pin it. Another host can
 // replace such an entry, if that has a client while no gateway has the log, unless the last gateway has ended under its clients.
 //
+// A command does not change the disk while a listed host may have clients ([List.User]). Clients that it could not know of are left behind.
+//
 // # What it assumes
 //
 // The caller changes list and log in one transaction. The log's replicas, not this list, keep a second writer out: a gateway that has lost its

@@ -13,6 +13,8 @@ type Gateway struct {
 	Writes   bool   // a write waits
 	Released bool   // it was listed since the last restore of etcd
 	Joined   bool   // it was the second host when etcd was restored
+	// Rewritten says that a command has changed the disk since a gateway last opened the log.
+	Rewritten bool
 }
 
 // Step is what a gateway has to do.
@@ -74,10 +76,12 @@ func (g Gateway) isNewer(writer string) bool {
 	return g.Entry == "" && (writer == "" || writer == g.Host)
 }
 
-// LeftBehind reports whether another host has had the volume since the gateway's clients were served. They know an older disk then, and must never
-// use it again, also if it comes back.
+// LeftBehind reports whether another host has had the volume since the gateway's clients were served, or a command has changed the disk. They know an
+// older disk then, and must never use it again, also if it comes back.
 func (g Gateway) LeftBehind(l List, writer string) bool {
 	switch {
+	case g.Rewritten && !g.Open:
+		return true
 	case l.Last == "", l.Last == g.Host, l.IndexOfID(g.Entry) >= 0, g.Joined, g.isNewer(writer):
 		return false
 	case l.Index(g.Host) >= 0: // a command has listed the host again; in a migration, its guest may have connected before

@@ -12,7 +12,9 @@ type Entry struct {
 	ID     string `json:"entry_id"`
 	Host   string `json:"host"`
 	Pinned bool   `json:"pinned,omitempty"`
-	Kept   bool   `json:"kept,omitempty"` // its last gateway has ended under clients, which wait for the next one
+	Kept   bool   `json:"kept,omitempty"` // clients wait there until a gateway opens the log, as after one has ended under them
+	// Socket is the path at which the entry's last gateway has served the volume; "" if that is not known.
+	Socket string `json:"socket,omitempty"`
 }
 
 // List says where a volume is.
@@ -136,15 +138,18 @@ func (l List) rename(i int, host string) List {
 	return l
 }
 
-// Release removes an entry, if it is still there.
+// Release removes an entry, if it is still there. If that is the source of a migration, the guest may wait on the target.
 func (l List) Release(id string) List {
+	if len(l.Entries) > 1 && l.Entries[0].ID == id && l.Entries[1].Pinned && l.Entries[1].Host != l.Last {
+		l = l.Keep(l.Entries[1].ID)
+	}
 	return l.with(slices.DeleteFunc(slices.Clone(l.Entries), func(e Entry) bool { return e.ID == id })...)
 }
 
 // Keep notes that the gateway of an entry ends under its clients.
 func (l List) Keep(id string) List {
 	l.Entries = slices.Clone(l.Entries)
-	if i := l.IndexOfID(id); i >= 0 && !l.Entries[i].Pinned {
+	if i := l.IndexOfID(id); i >= 0 {
 		l.Entries[i].Kept = true
 	}
 	return l

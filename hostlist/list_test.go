@@ -79,7 +79,7 @@ func TestChanges(t *testing.T) {
 		{"a second without a gateway does not count", "a! b!", enter("a'!", Now{}, true, ""), "a'!", nil},
 		{"the second does not start a guest", "a! b!", enter("b'!", Now{}, true, ""), "on host a", ErrOtherHost},
 
-		{"a release removes its entry", "a! b! last=a", release("a"), "b! last=a", nil},
+		{"a release removes its entry", "a! b! last=a", release("a"), "b!* last=a", nil},
 		{"a late one nothing", "a! b'!", release("b"), "a! b'!", nil},
 		{"clients keep an entry", "a", keep("a"), "a*", nil},
 
@@ -131,6 +131,8 @@ func TestLeftBehind(t *testing.T) {
 		{"the host had another name", "b last=b", "b", Gateway{Entry: "b", Alone: true}, false},
 		{"it has opened the log by an older server", "b last=b", "a", Gateway{}, false},
 		{"and another host after that", "b last=b", "b", Gateway{}, true},
+		{"a command has changed the disk", "a! last=a", "", Gateway{Entry: "a", Alone: true, Rewritten: true}, true},
+		{"but not under a gateway that has the log", "a! last=a", "a", Gateway{Entry: "a", Open: true, Rewritten: true}, false},
 	} {
 		if c.g.Host = "a"; c.g.LeftBehind(list(c.list), c.writer) != c.want {
 			t.Errorf("%s: want %v", c.rule, c.want)

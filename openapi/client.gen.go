@@ -575,6 +575,7 @@ type ClientInterface interface {
 	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
 	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+	// Both are refused while a gateway runs on the target of a live migration.
 	//
 	// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
 	// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
@@ -1909,6 +1910,7 @@ func (c *Client) CreateVolume(ctx context.Context, params *CreateVolumeParams, b
 // The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 // volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
 // with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+// Both are refused while a gateway runs on the target of a live migration.
 //
 // A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
 // those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
@@ -6356,6 +6358,7 @@ type ClientWithResponsesInterface interface {
 	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
 	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+	// Both are refused while a gateway runs on the target of a live migration.
 	//
 	// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
 	// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
@@ -12160,6 +12163,7 @@ func (c *ClientWithResponses) CreateVolumeWithResponse(ctx context.Context, para
 // The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 // volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
 // with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+// Both are refused while a gateway runs on the target of a live migration.
 //
 // A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
 // those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for

@@ -2113,6 +2113,12 @@ type OpenLogRequest struct {
 	// Recovering Set by an agent that recovers the log without a client; a client's open takes precedence.
 	Recovering bool `json:"recovering,omitempty,omitzero"`
 
+	// Rewrites Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts.
+	Rewrites bool `json:"rewrites,omitempty,omitzero"`
+
+	// Socket Set with `host_entry` to the path at which the gateway serves the volume.
+	Socket string `json:"socket,omitempty,omitzero"`
+
 	// Takeover Open the log even if another writer has it open; the replicas then refuse that writer.
 	Takeover bool `json:"takeover,omitempty,omitzero"`
 
@@ -3491,7 +3497,8 @@ type VolumeHost struct {
 	// Example: h1
 	Host HostName `json:"host"`
 
-	// Kept Its last gateway has ended under clients, so it is not replaced before the next one has started.
+	// Kept Clients may wait there for a gateway, since the last one has ended under them, or the source of their migration was released. Another
+	// host does not replace it by itself, and commands don't change the disk.
 	Kept bool `json:"kept,omitempty,omitzero"`
 
 	// Key The key by which the other gateway of a live migration recognizes this one.
@@ -3500,6 +3507,9 @@ type VolumeHost struct {
 	// Pinned A command has listed the host, and only a command or a live migration removes it. Else another host that has a client can replace
 	// it while no gateway has the volume.
 	Pinned bool `json:"pinned"`
+
+	// Socket The path at which its last gateway has served the volume.
+	Socket string `json:"socket,omitempty,omitzero"`
 }
 
 // VolumeHosts All that the gateways of a volume obey.
@@ -3510,6 +3520,9 @@ type VolumeHosts struct {
 
 	// LastHost The host whose gateway has opened the volume last.
 	LastHost HostName `json:"last_host,omitempty,omitzero"`
+
+	// Rewritten A command has changed the disk since a gateway last opened the volume. Gateways refuse the clients that they had before.
+	Rewritten bool `json:"rewritten,omitempty,omitzero"`
 
 	// SizeBytes Size of the disk in bytes.
 	//

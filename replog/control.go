@@ -78,6 +78,10 @@ type OpenRequest struct {
 	// HostEntry is the ID of its entry in that volume's list of hosts, and Writes says that the volume's guest waits there with a write.
 	HostEntry string
 	Writes    bool
+	// Socket is the path at which that volume's gateway serves it.
+	Socket string
+	// Rewrites says that the caller is no gateway, and changes what that volume's disk holds. Guests from before get errors from then on.
+	Rewrites bool
 
 	// Recovering opens the log only to recover it. Another writer may take it over at any time,
 	// without Takeover.

@@ -240,7 +240,8 @@
 // # Hosts
 //
 // Package hostlist has the rules for a volume's list of hosts. The list has a key of its own, which servers of older releases leave alone. The
-// transaction in which a gateway opens the log also changes the list. A list of an earlier cluster generation counts as empty.
+// transaction in which a gateway opens the log also changes the list. A list of an earlier cluster generation counts as empty. The log's record
+// says whether a command has changed the disk since a gateway last opened it (volume_guests.go).
 //
 // # Clones
 //

@@ -106,6 +106,9 @@ func (r *OpenLogRequest) check() error {
 			return invalid("writer."+f.field, "must be at most %d bytes", maxLabelValue)
 		}
 	}
+	if len(r.Socket) > maxSocket {
+		return invalid("socket", "must be at most %d bytes", maxSocket)
+	}
 	if r.TakeoverFrom != "" {
 		if err := checkUUID("takeover_from", r.TakeoverFrom); err != nil {
 			return err
@@ -169,6 +172,9 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 		return nil, &InUseError{LogID: l.id, Writer: w.Writer}
 	}
 	if err := s.spareClones(ctx, o, l, owner); err != nil {
+		return nil, err
+	}
+	if err := s.spareTarget(ctx, o, owner); err != nil {
 		return nil, err
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
@@ -255,9 +261,9 @@ func (o *opening) next(l *logEntries) (logRecord, writerRecord, error) {
 		WriterID: uuid.NewString(), Name: o.req.Name, Host: o.req.Host, PID: o.req.PID,
 		Epoch: rec.Epoch, Recovering: o.req.Recovering, Since: time.Now().UTC(),
 	}
-	rec.ClientKey, rec.LostGateway = o.req.ClientKey, nil
+	rec.ClientKey, rec.LostGateway, rec.Rewritten = o.req.ClientKey, nil, false
 	if o.host == nil {
-		rec.LostGateway = l.rec.unclosedGateway()
+		rec.LostGateway, rec.Rewritten = l.rec.unclosedGateway(), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.rewrittenIn(o.ident.life)
 	}
 	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
 	return rec, writerRecord{version: current(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil

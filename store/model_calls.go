@@ -146,6 +146,10 @@ type OpenLogRequest struct {
 	// HostEntry is the gateway's entry in the volume's list of hosts, and Writes says that its guest waits with a write; see package hostlist.
 	HostEntry string `json:"host_entry,omitempty"`
 	Writes    bool   `json:"writes,omitempty"`
+	// Socket is the path at which that gateway serves the volume.
+	Socket string `json:"socket,omitempty"`
+	// Rewrites is set by a command that changes what the volume's disk holds; see VolumeHosts.Rewritten.
+	Rewrites bool `json:"rewrites,omitempty"`
 	// Recovering is set by an agent that opens the log to recover it. A client can open the log
 	// meanwhile without Takeover.
 	Recovering bool `json:"recovering"`

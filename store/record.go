@@ -124,6 +124,9 @@ type logRecord struct {
 	ClosedEpoch uint64  `json:"closed_epoch,omitempty"`
 	// LostGateway is the host of a gateway that did not close the log, while only others than gateways have opened it since.
 	LostGateway *string `json:"lost_gateway,omitempty"`
+	// Rewritten says that a command has opened the log to change the volume's disk, and no gateway has opened it since. It is in this record because
+	// servers of older releases drop it with each open.
+	Rewritten bool `json:"rewritten,omitempty"`
 	// ToldEpoch is the last epoch whose writer has reported which replicas are behind.
 	ToldEpoch uint64    `json:"told_epoch,omitempty"`
 	CreatedAt time.Time `json:"created_at"`

@@ -13,7 +13,7 @@ import (
 // from the store, call it again with emptied, to delete the volume and its log. ifMatch is the ModRevision that the
 // volume must have, or 0.
 //
-// Errors: those of DeleteLog; ErrConflict if the volume has clones (see [Store.RetireVolume]), and for emptied if the deletion has not begun, or if it is the
+// Errors: those of DeleteLog; ErrConflict if the volume has clones (see [Store.RetireVolume]) or is being migrated, and for emptied if the deletion has not begun, or if it is the
 // last clone of a deleted volume, whose objects have to be removed, too (see [Store.DropOrigin]).
 func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64, emptied bool) error {
 	ctx, cancel := s.call(ctx)
@@ -51,6 +51,9 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	case !v.rec.DeletingSince.IsZero():
 		return true, nil
+	}
+	if err := s.noTarget(ctx, v); err != nil {
+		return false, err
 	}
 	noClones, err := s.mayEnd(ctx, v, l)
 	if err != nil {

@@ -19,6 +19,7 @@ const (
 	// joinedTTL is for how long a second host keeps its place without a gateway.
 	joinedTTL = time.Minute
 	maxHost   = 255
+	maxSocket = 107
 )
 
 // HostAction is how a host gets into a volume's list.

@@ -38,6 +38,9 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 	if err != nil {
 		return nil, hostsError(v.rec.Name, err)
 	}
+	if i := h.next.IndexOfID(r.HostEntry); i >= 0 {
+		h.next.Entries[i].Socket = r.Socket
+	}
 	return h, nil
 }
 

@@ -34,10 +34,12 @@ type VolumeHosts struct {
 	Gateways  map[string]HostGateway // by the ID of the entry
 	Writer    *Writer                // nil if no process has the log's lease
 	SizeBytes int64
+	// Rewritten says that a command has changed the disk since a gateway last opened the log. Clients from before that must not use it.
+	Rewritten bool `json:",omitempty"`
 }
 
 func (h *hostEntries) public() *VolumeHosts {
-	out := &VolumeHosts{Generation: h.life, List: h.list, SizeBytes: h.rec.SizeBytes, Gateways: map[string]HostGateway{}}
+	out := &VolumeHosts{Generation: h.life, List: h.list, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.rewrittenIn(h.life), Gateways: map[string]HostGateway{}}
 	for i, e := range h.gateways {
 		if rec, err := decodeIf[gatewayRecord](e); err == nil && rec.Key != "" { // its gateway writes a damaged one again
 			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway

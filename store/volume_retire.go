@@ -89,6 +89,9 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredReco
 	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // else it may show clones that are gone
 		return nil, err
 	}
+	if err := s.noTarget(ctx, v); err != nil {
+		return nil, err
+	}
 	clones, seen := s.view.Clones(v.id)
 	rec := &retiredRecord{version: current(), Name: v.rec.Name, Origin: v.rec.Origin, DeletedAt: time.Now().UTC()}
 	for _, c := range clones {

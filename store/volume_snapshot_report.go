@@ -128,6 +128,11 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 		cmps, ops = append(cmps, v.volume.unchanged()), append(ops, put(v.volume.key, next))
 		entries = append(entries, done.entry(ctx, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
 	}
+	if r.RolledBackTo != "" && !l.rec.Rewritten && l.rec.Writer.Name == commandName { // one of an older release says so only now
+		next := l.rec
+		next.Rewritten = true
+		ops = append(ops, put(l.log.key, next))
+	}
 	if task.exists() && done.Result == nil {
 		done.Result, done.Taken = r.Result, findSnapshot(after.Snapshots, done.SnapshotID)
 		cmps, ops = append(cmps, task.unchanged()), append(ops, put(task.key, done, clientv3.WithLease(task.lease)))

@@ -27,7 +27,7 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 	switch host := l.rec.unclosedGateway(); {
 	case host != nil:
 		lost.Host = *host
-	case hosts[0].Kept:
+	case hosts[0].Kept && !hosts[0].Pinned:
 		lost.Host, lost.Stopped = hosts[0].Host, true
 	default:
 		return nil

@@ -159,7 +159,9 @@ since is lost, unless another snapshot has it. All snapshots stay, newer ones,
 too: take one first to be able to return.
 
 Stop the guest and then the volume's gateway first: a guest that goes on has
-parts of the newer disk in memory, and damages its file systems.`,
+parts of the newer disk in memory, and damages its file systems. The command
+refuses while a guest or an attached disk on any host may wait for a gateway.
+If that host is lost, run ` + "`graven volume release`" + ` for it first.`,
 		Example: `  graven volume snapshot create v1@before
   graven volume snapshot rollback v1@monday
   graven volume snapshot rollback v1@monday --yes  # in a script`,

@@ -25,6 +25,7 @@ type snapshots struct {
 	api      *openapi.ClientWithResponses
 	volume   openapi.Volume
 	reads    bool          // the volume is opened to read a snapshot, and other commands may change it meanwhile
+	rewrites bool          // the volume is opened to change what its disk holds
 	upgrades bool          // the volume gets the newest format when it is opened
 	frees    time.Duration // for how long space is freed after a change, beyond freeTime
 }
@@ -100,9 +101,9 @@ func (c *snapshots) remove(ctx context.Context, names []string, removed func(nam
 	})
 }
 
-// mayRollBack returns an error while a gateway serves the volume: its guest would go on with what it has in memory.
+// mayRollBack returns an error while a gateway serves the volume, or a guest may wait for one: the guest would go on with what it has in memory.
 func (c *snapshots) mayRollBack() error {
-	if err := notAttached(&c.volume); err != nil {
+	if err := mayRewrite(&c.volume, ""); err != nil {
 		return err
 	}
 	if c.volume.State != openapi.VolumeServed || c.volume.Log.Writer == nil {
@@ -114,6 +115,7 @@ func (c *snapshots) mayRollBack() error {
 }
 
 func (c *snapshots) rollBack(ctx context.Context, to *openapi.Snapshot) error {
+	c.rewrites = true
 	err := c.open(ctx, to.Name, func(v *volume.Volume) error {
 		id, _ := format.ParseID(to.SnapshotID)
 		return v.Rollback(ctx, id)
@@ -148,7 +150,7 @@ func (c *snapshots) openGateway(ctx context.Context, rolledBackTo string, change
 	if err != nil {
 		return err
 	}
-	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true, upgrade: c.upgrades}
+	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true, rewrites: c.rewrites, upgrade: c.upgrades}
 	return g.with(ctx, c.volume.VolumeID, func() error {
 		if c.upgrades && hasOldFormat(&g.record) {
 			note(c.err, "Volume %s now has the format that snapshots need. Older releases can't serve it any more.", g.record.Name)

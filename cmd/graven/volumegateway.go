@@ -66,10 +66,11 @@ type gateway struct {
 
 	as serving.Opening // of `volume serve`
 
-	upgrade bool   // the volume gets the newest format
-	shorten bool   // and short checkpoints, if it is large
-	brief   bool   // the command changes the volume and ends, and has no --takeover
-	tending string // the name of the agent that opens the volume only to make its copies complete; "" for others
+	upgrade  bool   // the volume gets the newest format
+	shorten  bool   // and short checkpoints, if it is large
+	brief    bool   // the command changes the volume and ends, and has no --takeover
+	rewrites bool   // that changes what the disk holds, so no guest may use it
+	tending  string // the name of the agent that opens the volume only to make its copies complete; "" for others
 
 	recovery *volumeRecovery // of `volume recover`; nil for others
 }
@@ -116,14 +117,16 @@ func (g *gateway) find(ctx context.Context, name string) (err error) {
 	if g.record, err = findVolume(ctx, g.api, name); err == nil && g.record.State == openapi.VolumeDeleting {
 		return withHint(fmt.Errorf("volume %s is being deleted", g.record.Name), "`graven volume rm %s` completes that", g.record.Name)
 	}
-	if err == nil && g.recovery != nil {
-		return notAttached(&g.record)
-	}
 	return err
 }
 
 // open opens stores, log and volume. After the volume is closed, closeRest closes the others.
 func (g *gateway) open(ctx context.Context) (closeRest func() error, err error) {
+	if g.rewrites {
+		if err := mayRewrite(&g.record, g.lock.left(g.record.VolumeID).WriterID); err != nil {
+			return nil, err
+		}
+	}
 	if err := g.openStores(ctx); err != nil {
 		return nil, err
 	}

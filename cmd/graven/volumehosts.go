@@ -155,6 +155,9 @@ func newVolumeRelease(a *app) *cobra.Command {
 were stopped here. Any host can then have the volume. It is no error if the host
 is not listed.
 
+Release a host that is lost before you roll back, import into, shrink, recover,
+rename or delete its volume.
+
 A script that may be late names the entry that ` + "`graven volume join`" + ` or
 ` + "`graven volume takeover`" + ` has printed. Then the command leaves the volume alone
 if it has come back to this host since.`,

@@ -60,7 +60,8 @@ a minute more than the import took.`,
 		if i.snapshots, err = a.snapshotsOf(cmd.Context(), fl, args[0]); err != nil {
 			return err
 		}
-		if err := notAttached(&i.volume); err != nil {
+		i.rewrites = true
+		if err := mayRewrite(&i.volume, ""); err != nil {
 			return err
 		}
 		if i.image, err = a.openImage(cmd.Context(), append(args, "-")[1], format == formatRaw, "graven volume import "+args[0]); err != nil {

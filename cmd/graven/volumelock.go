@@ -22,6 +22,9 @@ import (
 // maxSocketPath is how long the path of a unix socket can be.
 const maxSocketPath = 107
 
+// maxLockFile is how much of a socket's lock file is read.
+const maxLockFile = 4 << 10
+
 // socketLock is a locked file beside a socket. It says which gateway serves there, or did until it crashed: the next
 // one may take the volume over from that gateway at once, but from no other, because the volume may have moved to
 // another host.
@@ -91,7 +94,7 @@ func lockSocket(path string, usual bool) (*socketLock, error) {
 		return nil, withHint(fmt.Errorf("--socket: %w", err), "the folder must exist, and you must be allowed to write to it")
 	}
 	l := &socketLock{file: file, socket: path}
-	text, err := io.ReadAll(io.LimitReader(file, 4<<10))
+	text, err := io.ReadAll(io.LimitReader(file, maxLockFile))
 	if err == nil {
 		l.length = len(text) - 1
 		_ = json.Unmarshal(text, &l.last) // an empty or damaged one names no predecessor

@@ -44,7 +44,9 @@ func (g *gateway) openLog(ctx context.Context) error {
 	case g.tending != "":
 		who, r.Recovering = g.tending, true // any gateway takes the log over
 	case g.brief:
-		who, r.KeepsClones = "volume command", true
+		who, r.KeepsClones, r.Rewrites = "volume command", true, g.rewrites
+	default:
+		r.Socket = g.lock.socket
 	}
 	open := logOpenOf(g.api, g.reach, who, r, o)
 	open.control = recordedOpen{open.control, g}

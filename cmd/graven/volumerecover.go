@@ -54,7 +54,7 @@ log first. What only the old one had is lost, even if its replicas return.`,
 			return err
 		}
 		r.person = question{in: a.in, out: a.err}
-		g := gateway{app: a, serveFlags: fl, log: log, brief: true, recovery: r}
+		g := gateway{app: a, serveFlags: fl, log: log, brief: true, rewrites: true, recovery: r}
 		return g.with(cmd.Context(), args[0], func() error {
 			if err := g.close(context.WithoutCancel(cmd.Context())); err != nil {
 				return err

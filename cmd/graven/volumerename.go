@@ -24,6 +24,11 @@ first, whose socket and export have the name.`,
 			if err != nil {
 				return err
 			}
+			if args[1] != v.Name {
+				if err := noGuest(&v, ""); err != nil {
+					return err
+				}
+			}
 			_, err = checked(api.RenameVolumeWithResponse(ctx, v.VolumeID, openapi.RenameVolumeRequest{Name: args[1]}))
 			if openapi.IsProblem(err, openapi.ProblemNotFound) {
 				return olderServer(err)

@@ -105,6 +105,8 @@ func (c *snapshots) mayResize(to size, shrink bool) error {
 	case to < now && v.State == openapi.VolumeServed && v.Log.Writer != nil:
 		return withHint(fmt.Errorf("volume %s is served by %s since %s, and can't shrink meanwhile", v.Name, writerText(v.Log.Writer), stamp(v.Log.Writer.Since)),
 			"shrink the file system in the guest, stop the guest, then that gateway")
+	case to < now:
+		return mayRewrite(v, "")
 	}
 	return nil
 }
@@ -151,6 +153,7 @@ func (c *snapshots) resize(ctx context.Context, to size, reconnect bool) error {
 		}
 		c.volume.State = openapi.VolumeIdle
 	}
+	c.rewrites = int64(to) < c.volume.SizeBytes
 	return c.open(ctx, "", func(v *volume.Volume) error {
 		if size(v.Size()) > to && int64(to) > c.volume.SizeBytes { // the control plane did not know its size
 			return errors.New("the disk is larger than its record says: repeat the command")

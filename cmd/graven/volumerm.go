@@ -46,6 +46,9 @@ rest of them goes with the last clone.`,
 			return withHint(fmt.Errorf("volume %s has %s, which would be deleted with it", v.Name, count(n, "snapshot")),
 				"`graven volume snapshot ls %s` lists them; to delete them, too, add --snapshots", v.Name)
 		}
+		if err := noGuest(&v, ""); err != nil {
+			return err
+		}
 		if !yes {
 			if !isTerminal(a.in) {
 				return usagef("deleting a volume needs a confirmation: run the command at a terminal, or with --yes")
@@ -53,6 +56,11 @@ rest of them goes with the last clone.`,
 			note(a.err, "This deletes the disk %s of %s with all its data.%s", v.Name, humanSize(v.SizeBytes), clonesStay(&v))
 			if err := a.confirm(ctx, "volume's name", v.Name); err != nil {
 				return err
+			}
+			if now, err := findVolume(ctx, api, v.VolumeID); err == nil { // a guest may have started during the question
+				if err := noGuest(&now, ""); err != nil {
+					return err
+				}
 			}
 		}
 		if err := a.deleteVolume(ctx, api, &v, keep); err != nil {

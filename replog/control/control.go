@@ -66,7 +66,7 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		host = "unknown"
 	}
 	key := uuid.NewString()
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
 		LeaseTTLSeconds: openapi.LeaseTTL(c.ttl / time.Second),
 		MinEpoch:        int64(r.MinEpoch),
 		Takeover:        r.Takeover,
@@ -76,6 +76,8 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		KeepsClones:     r.KeepsClones,
 		HostEntry:       r.HostEntry,
 		Writes:          r.Writes,
+		Socket:          r.Socket,
+		Rewrites:        r.Rewrites,
 		Recovering:      r.Recovering || r.Reading,
 		ClientKey:       c.key,
 		Writer:          openapi.WriterInfo{Host: cmp.Or(r.Host, host), PID: int32(os.Getpid()), Name: c.name},

@@ -9,7 +9,7 @@
 // [Snapshots] always has one request open, with which a server hands it the next task: snapshots, the disk's size, and what clones need. Servers of a release without snapshots refuse it;
 // then it asks again now and then. It deletes no snapshot before that is held for all clones that the control plane has accepted.
 //
-// [Hosts] reads and changes the volume's list of hosts.
+// [Hosts] reads and changes the volume's list of hosts. [NoGuest] finds guests that wait for a gateway in it.
 //
 // # What it assumes
 //

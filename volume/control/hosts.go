@@ -43,9 +43,8 @@ func (h Hosts) Hosts(ctx context.Context, known string) (*serving.State, error) 
 		return nil, fmt.Errorf("hosts of volume %s: the server answered %s without a body", h.Name, rsp.Status())
 	}
 	s := &serving.State{Version: now.Version, Generation: uint64(now.Generation), Peers: map[string]serving.Peer{}, Size: uint64(now.SizeBytes)}
-	s.Last = now.LastHost
+	s.List, s.Rewritten = hostlist.List{Entries: entries(now.Hosts), Last: now.LastHost}, now.Rewritten
 	for _, e := range now.Hosts {
-		s.Entries = append(s.Entries, hostlist.Entry{ID: e.EntryID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept})
 		s.Peers[e.Host] = serving.Peer{Address: e.Address, Key: e.Key}
 	}
 	if w := now.Writer; w != nil && w.Name == GatewayName {

@@ -9,7 +9,7 @@
 // and the keeper only hands it new connections. The keeper may end at any time: the disk stays, and the next keeper finds it by a random token that
 // the kernel stores with it.
 //
-// A disk is lost when its volume was deleted, has shrunk, or has been on another host. The kernel
+// A disk is lost when its volume was deleted, has shrunk, has been on another host, or was changed by a command. The kernel
 // has older contents in its cache then, so the keeper takes the disk away, and all its requests fail.
 //
 // # What it assumes

@@ -265,7 +265,7 @@ func (k *keeper) compare(now Identity) error {
 	case now.Memory != r.Memory:
 		return lost("its gateway's lock file was replaced, so another host may have had the volume")
 	case now.Departures != r.Departures:
-		return lost("another host has had the volume")
+		return lost("another host has had the volume, or a command has changed its disk")
 	}
 	return nil
 }

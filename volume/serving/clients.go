@@ -24,11 +24,16 @@ type Memory struct {
 	Alone bool `json:"alone,omitempty"`
 	// Joined is 1 more than the cluster generation in which the host is the second, and 0 if it is not.
 	Joined uint64 `json:"joined,omitempty"`
-	// Departures rises when the volume has left this host, also without clients. A client whose knowledge of the disk outlasts its process, such as
+	// Departures rises when the volume has left this host or a command has changed its disk, also without clients. A client whose knowledge of the disk outlasts its process, such as
 	// a disk of the kernel, was left behind if the number has changed.
 	Departures uint64 `json:"departures,omitempty"`
 	// Clients are connected, or were until a gateway ended their connection.
 	Clients []Process `json:"clients,omitempty"`
+}
+
+// HasClients reports whether a client of this host still runs, and was not left behind.
+func (m Memory) HasClients() bool {
+	return slices.ContainsFunc(m.Clients, func(p Process) bool { return !p.Left && !p.hasEnded() })
 }
 
 // Process is a client's process.
@@ -69,6 +74,7 @@ type clients struct {
 	mu        sync.Mutex
 	memory    Memory
 	connected map[*nbd.Visitor]bool // without those that were left behind
+	cut       bool                  // the gateway has ended the last connection, which had outlasted its process
 }
 
 // change changes the memory, and stores it if it differs then.
@@ -98,6 +104,14 @@ func (c *clients) any() (found bool) {
 	return found
 }
 
+// wereCut reports whether the gateway has ended a connection that had outlasted its process, as those of the kernel's NBD disks do, and no client has
+// come since.
+func (c *clients) wereCut() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.cut
+}
+
 // knows reports whether a process has been served here.
 func (c *clients) knows(pid int) bool {
 	return pid > 0 && slices.ContainsFunc(c.recall().Clients, func(p Process) bool { return p.PID == pid })
@@ -125,13 +139,14 @@ func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 			v.Refuse()
 			return
 		}
-		c.connected[v] = true
+		c.connected[v], c.cut = true, false
 		if p, found := findProcess(v.PID); found && i < 0 {
 			m.Clients = append(m.Clients[max(0, len(m.Clients)+1-maxRemembered):], p)
 		}
 	})
 	return func(byClient bool) {
 		c.change(func(m *Memory) {
+			c.cut = c.cut || c.connected[v] && !byClient && !slices.ContainsFunc(m.Clients, same)
 			delete(c.connected, v)
 			for other := range c.connected {
 				byClient = byClient && other.PID != v.PID

@@ -173,16 +173,21 @@ func (g *Gateway) watch(ctx context.Context) {
 
 // Close closes the volume if it is open. With store, it first stores what only the log has. Clients that still run keep the volume on this host.
 func (g *Gateway) Close(ctx context.Context, store bool) error {
-	if s := g.state; s != nil && g.clients.any() {
-		if i := s.Index(g.o.Host); i >= 0 && !s.Entries[i].Pinned {
-			ctx, cancel := context.WithTimeout(ctx, keepTime)
-			defer cancel()
-			if err := g.o.Control.Keep(ctx, s.Entries[i].ID); err != nil {
-				g.o.Logger.Info("the control plane does not know that clients wait on this host", "err", err)
-			}
+	if s := g.state; s != nil && (g.clients.any() || g.clients.wereCut()) {
+		if i := s.Index(g.o.Host); i >= 0 {
+			g.keep(ctx, s.Entries[i].ID)
 		}
 	}
 	return g.closeLog(store && (g.state == nil || len(g.state.Entries) < 2)) // the other host's reads wait for the lease
+}
+
+// keep tells the control plane that clients wait on this host.
+func (g *Gateway) keep(ctx context.Context, entry string) {
+	ctx, cancel := context.WithTimeout(ctx, keepTime)
+	defer cancel()
+	if err := g.o.Control.Keep(ctx, entry); err != nil {
+		g.o.Logger.Info("the control plane does not know that clients wait on this host", "err", err)
+	}
 }
 
 func (g *Gateway) closeLog(store bool) error {

@@ -96,6 +96,7 @@ type State struct {
 	// Writer is the host of the gateway that has the log's lease, or "". Own is the ID of that writer if it is this process.
 	Writer, Own string
 	Size        uint64
+	Rewritten   bool // a command has changed the disk since a gateway last opened the log
 }
 
 // Peer is how a gateway is reached and recognized.

@@ -3,6 +3,7 @@ package serving
 import (
 	"context"
 	"errors"
+	"math"
 	"os"
 	"os/exec"
 	"strings"
@@ -432,5 +433,45 @@ func TestReconnectSparesTheKernel(t *testing.T) {
 	}
 	if a.Reconnect(); ended != "qemu" {
 		t.Errorf("disconnected: %q", ended)
+	}
+}
+
+// The clients of a host that was released for a rollback never see the new disk. A kernel's disk, which may have no process, learns of it, too.
+func TestRewriteLeavesClientsBehind(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	leave := a.connect(os.Getpid())
+	a.writes(1)
+	a.stop()
+	leave(false)
+	w.release("a")
+	w.do(func() { w.rewritten, w.disk = true, 7 })
+	a = a.restart()
+	a.connect(os.Getpid())
+	a.refusesOld()
+	a.connect(os.Getppid())
+	a.reads(7)
+	if m := a.clients.recall(); m.Departures != 1 {
+		t.Errorf("the memory is %+v", m)
+	}
+}
+
+// A gateway that ends under clients says so on a pinned host, too, and for a connection of the kernel, whose process has ended.
+func TestWaitingClientsAreKnown(t *testing.T) {
+	t.Parallel()
+	const ended = math.MaxInt32
+	for _, c := range []struct {
+		pid            int
+		byClient, want bool
+	}{{os.Getpid(), false, true}, {ended, false, true}, {os.Getpid(), true, false}, {ended, true, false}} {
+		w := newWorld(t)
+		w.takeOver("a")
+		a := w.start("a")
+		a.connect(c.pid)(c.byClient)
+		a.stop()
+		if w.list.Entries[0].Kept != c.want {
+			t.Errorf("%+v: the list is %+v", c, w.list)
+		}
 	}
 }

@@ -85,14 +85,18 @@ func (g *Gateway) facts(s *State, asked bool) hostlist.Gateway {
 	i, generation, m := s.Index(g.o.Host), s.Generation+1, g.clients.recall()
 	f := hostlist.Gateway{
 		Host: g.o.Host, Entry: m.Entry, Alone: m.Alone, Starting: g.starting, Open: g.own != nil, Used: g.clients.any(), Asked: asked,
-		Released: g.listedIn == generation, Joined: m.Joined != 0 && m.Joined != generation,
+		Released: g.listedIn == generation, Joined: m.Joined != 0 && m.Joined != generation, Rewritten: s.Rewritten,
 	}
 	left := f.LeftBehind(s.List, s.Writer)
 	if left && !g.away {
 		g.clients.change(func(m *Memory) { m.Departures++ })
 	}
 	if g.away = left; left && f.Used {
-		g.o.Logger.Info("the volume has left this host: its clients here get errors from now on", "other_host", s.Last)
+		if s.Rewritten {
+			g.o.Logger.Warn("a command has changed the disk under its clients here: they get errors from now on")
+		} else {
+			g.o.Logger.Info("the volume has left this host: its clients here get errors from now on", "other_host", s.Last)
+		}
 		g.clients.leaveBehind()
 		f.Used = false
 	}
@@ -193,6 +197,9 @@ func (g *Gateway) open(ctx context.Context, s *State, writes bool) (again bool, 
 		return true, nil
 	}
 	if err != nil {
+		if s.Entries[i].Pinned && g.clients.any() { // the open may have ended the note that they wait
+			g.keep(ctx, o.Entry)
+		}
 		return false, err
 	}
 	g.own = own
@@ -212,7 +219,11 @@ func (g *Gateway) enter(ctx context.Context, s *State, askers []chan error) (aga
 	}
 	used, m := g.clients.any(), g.clients.recall()
 	if slices.ContainsFunc(m.Clients, isUnknownLeft) {
-		refuse(askers, fmt.Errorf("volume %s has moved to host %s under a client here, which may still run: stop it, then run `graven volume takeover %[1]s`", g.o.Name, s.Last))
+		what := "has moved to host " + s.Last
+		if s.Rewritten {
+			what = "was changed by a command"
+		}
+		refuse(askers, fmt.Errorf("volume %s %s under a client here, which may still run: stop it, then run `graven volume takeover %[1]s`", g.o.Name, what))
 		return false, nil
 	}
 	err = g.o.Control.Enter(ctx, used || len(askers) > 0, m.Entry)

@@ -36,6 +36,7 @@ type world struct {
 	epoch      int
 	disk       byte
 	away       bool
+	rewritten  bool
 	noLists    bool
 	blocked    bool // nobody listens where gateways say
 }
@@ -140,7 +141,7 @@ type control struct {
 func (c control) Hosts(ctx context.Context, known string) (*State, error) {
 	for {
 		c.mu.Lock()
-		s := &State{Version: fmt.Sprint(c.version), Generation: c.generation, List: c.list, Peers: map[string]Peer{}, Writer: c.now().Writer, Size: 4096}
+		s := &State{Version: fmt.Sprint(c.version), Generation: c.generation, List: c.list, Peers: map[string]Peer{}, Writer: c.now().Writer, Size: 4096, Rewritten: c.rewritten}
 		for _, e := range c.list.Entries {
 			s.Peers[e.Host] = c.peers[e.ID]
 		}
@@ -195,6 +196,7 @@ func (c control) open(_ context.Context, o Opening) (Volume, error) {
 		}
 		if err == nil && !c.away {
 			c.epoch++
+			c.rewritten = false
 			c.writer, v.epoch, v.memory = v, c.epoch, c.disk
 		}
 		return next, err

@@ -522,6 +522,7 @@ export interface paths {
          * @description The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
          *     volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
          *     with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
+         *     Both are refused while a gateway runs on the target of a live migration.
          *
          *     A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
          *     those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
@@ -2623,8 +2624,13 @@ export interface components {
              *     it while no gateway has the volume.
              */
             pinned: boolean;
-            /** @description Its last gateway has ended under clients, so it is not replaced before the next one has started. */
+            /**
+             * @description Clients may wait there for a gateway, since the last one has ended under them, or the source of their migration was released. Another
+             *     host does not replace it by itself, and commands don't change the disk.
+             */
             kept?: boolean;
+            /** @description The path at which its last gateway has served the volume. */
+            socket?: string;
             /**
              * @description IP address and port at which its gateway serves reads to the other host of a live migration.
              * @example 10.0.0.1:7100
@@ -2643,6 +2649,8 @@ export interface components {
              */
             generation: number;
             hosts: components["schemas"]["VolumeHost"][];
+            /** @description A command has changed the disk since a gateway last opened the volume. Gateways refuse the clients that they had before. */
+            rewritten?: boolean;
             /** @description The host whose gateway has opened the volume last. */
             last_host?: components["schemas"]["HostName"];
             /** @description The process that has the lease of the volume's log; absent if none has. */
@@ -3089,6 +3097,10 @@ export interface components {
             host_entry?: components["schemas"]["UUID"];
             /** @description Set with `host_entry` when the guest waits with a write. The open then removes the host before this one from the list. */
             writes?: boolean;
+            /** @description Set with `host_entry` to the path at which the gateway serves the volume. */
+            socket?: string;
+            /** @description Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts. */
+            rewrites?: boolean;
             /** @description Set by an agent that recovers the log without a client; a client's open takes precedence. */
             recovering?: boolean;
             /**

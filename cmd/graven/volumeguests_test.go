@@ -1,0 +1,121 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// waitingGuest is a client that stays connected, and connects again to the next gateway.
+type waitingGuest struct {
+	*process
+	in io.Writer
+}
+
+// connect returns when a guest has read a block with the pattern.
+func (s *served) connect(socket, pattern string) *waitingGuest {
+	s.t.Helper()
+	r, w, err := os.Pipe()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _, _ = r.Close(), w.Close() })
+	g := &waitingGuest{startProgram(s.t, r, "qemu-io", "--image-opts", "driver=nbd,export=v1,server.type=unix,reconnect-delay=600,server.path="+socket), w}
+	g.asks(s.t, "read -P "+pattern+" 0 4k", "read 4096/4096")
+	return g
+}
+
+func (g *waitingGuest) asks(t *testing.T, command, answer string) {
+	t.Helper()
+	if _, err := io.WriteString(g.in, command+"\n"); err != nil {
+		t.Fatal(err)
+	}
+	g.await(t, answer)
+}
+
+// No command changes a disk under a guest that is connected, or waits for its gateway. After the way out for a lost host, such a guest gets errors.
+func TestNoChangeUnderGuests(t *testing.T) {
+	skipShort(t)
+	old := releasedProgram(t, beforeGuard)
+	c, sockets, image := volumeCluster(t), t.TempDir(), filepath.Join(t.TempDir(), "disk.raw")
+	writeFile(t, image, string(randomBytes(1, 1<<20)))
+	volume := func(line string) {
+		t.Helper()
+		must(t, append([]string{"volume", "--api", c.api}, strings.Fields(line)...)...)
+	}
+	const rollback = "snapshot rollback v1@monday --yes"
+	refused := func(want string, lines ...string) {
+		t.Helper()
+		for _, line := range append(lines, rollback) {
+			_, errs, status := graven(t, nil, append([]string{"volume", "--api", c.api}, strings.Fields(line)...)...)
+			if status != exitFailed || !strings.Contains(errs, want) || !strings.Contains(errs, "`graven volume release v1 --hostname h2`") {
+				t.Fatalf("%s: %d\n%s\nwant %q", line, status, errs, want)
+			}
+		}
+	}
+	serve := func(host string) *served {
+		t.Helper()
+		return c.serveVolumeAt(t, "v1", filepath.Join(sockets, host), "--hostname", host, "--migration-listen", ":0")
+	}
+	hide := func() (show func()) { // as on another machine
+		t.Helper()
+		rename := func(from, to string) {
+			if err := os.Rename(from, to); err != nil {
+				t.Fatal(err)
+			}
+		}
+		rename(sockets, sockets+".hidden")
+		return func() { rename(sockets+".hidden", sockets) }
+	}
+	crash := func(s *served) {
+		t.Helper()
+		s.gateway.signal(t, syscall.SIGKILL)
+		eventually(t, func() string { return "its lease ends" }, func() bool { return c.volume("v1").State == openapi.VolumeIdle })
+	}
+	volume("create v1 --size 1MiB --capacity 64MiB")
+	h1 := serve("h1")
+	h1.must("write -P 1 0 4k")
+	volume("snapshot create v1@monday")
+	h1.must("write -P 2 0 4k")
+
+	volume("join v1 --hostname h2")
+	h2 := serve("h2")
+	guest := h2.connect(filepath.Join(sockets, "h2"), "2")
+	h1.stop()
+	refused("is being migrated from host h1 to h2",
+		"import v1 "+image+" --yes", "resize v1 4KiB --shrink --yes", "recover v1 --yes", "recover v1 --new-log --yes", "rm v1 --yes --snapshots", "rename v1 v2")
+	for _, line := range []string{rollback, "rm v1 --yes --snapshots"} {
+		if p := startProgram(t, nil, old, append([]string{"volume", "--api", c.api}, strings.Fields(line)...)...); p.exit(t) != exitFailed {
+			t.Fatalf("%s of the release before: %s", line, p.stdout())
+		}
+	}
+	volume("release v1 --hostname h1")
+	guest.asks(t, "write -P 3 0 4k", "wrote 4096/4096")
+
+	h2.stop()
+	refused("waits for its gateway")
+	show := hide()
+	refused("waits for its gateway")
+	show()
+	volume("resize v1 2MiB") // that does no harm
+	h2 = serve("h2")
+	guest.asks(t, "read -P 3 0 2k", "read 2048/2048")
+
+	crash(h2)
+	show = hide()
+	refused("has ended unexpectedly")
+	volume("release v1 --hostname h2")
+	volume(rollback)
+	show()
+	h2 = serve("h2")
+	guest.asks(t, "write -P 4 0 1k", "write failed")
+	h2.must("read -P 1 0 4k")
+
+	crash(h2) // on the same machine, the command sees that no guest is left
+	volume(rollback)
+}

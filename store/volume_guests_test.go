@@ -1,0 +1,54 @@
+package store
+
+import (
+	"errors"
+	"testing"
+)
+
+// While the target of a migration has a gateway and the source has none, clients that don't look for guests can't delete the volume or change it.
+func TestTargetIsSpared(t *testing.T) {
+	t.Parallel()
+	s, ctx := shared.store, t.Context()
+	v := makeVolume(t, s)
+	source := ref(open(t, s, v.Log.LogID, onHost("h1", listHost(t, s, v, HostEnter, "h1"), false)))
+	h2 := listHost(t, s, v, HostJoin, "h2")
+	if err := errors.Join(s.ReportSnapshots(ctx, v.VolumeID, source, listed(1, snapshot("monday"))), answered(s.DeleteVolume(ctx, v.Name, 0, false), ErrLogInUse),
+		s.CloseLog(ctx, source), answered(s.DeleteVolume(ctx, v.Name, 0, false), ErrConflict), answered(openOn(ctx, s, v, olderCommand), ErrConflict)); err != nil {
+		t.Fatal(err)
+	}
+	c := makeClone(t, s, v)
+	w := ref(open(t, s, v.Log.LogID, newerCommand))
+	err := errors.Join(s.ReportSnapshots(ctx, v.VolumeID, w, result(&SnapshotTask{TaskID: c.VolumeID, Kind: SnapshotHold}, "")), s.CloseLog(ctx, w))
+	_, refused := s.RetireVolume(ctx, v.Name, 0)
+	err = errors.Join(err, answered(refused, ErrConflict), s.ReleaseHost(ctx, v.Name, h2))
+	if _, failed := s.RetireVolume(ctx, v.Name, 0); errors.Join(err, failed) != nil {
+		t.Error(err, failed)
+	}
+}
+
+// Gateways learn that a command has changed the disk until one of them opens the log.
+func TestRewritten(t *testing.T) {
+	t.Parallel()
+	s, ctx := shared.store, t.Context()
+	v := makeVolume(t, s)
+	gateway := onHost("h1", listHost(t, s, v, HostEnter, "h1"), false)
+	after := func(what string, want bool, r SnapshotReport, edit ...func(*OpenLogRequest)) {
+		t.Helper()
+		w := ref(open(t, s, v.Log.LogID, edit...))
+		if err := errors.Join(s.ReportSnapshots(ctx, v.VolumeID, w, r), s.CloseLog(ctx, w)); err != nil {
+			t.Fatal(err)
+		}
+		if h, err := s.VolumeHosts(ctx, v.Name, "", nil); err != nil || h.Rewritten != want {
+			t.Errorf("after %s: %+v, %v", what, h, err)
+		}
+	}
+	var none SnapshotReport
+	after("a command that leaves the disk alone", false, none, newerCommand)
+	after("an import", true, none, newerCommand, func(r *OpenLogRequest) { r.Rewrites = true })
+	after("another command", true, none, olderCommand)
+	after("a gateway", false, none, gateway)
+	after("a rollback by an older command", true, SnapshotReport{RolledBackTo: "monday"}, olderCommand)
+	if rec, _ := recordOf[logRecord](t, prefixLogs+v.Log.LogID); rec.rewrittenIn(rec.Life + 1) {
+		t.Error("it counts after a restore of etcd")
+	}
+}
