@@ -45,9 +45,18 @@ func (c *conn) admit(snapshot bool) error {
 	return nil
 }
 
+// close closes the connection, and notes whether the client has done so first: the server may not have read that far.
+func (c *conn) close() {
+	c.closing.Do(func() {
+		c.closedFirst = hungUp(c.net)
+		_ = c.net.Close()
+	})
+}
+
 // dismiss ends what admit has begun.
 func (c *conn) dismiss() {
-	why, byClient := c.reason(), false
+	c.close()
+	why, byClient := c.reason(), c.closedFirst
 	for _, gone := range []error{errLeaves, errDone, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE} {
 		byClient = byClient || errors.Is(why, gone)
 	}

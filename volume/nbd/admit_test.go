@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"path/filepath"
 	"testing"
 )
 
@@ -48,5 +49,37 @@ func TestAdmit(t *testing.T) {
 	c.wantReply(3, OK)
 	if c.request(0, cmdDisconnect, 1, 0, 0, nil); !<-left {
 		t.Error("the client has ended the connection, and the server does not say so")
+	}
+}
+
+// A client that hangs up just before the server stops has left by itself, although the server has not read that yet.
+func TestClientLeavesAsServerStops(t *testing.T) {
+	t.Parallel()
+	ln, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	for _, hangsUp := range []bool{false, true} {
+		client, err := net.Dial("unix", ln.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		accepted, err := ln.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if hangsUp {
+			_ = client.Close()
+		}
+		c := newConn(newServer(quick{memory: &memory{}}, Options{Memory: 1 << 20}), accepted)
+		c.admitted = map[bool]func(bool){false: func(byClient bool) {
+			if byClient != hangsUp {
+				t.Errorf("the client has hung up: %t; the server says %t", hangsUp, byClient)
+			}
+		}}
+		c.close()
+		_ = client.Close()
+		c.dismiss()
 	}
 }

@@ -41,6 +41,9 @@ type conn struct {
 
 	mu  sync.Mutex
 	why error
+
+	closing     sync.Once
+	closedFirst bool // the client had closed its end when the server closed the connection
 }
 
 // Limits of what the workers of a connection keep.

@@ -153,7 +153,7 @@ func (s *server) add(ctx context.Context, accepted net.Conn) *conn {
 }
 
 func (s *server) serve(c *conn) {
-	stop := context.AfterFunc(c.ctx, func() { _ = c.net.Close() })
+	stop := context.AfterFunc(c.ctx, c.close)
 	defer stop()
 	defer c.cancel()
 	defer func() {
