@@ -3981,7 +3981,7 @@ components:
       properties:
         version:
           type: string
-          description: Differs if anything else does.
+          description: Differs if anything else does, except for `rewritten` and `socket`.
         generation:
           type: integer
           format: int64

@@ -3529,7 +3529,7 @@ type VolumeHosts struct {
 	// Example: 10737418240
 	SizeBytes VolumeSize `json:"size_bytes"`
 
-	// Version Differs if anything else does.
+	// Version Differs if anything else does, except for `rewritten` and `socket`.
 	Version string `json:"version"`
 
 	// Writer The process that has the lease of the volume's log; absent if none has.

@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"testing"
+
+	"github.com/gravenio/graven/hostlist"
 )
 
 // While the target of a migration has a gateway and the source has none, clients that don't look for guests can't delete the volume or change it.
@@ -50,5 +52,21 @@ func TestRewritten(t *testing.T) {
 	after("a rollback by an older command", true, SnapshotReport{RolledBackTo: "monday"}, olderCommand)
 	if rec, _ := recordOf[logRecord](t, prefixLogs+v.Log.LogID); rec.rewrittenIn(rec.Life + 1) {
 		t.Error("it counts after a restore of etcd")
+	}
+}
+
+// A gateway that asks servers of two releases in turn must get one version from both, or it would never wait.
+func TestHostsVersionAcrossReleases(t *testing.T) {
+	t.Parallel()
+	versionWith := func(socket string, rewritten bool) string {
+		list := hostlist.List{Entries: []hostlist.Entry{{ID: "a", Host: "h1", Socket: socket}}}
+		h := (&hostEntries{volumeEntries: &volumeEntries{}, log: &logEntries{rec: logRecord{Rewritten: rewritten}}, list: list}).public()
+		if h.Entries[0].Socket != socket || h.Rewritten != rewritten {
+			t.Errorf("the hosts are %+v", h)
+		}
+		return h.Version
+	}
+	if before, now := versionWith("", false), versionWith("/run/v1.sock", true); before != now {
+		t.Errorf("the versions are %s and %s", before, now)
 	}
 }

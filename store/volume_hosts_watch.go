@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -27,7 +28,7 @@ func gatewayKey(volumeID, entryID string) string { return prefixGateways + volum
 
 // VolumeHosts is all that a volume's gateways obey.
 type VolumeHosts struct {
-	// Version differs if anything else does.
+	// Version differs if anything else does, except for Rewritten and the sockets.
 	Version    string
 	Generation uint64
 	hostlist.List
@@ -48,9 +49,19 @@ func (h *hostEntries) public() *VolumeHosts {
 	if w := h.log.writerRec; w != nil {
 		out.Writer = &w.Writer
 	}
-	sum := sha256.Sum256([]byte(encode(out)))
-	out.Version = hex.EncodeToString(sum[:8])
+	out.Version = out.digest()
 	return out
+}
+
+// digest leaves out what servers of older releases don't know, so that all servers name the same version. That changes only under a new writer.
+func (h *VolumeHosts) digest() string {
+	known := *h
+	known.Entries, known.Rewritten = slices.Clone(h.Entries), false
+	for i := range known.Entries {
+		known.Entries[i].Socket = ""
+	}
+	sum := sha256.Sum256([]byte(encode(known)))
+	return hex.EncodeToString(sum[:8])
 }
 
 // VolumeHosts returns a volume's hosts as etcd has them now, never those of a view that lags. While they have the version known, it waits for

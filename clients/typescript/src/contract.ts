@@ -2641,7 +2641,7 @@ export interface components {
         };
         /** @description All that the gateways of a volume obey. */
         VolumeHosts: {
-            /** @description Differs if anything else does. */
+            /** @description Differs if anything else does, except for `rewritten` and `socket`. */
             version: string;
             /**
              * Format: int64
