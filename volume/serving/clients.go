@@ -31,9 +31,9 @@ type Memory struct {
 	Clients []Process `json:"clients,omitempty"`
 }
 
-// HasClients reports whether a client of this host still runs, and was not left behind.
+// HasClients reports whether a client of this host still runs and waits for a gateway, and was not left behind.
 func (m Memory) HasClients() bool {
-	return slices.ContainsFunc(m.Clients, func(p Process) bool { return !p.Left && !p.hasEnded() })
+	return slices.ContainsFunc(m.Clients, func(p Process) bool { return !p.Left && !p.Tool && !p.hasEnded() })
 }
 
 // Process is a client's process.
@@ -41,6 +41,19 @@ type Process struct {
 	PID   int    `json:"pid"`             // 0 for all that can't be seen from here, as from a container
 	Start string `json:"start,omitempty"` // tells it from a later one with the same ID; "" if it is hidden from this user
 	Left  bool   `json:"left,omitempty"`  // it was left behind
+	// Tool says that it is not known to wait for the next gateway: it is neither QEMU nor a disk of the kernel, and no gateway has ended under it in order.
+	// After a crash, nothing tells whether it had hung up, and such a program may run for ever.
+	Tool bool `json:"tool,omitempty"`
+}
+
+// guestPrograms begin the names of the programs that connect again by themselves, with the disk's contents in their memory; read-only.
+var guestPrograms = []string{"qemu", "kvm", "nbd-client", "graven"}
+
+// isTool reports whether a process is known to run another program than these.
+func isTool(pid int) bool {
+	name, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/comm")
+	own, _ := os.ReadFile("/proc/self/comm") // the keeper of a disk has the same name
+	return err == nil && !bytes.Equal(name, own) && !slices.ContainsFunc(guestPrograms, func(p string) bool { return bytes.HasPrefix(name, []byte(p)) })
 }
 
 // findProcess returns false if no process has the ID.
@@ -74,6 +87,7 @@ type clients struct {
 	mu        sync.Mutex
 	memory    Memory
 	connected map[*nbd.Visitor]bool // without those that were left behind
+	asked     map[*nbd.Visitor]bool // to connect again
 	cut       bool                  // the gateway has ended the last connection, which had outlasted its process
 }
 
@@ -117,6 +131,20 @@ func (c *clients) knows(pid int) bool {
 	return pid > 0 && slices.ContainsFunc(c.recall().Clients, func(p Process) bool { return p.PID == pid })
 }
 
+// forgetTools forgets the processes that are not connected, and are not known to wait.
+func (c *clients) forgetTools() {
+	c.change(func(m *Memory) {
+		m.Clients = slices.DeleteFunc(m.Clients, func(p Process) bool {
+			for v := range c.connected {
+				if v.PID == p.PID {
+					return false
+				}
+			}
+			return p.Tool && !p.Left
+		})
+	})
+}
+
 // leaveBehind refuses all requests of the present clients, for as long as they run.
 func (c *clients) leaveBehind() {
 	c.change(func(m *Memory) {
@@ -132,7 +160,7 @@ func (c *clients) leaveBehind() {
 
 // add returns what to call when the client's connection has ended.
 func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
-	same := func(p Process) bool { return p.PID == v.PID }
+	same, tool := func(p Process) bool { return p.PID == v.PID }, isTool(v.PID)
 	c.change(func(m *Memory) {
 		i := slices.IndexFunc(m.Clients, same)
 		if i >= 0 && m.Clients[i].Left {
@@ -141,13 +169,20 @@ func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 		}
 		c.connected[v], c.cut = true, false
 		if p, found := findProcess(v.PID); found && i < 0 {
+			p.Tool = tool
 			m.Clients = append(m.Clients[max(0, len(m.Clients)+1-maxRemembered):], p)
+		} else if i >= 0 {
+			m.Clients[i].Tool = tool
 		}
 	})
 	return func(byClient bool) {
 		c.change(func(m *Memory) {
 			c.cut = c.cut || c.connected[v] && !byClient && !slices.ContainsFunc(m.Clients, same)
+			if i := slices.IndexFunc(m.Clients, same); i >= 0 && !byClient && !c.asked[v] {
+				m.Clients[i].Tool = false
+			}
 			delete(c.connected, v)
+			delete(c.asked, v)
 			for other := range c.connected {
 				byClient = byClient && other.PID != v.PID
 			}
@@ -165,6 +200,7 @@ func (g *Gateway) Reconnect() {
 	defer c.mu.Unlock()
 	for v := range c.connected {
 		if v.Reconnects {
+			c.asked[v] = true
 			v.Disconnect()
 		}
 	}

@@ -51,7 +51,7 @@ func New(o Options) *Gateway {
 		o.Logger = slog.Default()
 	}
 	g := &Gateway{o: o, wake: make(chan struct{}, 1), starting: true, probeTime: probeTime}
-	g.clients = clients{remember: o.Remember, memory: o.Memory, connected: map[*nbd.Visitor]bool{}}
+	g.clients = clients{remember: o.Remember, memory: o.Memory, connected: map[*nbd.Visitor]bool{}, asked: map[*nbd.Visitor]bool{}}
 	g.askers.waiting = map[chan error]bool{}
 	g.warnings.Interval = 10 * time.Second
 	g.direct(way{})

@@ -475,3 +475,29 @@ func TestWaitingClientsAreKnown(t *testing.T) {
 		}
 	}
 }
+
+// A gateway is killed before it has seen that a program has hung up. That program runs on, and may use the disk after a command has changed it.
+func TestToolDoesNotWaitAfterACrash(t *testing.T) {
+	t.Parallel()
+	tool := exec.CommandContext(t.Context(), "sleep", "600")
+	if err := tool.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = tool.Wait() }) // it is killed
+	w := newWorld(t)
+	a := w.start("a")
+	a.connect(tool.Process.Pid)(false)
+	if !a.clients.recall().HasClients() {
+		t.Error("a client whose connection the gateway has ended does not wait")
+	}
+	a.connect(tool.Process.Pid)
+	a.writes(1)
+	if a.clients.recall().HasClients() {
+		t.Error("after a crash, the program would keep commands out for as long as it runs")
+	}
+	a.stop()
+	w.do(func() { w.rewritten, w.disk = true, 7 })
+	a = a.restart()
+	a.connect(tool.Process.Pid)
+	a.reads(7)
+}

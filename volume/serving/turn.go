@@ -82,6 +82,9 @@ func (g *Gateway) turnWithoutList(ctx context.Context) (err error) {
 
 // facts notes the host's place and its clients that were left behind, and returns what the gateway knows of itself.
 func (g *Gateway) facts(s *State, asked bool) hostlist.Gateway {
+	if s.Rewritten {
+		g.clients.forgetTools() // the command has not waited for them
+	}
 	i, generation, m := s.Index(g.o.Host), s.Generation+1, g.clients.recall()
 	f := hostlist.Gateway{
 		Host: g.o.Host, Entry: m.Entry, Alone: m.Alone, Starting: g.starting, Open: g.own != nil, Used: g.clients.any(), Asked: asked,
