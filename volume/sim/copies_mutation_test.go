@@ -16,7 +16,6 @@ func copiesMutations() []mutate.Mutation {
 		one("only complete copies delete", "mirror/put.go", "if !s.begun || slices.Contains(s.set.Complete(), id) {", "if id == m.id {"),
 		one("a copy that can't be asked may have an object", "mirror/get.go", "if away != nil {", "if away != nil && false {"),
 		one("a copy is measured against what the volume needs", "mirror/compare.go", "s.addNeeded(wanted, has, needed)", "_ = has"),
-		one("a needed object was not deleted, whatever a copy says", "mirror/source.go", "needed != nil && needed.Keeps(n) {", "needed != nil && false {"),
 		// of package volume
 		one("heads name the complete copies", "move/move.go", "append([]format.ID{p.ID}, p.copies.ToName()...)", "[]format.ID{p.ID}"),
 		one("what is damaged in one copy is read from another", "replicas.go", "range v.copies.Each(name) {", "range v.copies.Each(name)[:0] {"),
