@@ -99,7 +99,7 @@ func newSnapshotRm(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm VOLUME@SNAPSHOT...",
 		Short: "Delete snapshots",
-		Long: `Delete snapshots, for good and without a question. The disk, the other
+		Long: `Delete snapshots permanently, without a question. The disk, the other
 snapshots and all clones stay as they are. The store's space is freed soon
 afterwards, except for what clones need.
 

@@ -50,8 +50,8 @@ func (s *Store) Progress() Progress {
 	return p
 }
 
-// toFill returns the copy that is to get what it lacks, or nil. The one that lacks least comes first, but copies for which that fails take turns. While a copy
-// is away that lacks only something, a new one does not get what that one has.
+// toFill returns the copy that is to get what it lacks, or nil. The one that lacks least comes first, but copies for which that fails take turns. While an
+// incomplete copy is down and may return, a new copy is not filled.
 func (s *Store) toFill() (best *member) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
