@@ -4383,6 +4383,7 @@ components:
             - $ref: '#/components/schemas/VolumeSize'
         deleting:
           type: array
+          x-go-type-skip-optional-pointer: false
           description: |
             The snapshots that the gateway is about to delete; counts only with `snapshots`. They get no further clones, and the `hold` tasks of
             their clones are handed out first. Carry these out before the deletion.

@@ -2036,7 +2036,7 @@ type NextSnapshotTask struct {
 type NextSnapshotTaskRequest struct {
 	// Deleting The snapshots that the gateway is about to delete; counts only with `snapshots`. They get no further clones, and the `hold` tasks of
 	// their clones are handed out first. Carry these out before the deletion.
-	Deleting []UUID `json:"deleting,omitempty,omitzero"`
+	Deleting *[]UUID `json:"deleting,omitempty"`
 
 	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
 	//

@@ -99,7 +99,7 @@ func (s *Server) held(ctx context.Context, most time.Duration) (context.Context,
 }
 
 func snapshotReport(b *openapi.NextSnapshotTaskRequest) store.SnapshotReport {
-	out := store.SnapshotReport{Number: b.ListNumber, SizeBytes: b.SizeBytes, RolledBackTo: b.RolledBackTo, Deleting: b.Deleting, Waits: b.WaitSeconds > 0}
+	out := store.SnapshotReport{Number: b.ListNumber, SizeBytes: b.SizeBytes, RolledBackTo: b.RolledBackTo, Deleting: deref(b.Deleting), Waits: b.WaitSeconds > 0}
 	if b.Snapshots != nil {
 		out.Snapshots = make([]store.Snapshot, len(*b.Snapshots))
 		now := time.Now().UTC()

@@ -25,10 +25,10 @@ func TestDeletionHoldsFirst(t *testing.T) {
 		if len(got) != 4 || len(d.held) != 1 || len(d.all) != 0 {
 			t.Fatalf("%+v after %+v", d, got)
 		}
-		if r := got[1]; len(r.Deleting) != 1 || r.Deleting[0] != deletion.SnapshotID || r.Snapshots == nil || r.ListNumber <= got[0].ListNumber {
+		if r := got[1]; r.Deleting == nil || len(*r.Deleting) != 1 || (*r.Deleting)[0] != deletion.SnapshotID || r.Snapshots == nil || r.ListNumber <= got[0].ListNumber {
 			t.Errorf("the announcement is %+v", r)
 		}
-		if r := got[3]; len(r.Deleting) != 0 || r.Result.TaskID != deletion.TaskID || r.Result.Error != "" || got[2].Result.Error != "" {
+		if r := got[3]; r.Deleting != nil || r.Result.TaskID != deletion.TaskID || r.Result.Error != "" || got[2].Result.Error != "" {
 			t.Errorf("the results are %+v and %+v", got[2].Result, r)
 		}
 	})
@@ -48,7 +48,7 @@ func TestDeletionWithoutHold(t *testing.T) {
 			t.Fatalf("%d deleted: %v", n, err)
 		}
 		err := s.Report(t.Context(), "")
-		if got := a.requests(); err != nil || len(got) != 2 || len(got[1].Deleting) != 0 || got[1].ListNumber <= got[0].ListNumber {
+		if got := a.requests(); err != nil || len(got) != 2 || got[1].Deleting != nil || got[1].ListNumber <= got[0].ListNumber {
 			t.Errorf("%v, %+v", err, got)
 		}
 	})

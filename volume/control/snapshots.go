@@ -138,7 +138,9 @@ func (s *Snapshots) next(ctx context.Context, wait time.Duration, rolledBackTo s
 		if s.number == 0 || s.changed || !same(now, s.list) || size != s.size {
 			s.number, s.list, s.size, s.changed = s.number+1, now, size, false
 		}
-		r.Deleting = s.announced()
+		if ids := s.announced(); len(ids) > 0 {
+			r.Deleting = &ids
+		}
 		r.Snapshots, r.SizeBytes, r.ListNumber, s.taken = reported(now), int64(size), s.number, time.Time{}
 	}
 	ctx = apiclient.WithTimeout(apiclient.Optional(apiclient.Repeatable(ctx), "deleting"), wait+answerTime)

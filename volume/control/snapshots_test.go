@@ -193,7 +193,7 @@ func TestSnapshotTasks(t *testing.T) {
 			{task("paint", "2", "b"), nil, false, `this gateway does not know the task "paint" for snapshot "00000000-0000-4000-8000-000000000002": it is of an older release`},
 		} {
 			a.tasks <- c.task
-			got := slices.DeleteFunc(a.requests(), func(r openapi.NextSnapshotTaskRequest) bool { return len(r.Deleting) > 0 })
+			got := slices.DeleteFunc(a.requests(), func(r openapi.NextSnapshotTaskRequest) bool { return r.Deleting != nil })
 			if len(got) != 1 || got[0].Result == nil || *got[0].Result != (openapi.SnapshotTaskResult{TaskID: c.task.TaskID, Kind: c.task.Kind, NameTaken: c.taken, Error: c.err}) {
 				t.Fatalf("%+v: %+v", c.task, got)
 			}
