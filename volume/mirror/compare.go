@@ -11,7 +11,7 @@ import (
 )
 
 // compare finds out what a copy lacks: what the volume needs, and what any complete copy has, such as the objects for the next head. It returns the sizes
-// of the objects. Without thorough, it leaves out what the volume needs, which for a deleted volume takes long to find out.
+// of the objects. What a deleted volume needs takes long to find out, so without thorough that is done only if the copies differ.
 func (s *Store) compare(ctx context.Context, m *member, thorough bool) (wanted map[format.Name]int64, err error) {
 	m.doubted.Store(false)
 	defer func() {
@@ -37,6 +37,9 @@ func (s *Store) compare(ctx context.Context, m *member, thorough bool) (wanted m
 	if err != nil {
 		return nil, fmt.Errorf("list the copy: %w", err)
 	}
+	if !thorough && needed == nil && !hasAll(has, wanted) { // what a deleted volume's clones no longer need must not be copied back
+		return s.compare(ctx, m, true)
+	}
 	for n, size := range has {
 		if other, ok := wanted[n]; ok && other != size {
 			s.Suspect(n.String())
@@ -58,6 +61,15 @@ func (s *Store) compare(ctx context.Context, m *member, thorough bool) (wanted m
 	}
 	s.set.Compared(m.id, maps.Keys(wanted), func(n format.Name) bool { _, ok := has[n]; return ok })
 	return wanted, nil
+}
+
+func hasAll(has, wanted map[format.Name]int64) bool {
+	for n := range wanted {
+		if _, ok := has[n]; !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // namesOfOthers returns what the other complete copies have. For an incomplete copy, one of them has to answer.

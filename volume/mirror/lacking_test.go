@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -43,6 +44,12 @@ func (c *cluster) lose(h *host, n format.Name) {
 
 func (c *cluster) exists(h *host, n format.Name) func() bool {
 	return func() bool { _, err := os.Stat(c.file(h, n)); return err == nil }
+}
+
+func (c *cluster) wasRemoved(host string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Contains(c.log, host+" removed")
 }
 
 // measured returns a gateway whose volume needs two objects, when both copies have been compared with that.
@@ -123,6 +130,30 @@ func TestLackingIsNotKnownYet(t *testing.T) {
 	}
 	s.Measure(needing(n, other))
 	c.eventually("the drained copy is removed", c.isComplete("d2", "d3"))
+}
+
+// The copies that stay lose an object after they were compared, and before the third copy is to go.
+func TestLackingSinceTheComparison(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.add(c.hosts[2])
+	s, err := New(t.Context(), c.options())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.findComplete(t.Context(), true, nil); err != nil { // and nothing looks after the copies
+		t.Fatal(err)
+	}
+	n, _ := c.put(s, 1)
+	s.Named(s.ToName())
+	all := s.all()
+	for _, m := range all[1:] { // the first one would go
+		c.lose(c.places[m.id], n)
+	}
+	if s.adjust(); !slices.Contains(s.all(), all[0]) {
+		t.Errorf("the only copy with the object was removed: %q", c.log)
+	}
 }
 
 // A copy that has lost an object gets it back after a read has missed it, and after its agent has restarted.
@@ -218,15 +249,24 @@ func TestLackingIntactInstance(t *testing.T) {
 	c := newCluster(t, 3)
 	o := c.options()
 	o.Patience, o.Grace = 200*time.Millisecond, time.Millisecond
+	reading, read := context.WithCancel(t.Context())
+	defer read()
+	transport := &watched{&http.Transport{}, func(r *http.Request) {
+		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/s/") { // the damage is not known yet
+			<-reading.Done()
+		}
+	}}
+	t.Cleanup(transport.CloseIdleConnections)
+	o.Transport = transport
 	s, n, _ := c.measured(o)
 	c.spoil(c.hosts[0], n, 5000)
 	c.hosts[1].stop()
 	c.put(s, 3)
-	c.eventually("the gateway says why it does not go on", func() bool { return s.Progress().Err != nil })
-	c.rounds()
-	if _, all := c.complete(); all != 3 {
-		t.Fatalf("a copy was removed: %q", c.log)
+	c.eventually("the copy is added", func() bool { return len(s.all()) == 3 || c.wasRemoved("d2") })
+	if c.rounds(); c.wasRemoved("d2") {
+		t.Fatal("the copy was removed")
 	}
+	read()
 	c.hosts[1].start()
 	_, b := c.object(1, 3)
 	c.eventually("two copies remain, and both have the object", func() bool {
