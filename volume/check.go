@@ -38,7 +38,7 @@ type Damage struct {
 }
 
 // Check reads everything that the store has of a volume, and what a clone needs of other volumes, also while a gateway serves it. Of a store with several
-// copies, it reads each complete one. It changes nothing itself. recorded is the name of the checkpoint that is on record, or "". progress may be nil.
+// copies, it reads each complete one. It changes nothing itself. recorded is the name of the registered checkpoint, or "". progress may be nil.
 func Check(ctx context.Context, store objects.Store, id format.ID, recorded string, progress func(done, of int64)) (*Checked, error) {
 	c := &checker{store: store, id: id, recorded: recorded, out: &Checked{}, suspects: map[format.Name]Damage{}, newer: map[uint64]segmentBefore{}}
 	c.copies = newCopyCheck(store)

@@ -15,7 +15,7 @@
 // In some worlds, the store is a package volume/mirror with copies of each volume on the disks of agents, which run the code of package volume/copies.
 // Agents stop, lose their disks or what is on them, are drained, and have objects that rot or vanish without a word. Requests and answers get lost, and requests arrive
 // late, also at the control plane, which has the copies on record, is away at times, and is restored to earlier states. After each such
-// event, a copy that is on record as complete has all that the newest head needs, except for what has vanished there. An incomplete
+// event, a copy that is registered as complete has all that the newest head needs, except for what has vanished there. An incomplete
 // one still has what it had when it was
 // complete, each object that is needed is intact in some copy, and none of these is called absent. In the end, what has vanished is
 // repaired. A restored etcd may take a fenced gateway for the present one.
