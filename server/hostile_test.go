@@ -28,7 +28,8 @@ func (c *cluster) contents() map[string]int64 {
 	refusal := []byte(`"kind":"daemon-refused"`) // the journal may tell of a refusal; nothing else may
 	out := make(map[string]int64, len(resp.Kvs))
 	for _, kv := range resp.Kvs {
-		if key := string(kv.Key); key != "/graven/keys/period" && !bytes.Contains(kv.Value, refusal) {
+		// The server writes these two in the background: the grants' period, and the schema version that an earlier request has made due.
+		if key := string(kv.Key); key != "/graven/keys/period" && key != "/graven/cluster" && !bytes.Contains(kv.Value, refusal) {
 			out[key] = kv.ModRevision
 		}
 	}
