@@ -264,7 +264,9 @@ func (r *Reporter) report() openapi.ReportVolumeRequest {
 // seconds returns how long ago something was, at least 1.
 func seconds(since time.Time) int64 { return max(1, int64(time.Since(since)/time.Second)) }
 
+// clip makes a text one line of a report.
 func clip(s string) string {
+	s = strings.ReplaceAll(s, "\n", "; ")
 	if len(s) > maxText {
 		s = strings.ToValidUTF8(s[:maxText-3], "") + "…"
 	}

@@ -89,3 +89,15 @@ type remoteError struct {
 
 func (e *remoteError) Error() string { return e.text }
 func (e *remoteError) Unwrap() error { return e.kind }
+
+// RequestError is the failure of a request of a [Client].
+type RequestError struct {
+	Request string // names the copy and the object
+	Err     error
+}
+
+// Error returns the request and the cause.
+func (e *RequestError) Error() string { return e.Request + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *RequestError) Unwrap() error { return e.Err }

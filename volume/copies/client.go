@@ -106,7 +106,7 @@ func (c *Client) request(ctx context.Context, method, path string, query url.Val
 		err = errors.Join(refusal(answer), answer.Body.Close())
 	}
 	if err != nil {
-		return nil, fmt.Errorf("copy %s at %s: %s %s: %w", c.copy, u.Host, method, path, err)
+		return nil, &RequestError{Request: fmt.Sprintf("copy %s at %s: %s %s", c.copy, u.Host, method, path), Err: err}
 	}
 	return answer, nil
 }
@@ -164,7 +164,7 @@ func (c *Client) get(ctx context.Context, name, bytes string, room func(span) ([
 		return part, 0, err
 	}
 	if n, err = io.ReadFull(answer.Body, p); err != nil {
-		err = fmt.Errorf("copy %s: GET %s: after %d of %d bytes: %w", c.copy, name, n, len(p), err)
+		err = &RequestError{Request: fmt.Sprintf("copy %s: GET %s: after %d of %d bytes", c.copy, name, n, len(p)), Err: err}
 	}
 	return part, n, err
 }

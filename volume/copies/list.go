@@ -71,7 +71,7 @@ func (c *Client) List(ctx context.Context, prefix string, visit func(name string
 		return stopped
 	})
 	if err != nil && stopped == nil {
-		err = fmt.Errorf("list copy %s: %w", c.copy, err)
+		err = &RequestError{Request: "list copy " + c.copy, Err: err}
 	}
 	return err
 }

@@ -34,7 +34,7 @@ func (s *Store) Begin(ctx context.Context, named []format.ID, isNew bool, rename
 		select {
 		case <-time.After(slowestPause):
 		case <-ctx.Done():
-			return errors.Join(err, context.Cause(ctx))
+			return join(err, context.Cause(ctx))
 		}
 	}
 	s.mu.Lock()
@@ -136,11 +136,11 @@ func (s *Store) findComplete(ctx context.Context, isNew bool, lost []format.ID) 
 			has[m.id], most = names, max(most, len(names))
 			maps.Copy(needed, names)
 		case !isGone(err) && m.is().Condition != Lost:
-			errs = append(errs, fmt.Errorf("copy %v on %s: %w", m.id, m.is().Daemon, err))
+			errs = append(errs, err)
 		}
 	}
 	if len(has) == 0 || len(errs) > 0 && (!isNew || most > 0) {
-		return errors.Join(append(errs, errors.New("no copy of the volume is known to be complete"))...)
+		return join(append(errs, errors.New("no copy of the volume is known to be complete"))...)
 	}
 	return s.change(ctx, func() (c Change, wanted bool) {
 		for id, names := range has {

@@ -116,7 +116,7 @@ func (s *single) read(ctx context.Context, f func(context.Context, *copies.Clien
 	}
 	err := s.m.do(ctx, f)
 	if isGone(err) {
-		err = errors.Join(err, objects.ErrNotExist)
+		err = join(err, objects.ErrNotExist)
 	}
 	return err
 }
@@ -161,12 +161,12 @@ func (m *member) verify(ctx context.Context, name string) error {
 		err := c.Verify(ctx, name)
 		if err != nil && !isAnswer(err) { // such as that of an older agent, which is not silent
 			_, herr := c.Health(ctx)
-			return cmp.Or(herr, errors.Join(copies.ErrRequest, err))
+			return cmp.Or(herr, join(copies.ErrRequest, err))
 		}
 		return err
 	})
 	if errors.Is(err, copies.ErrDamaged) {
-		return errors.Join(format.ErrCorrupt, err)
+		return join(format.ErrCorrupt, err)
 	}
 	return err
 }

@@ -88,7 +88,8 @@ func (s *Store) read(ctx context.Context, text string, quick bool, f func(contex
 	if !own {
 		asked = listed(all)
 	}
-	var damaged, away error
+	var damaged error
+	var away []error
 	for i, m := range all {
 		err := s.readFrom(ctx, m, quick && i+1 < len(all), f)
 		switch {
@@ -100,13 +101,13 @@ func (s *Store) read(ctx context.Context, text string, quick bool, f func(contex
 		case errors.Is(err, objects.ErrNotExist):
 			lack[m.id] = true
 		case errors.Is(err, objects.ErrShort), errors.Is(err, objects.ErrUnreadable), errors.Is(err, objects.ErrRefused):
-			damaged = err
+			damaged = m.failure(err)
 		default:
-			away = fmt.Errorf("copy %v: %w", m.id, err)
+			away = append(away, m.failure(err))
 		}
 	}
 	if away != nil {
-		return away
+		return join(away...)
 	}
 	s.mu.Lock()
 	known := !own || damaged != nil || s.set.IsAbsent(lack)

@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/gravenio/graven/volume/copies"
@@ -55,14 +54,14 @@ func (s *Store) List(ctx context.Context, prefix string, visit func(name string,
 			return stopped
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("list copy %v: %w", m.id, err))
+			errs = append(errs, err)
 		}
 	}
 	switch {
 	case len(all) == 0:
 		return errors.New("no copy of the volume is known")
 	case len(errs) == len(all), each:
-		return errors.Join(errs...)
+		return join(errs...)
 	}
 	return nil
 }

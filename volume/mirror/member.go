@@ -121,7 +121,7 @@ func (m *member) do(ctx context.Context, f func(context.Context, *copies.Client)
 	if ctx.Err() == nil {
 		m.heard(err)
 	}
-	return err
+	return m.failure(err)
 }
 
 // renew uses the newest grant, and reports whether that is another one than was refused.

@@ -224,7 +224,7 @@ func (s *Store) change(ctx context.Context, decide func() (Change, bool)) error 
 	}
 	state, err := s.opts.Control.Change(ctx, c)
 	if errors.Is(err, ErrChanged) {
-		return errors.Join(err, s.look(ctx))
+		return join(err, s.look(ctx))
 	}
 	if err != nil {
 		return fmt.Errorf("the control plane does not change the list of copies: %w", err)

@@ -128,7 +128,7 @@ func (p *putting) send(ctx context.Context, ids []format.ID) {
 func (p *putting) sendTo(ctx context.Context, m *member) error {
 	pause, complete := firstPause, m.is().Complete
 	if !complete && m.is().Condition == Down && m.silence() > 0 { // to find that out again can take seconds
-		return errDown
+		return m.failure(errDown)
 	}
 	for begun := time.Now(); ; pause = min(2*pause, slowestPause) {
 		if !complete {
@@ -157,15 +157,15 @@ func (p *putting) err() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var all []error
-	for id, err := range p.failed {
+	for _, err := range p.failed {
 		if err != nil {
-			all = append(all, fmt.Errorf("copy %v: %w", id, err))
+			all = append(all, err)
 		}
 	}
 	if len(all) == 0 {
 		return errors.New("no copy of the volume is complete")
 	}
-	return errors.Join(all...)
+	return join(all...)
 }
 
 // askAgain asks the copies that have the object whether they are still there, before others are called incomplete.
@@ -202,7 +202,7 @@ func (p *putting) mark(ctx context.Context, ids []format.ID) error {
 	p.mu.Unlock()
 	if full != nil && !p.s.hasOther(ids) {
 		if err := p.s.add(ctx); err != nil {
-			return errors.Join(full, err)
+			return join(full, err)
 		}
 		if !p.s.hasOther(ids) {
 			return full
@@ -288,11 +288,11 @@ func (s *Store) Delete(ctx context.Context, text string) error {
 	for _, m := range from {
 		err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Delete(ctx, text) })
 		if done = done || err == nil; err != nil {
-			errs = append(errs, fmt.Errorf("copy %v: %w", m.id, err))
+			errs = append(errs, err)
 		}
 	}
 	if !done {
-		return errors.Join(errs...)
+		return join(errs...)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -46,13 +46,13 @@ func (s *Store) fetch(ctx context.Context, m *member, n format.Name) ([]byte, er
 		case errors.Is(err, objects.ErrNotExist):
 			lacking[o.id] = true
 		case o.is().Condition != Lost:
-			away = append(away, fmt.Errorf("copy %v: %w", o.id, err))
+			away = append(away, o.failure(err))
 		}
 	}
 	deleted, err := s.isDeleted(ctx, m, n, lacking)
 	if err == nil && !deleted {
 		var b []byte
-		if b, err = s.mend(ctx, n, damaged, errors.Join(away...)); !errors.Is(err, errGivenUp) {
+		if b, err = s.mend(ctx, n, damaged, join(away...)); !errors.Is(err, errGivenUp) {
 			return b, err
 		}
 	} else if err != nil {
