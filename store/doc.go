@@ -64,6 +64,8 @@
 //	                                       (volumeReportRecord)
 //	/graven/snapshots/<volume_id>          its snapshots, as its gateway has      as the volume
 //	                                       last reported them (snapshotsRecord)
+//	/graven/snapshotchanges/<volume_id>    what has changed in a long list since  until the list is written
+//	                                       (snapshotChanges)                      whole
 //	/graven/snapshottasks/<volume>/<task>  a snapshot to take or to delete, or a  until nobody waits for it,
 //	                                       size (snapshotTaskRecord)              or snapshotTaskTTL or longer
 //	/graven/clones/<volume>/<clone>        which snapshot its gateway has to      until the clone is deleted and
@@ -102,7 +104,9 @@
 //	transaction         compares
 //	identity            the key is absent
 //	new generation      the cluster's record unchanged
-//	change schema       the cluster's record unchanged; no server is newer than the view
+//	change schema       the cluster's record unchanged; no server is newer than the view; to admit older
+//	                    servers: no changes of snapshots are newer than the view
+//	settle snapshots    the list and its changes unchanged
 //	Register            daemon, live, pool, addresses and gone unchanged; space, if it is absent
 //	Heartbeat           most write nothing; a rewrite of live: live unchanged, and each new
 //	                    address unchanged
@@ -158,7 +162,7 @@
 //	                    comes or goes not deleted
 //	ReportSnapshots     log unchanged (and with it the writer); the list of snapshots and the task unchanged;
 //	                    if the disk has another size: the volume unchanged; with a clone's task: the clone
-//	                    unchanged
+//	                    unchanged; for changes that older servers would need: the cluster's record unchanged
 //	add snapshot task   key absent
 //	CancelOperator      operator unchanged, or as AbandonReplacement
 //	operator result     operator unchanged

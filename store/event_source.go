@@ -176,7 +176,7 @@ func subjectOf(key string) subject {
 		return subject{kind: EventDaemon, id: id}
 	case tableLogs, tableWriters:
 		return subject{kind: EventLog, id: id}
-	case tableVolumes, tableVolumeReports, tableSnapshots, tableCopies, tableHosts:
+	case tableVolumes, tableVolumeReports, tableSnapshots, tableSnapshotChanges, tableCopies, tableHosts:
 		return subject{kind: EventVolume, id: id}
 	case tableClones:
 		volumeID, _, _ := strings.Cut(id, "/")

@@ -42,6 +42,8 @@ const (
 	tableStopped       = "stopped"
 	tableOutages       = "outages"
 	tableActivity      = "activity"
+
+	tableSnapshotChanges = "snapshotchanges"
 )
 
 const (
@@ -81,6 +83,8 @@ const (
 	keyPlanner          = prefix + tablePlanner
 	prefixServers       = prefix + tableServers + "/"
 	keyElection         = prefix + tableElection // the election library appends a slash and the lease
+
+	prefixSnapshotChanges = prefix + tableSnapshotChanges + "/"
 )
 
 func condemnedKey(daemonID, replicaID string) string {

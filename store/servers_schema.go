@@ -73,6 +73,14 @@ func (v *View) dueSchema() int {
 	return due
 }
 
+// staysGuarded reports whether this record of the cluster stops servers of clonesLevel, and none of them waits to be admitted.
+func (v *View) staysGuarded(cluster entry) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	row := &v.t.schema
+	return row.cluster != nil && row.mod == cluster.mod && row.cluster.V == guardedSchema && v.dueSchema() == 0
+}
+
 // noteSchema wakes keepSchema if it has work. The caller holds the view's lock.
 func (v *View) noteSchema() {
 	if v.dueSchema() != 0 {
@@ -101,22 +109,35 @@ func (s *Store) keepSchema(ctx context.Context) error {
 	}
 }
 
-// changeSchema makes the change that is due. If a comparison fails, the view learns why, and wakes keepSchema again.
+// changeSchema makes the change that is due, or prepares it. Then, or if a comparison fails, the view changes, and wakes keepSchema again.
 func (s *Store) changeSchema(ctx context.Context) error {
 	s.view.mu.RLock()
 	due, row, seen := s.view.dueSchema(), s.view.t.schema, s.view.revision
+	unsettled := s.view.t.unsettledSnapshots()
 	s.view.mu.RUnlock()
 	if due == 0 {
+		return nil
+	}
+	for _, id := range unsettled {
+		if err := s.settleSnapshots(ctx, id); err != nil {
+			return err
+		}
+	}
+	if len(unsettled) > 0 {
 		return nil
 	}
 	next := *row.cluster
 	next.V = due
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{
+	cmps := []clientv3.Cmp{
 		entry{key: keyCluster, mod: row.mod}.unchanged(),
 		clientv3.Compare(clientv3.ModRevision(prefixServers), "<", seen+1).WithPrefix(),
-	}, []clientv3.Op{put(keyCluster, next)})
+	}
+	if due == schema {
+		cmps = append(cmps, clientv3.Compare(clientv3.ModRevision(prefixSnapshotChanges), "<", seen+1).WithPrefix())
+	}
+	_, ok, err := s.commit(ctx, cmps, []clientv3.Op{put(keyCluster, next)})
 	switch {
 	case ok && due == guardedSchema:
 		s.log.Info("API servers of older releases are refused from now on; see Upgrade in docs/operations.md", "schema_version", due)

@@ -54,10 +54,9 @@ func (t *tables) set(e entry, now time.Time) error {
 	case tableVolumeReports:
 		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case tableSnapshots:
-		return loadGuarded(t, e, func(rec *snapshotsRecord) {
-			v := t.volumeRow(id)
-			v.snapshots, v.deleting = rec.Snapshots, rec.Deleting
-		})
+		return loadGuarded(t, e, func(rec *snapshotsRecord) { t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec }) })
+	case tableSnapshotChanges:
+		return load(e, func(rec *snapshotChanges) { t.changeSnapshots(id, func(r *snapshotRow) { r.changes = rec }) })
 	case tableSnapshotTasks:
 		return load(e, func(rec *snapshotTaskRecord) { t.setSnapshotTask(id, rec, e.made) })
 	case tableClones:
@@ -174,6 +173,10 @@ func (t *tables) remove(key string, now time.Time) {
 		}
 	case tableVolumes:
 		t.removeVolume(id)
+	case tableSnapshots:
+		t.changeSnapshots(id, func(r *snapshotRow) { r.base = nil })
+	case tableSnapshotChanges:
+		t.changeSnapshots(id, func(r *snapshotRow) { r.changes = nil })
 	case tableSnapshotTasks:
 		t.removeSnapshotTask(id)
 	case tableClones:

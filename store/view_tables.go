@@ -36,6 +36,7 @@ type tables struct {
 	volumeNames     btree.Map[string, string] // volume name to ID
 	troubledVolumes map[string]struct{}       // whose last report names an error
 	retired         map[string]*retiredRecord // by volume ID
+	snapshotRecords map[string]snapshotRow    // by volume ID
 	snapshotWaits   map[string]chan struct{}  // by volume ID; see awaitSnapshots
 
 	diskTables
@@ -124,6 +125,7 @@ func newTables() *tables {
 
 		volumes:         make(map[string]*volumeRow),
 		troubledVolumes: make(map[string]struct{}),
+		snapshotRecords: make(map[string]snapshotRow),
 		snapshotWaits:   make(map[string]chan struct{}),
 		retired:         make(map[string]*retiredRecord),
 		diskTables:      newDiskTables(),

@@ -53,7 +53,7 @@ func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot)
 			"repeat the request when that command has ended", w.Host, v.rec.Name)}
 	}
 	noNewerTask := clientv3.Compare(clientv3.CreateRevision(snapshotTaskKey(v.id, "")), "<", seen+1).WithPrefix()
-	return []clientv3.Cmp{v.list.unchanged(), v.log.writer.unchanged(), noNewerTask}, nil
+	return append(v.list.unchanged(), v.log.writer.unchanged(), noNewerTask), nil
 }
 
 // spareClones refuses a command of a release that deletes snapshots without regard to waiting clones, while the volume has one. Such a command does not

@@ -100,7 +100,7 @@ func (v *volumeEntries) records() []clientv3.Op {
 		clientv3.OpDelete(v.volume.key), clientv3.OpDelete(prefixVolumeNames + v.rec.Name), clientv3.OpDelete(prefixVolumeReports + v.id),
 		clientv3.OpDelete(prefixSnapshots + v.id), clientv3.OpDelete(snapshotTaskKey(v.id, ""), clientv3.WithPrefix()),
 		clientv3.OpDelete(cloneKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(prefixHosts + v.id),
-		clientv3.OpDelete(gatewayKey(v.id, ""), clientv3.WithPrefix()),
+		clientv3.OpDelete(gatewayKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(prefixSnapshotChanges + v.id),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// MaxSnapshots is how many snapshots a volume can have. Their list then has about 200 KiB, and is one value in etcd.
+// MaxSnapshots is how many snapshots a volume can have. Their list then has about 200 KiB, and is one value in etcd; see snapshotChanges.
 const MaxSnapshots = 1024
 
 // snapshotTaskTTL is how long etcd keeps a snapshot task at least, if the server that waits for it dies.

@@ -49,7 +49,7 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 		if r.Result != nil {
 			taskID = r.Result.TaskID
 		}
-		l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id, snapshotTaskKey(v.id, taskID), cloneKey(v.id, taskID))
+		l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id, snapshotTaskKey(v.id, taskID), cloneKey(v.id, taskID), prefixSnapshotChanges+v.id)
 		if err != nil {
 			return false, err
 		}
@@ -100,10 +100,10 @@ func (r *SnapshotReport) check() error {
 	return checkUUID("result.task_id", r.Result.TaskID)
 }
 
-// trySnapshots writes what a report changes. l has the list, the task and the clone as its extra entries.
+// trySnapshots writes what a report changes. l has the list, the task, the clone and the list's changes as its extra entries.
 func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntries, r *SnapshotReport) (bool, error) {
-	list, task, clone := l.extra[0], l.extra[1], l.extra[2]
-	before, err := decodeIf[snapshotsRecord](list)
+	task, clone := l.extra[1], l.extra[2]
+	before, err := decodeSnapshotList(l.extra[0], l.extra[3])
 	if err != nil {
 		return false, err
 	}
@@ -115,12 +115,16 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 	if err != nil {
 		return false, err
 	}
-	cmps := []clientv3.Cmp{l.log.unchanged(), list.unchanged()}
+	var cmps []clientv3.Cmp
 	var ops []clientv3.Op
-	after, size := r.apply(&before, l.rec.Epoch, v.rec.SizeBytes)
-	if after != &before {
-		ops = append(ops, put(list.key, after))
+	after, size := r.apply(&before.snapshotsRecord, l.rec.Epoch, v.rec.SizeBytes)
+	switch {
+	case size != v.rec.SizeBytes: // older servers have to see its number
+		ops = before.putWhole(after)
+	case after != &before.snapshotsRecord:
+		cmps, ops = s.putSnapshots(before, after, l.asOf.cluster)
 	}
+	cmps = append(append(cmps, l.log.unchanged()), before.unchanged()...)
 	entries := r.entries(ctx, before.Snapshots, after.Snapshots, &done)
 	if size != v.rec.SizeBytes {
 		next := v.rec

@@ -74,7 +74,7 @@ type snapshotVolume struct {
 	served    bool
 
 	log        *logEntries
-	list       entry  // of the snapshots
+	list       *snapshotList
 	takesTasks uint64 // the epoch of the writer that has reported the list, if it waits for tasks
 }
 
@@ -85,7 +85,7 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id, prefixSnapshotChanges+v.id)
 	if err != nil {
 		return nil, err
 	}
@@ -95,12 +95,15 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 	if !v.rec.DeletingSince.IsZero() {
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 	}
-	list, err := decodeIf[snapshotsRecord](l.extra[0])
-	out := &snapshotVolume{volumeEntries: v, snapshots: list.Snapshots, served: l.writerRec != nil && !l.writerRec.Recovering, log: l, list: l.extra[0]}
+	list, err := decodeSnapshotList(l.extra[0], l.extra[1])
+	if err != nil {
+		return nil, err
+	}
+	out := &snapshotVolume{volumeEntries: v, snapshots: list.Snapshots, served: l.writerRec != nil && !l.writerRec.Recovering, log: l, list: list}
 	if list.Waits {
 		out.takesTasks = list.Epoch
 	}
-	return out, err
+	return out, nil
 }
 
 // carryOut gives a task to the volume's gateway and waits for its result. It returns the snapshot that the gateway has taken, if any. e is what the

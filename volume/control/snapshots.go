@@ -21,6 +21,9 @@ const (
 	taskWait = 20 * time.Second
 	// listEvery is how often the list is reported although it is as before: etcd may have been restored from a backup.
 	listEvery = 10 * time.Minute
+	// manyEvery is the time between lists in which the numbers of more than fewSnapshots have changed: etcd keeps each change for a while.
+	manyEvery    = 5 * time.Minute
+	fewSnapshots = 32
 	// emptyPause follows an answer without a task that came at once, as servers give that are about to stop.
 	emptyPause = time.Second
 )
@@ -103,6 +106,9 @@ func (s *Snapshots) Run(ctx context.Context) {
 // Report sends the list and the last result, if the control plane does not have them, and waits for no task. rolledBackTo names the
 // snapshot to which the disk was rolled back just now, or is "".
 func (s *Snapshots) Report(ctx context.Context, rolledBackTo string) error {
+	if !same(s.disk.Snapshots(), s.list) {
+		s.taken = time.Time{} // no later report may follow
+	}
 	if s.result == nil && rolledBackTo == "" && !s.due(s.disk.Snapshots()) {
 		return nil
 	}
@@ -166,7 +172,16 @@ func (s *Snapshots) next(ctx context.Context, wait time.Duration, rolledBackTo s
 func (s *Snapshots) due(now []volume.SnapshotInfo) bool {
 	since := time.Since(s.taken)
 	ids := func(a, b volume.SnapshotInfo) bool { return a.ID == b.ID }
-	return since >= listEvery || since >= NumbersEvery && !same(now, s.list) || s.disk.Size() != s.size || !slices.EqualFunc(now, s.list, ids)
+	if since >= listEvery || s.disk.Size() != s.size || !slices.EqualFunc(now, s.list, ids) {
+		return true
+	}
+	changed := 0
+	for i := range now {
+		if now[i].Alone != s.list[i].Alone {
+			changed++
+		}
+	}
+	return changed > 0 && since >= NumbersEvery && (changed <= fewSnapshots || since >= manyEvery)
 }
 
 func same(a, b []volume.SnapshotInfo) bool {

@@ -301,3 +301,41 @@ func TestSnapshotsAtAnOlderServer(t *testing.T) {
 		}
 	})
 }
+
+// etcd keeps each report for an hour.
+func TestManyNumbersOfSnapshotsAreReportedSeldom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, d := &tasksAPI{}, &disk{all: make([]volume.SnapshotInfo, 1024)}
+		s, stop := runSnapshots(t, a, d, slog.New(slog.DiscardHandler))
+		lists := func() (n int) {
+			for _, r := range a.requests() {
+				if r.Snapshots != nil {
+					n++
+				}
+			}
+			return n
+		}
+		change := func(n int) int {
+			lists()
+			for range 60 {
+				time.Sleep(10 * time.Second)
+				d.Lock()
+				for i := range n {
+					d.all[i].Alone++
+				}
+				d.Unlock()
+			}
+			return lists()
+		}
+		if n := change(1); n < 10 {
+			t.Errorf("one number was reported %d times in ten minutes", n)
+		}
+		if n := change(1024); n < 1 || n > 3 {
+			t.Errorf("all numbers were reported %d times in ten minutes", n)
+		}
+		stop()
+		if err := s.Report(t.Context(), ""); err != nil || lists() != 1 {
+			t.Errorf("a gateway that ends keeps its last numbers to itself: %v", err)
+		}
+	})
+}
