@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -139,15 +140,30 @@ func exportPattern(volume string) *regexp.Regexp {
 	return regexp.MustCompile(`nbd\+unix:///` + name + `\?|nbd\+unix://\?socket=\S*/` + name + `\.sock\b|"export": ?"` + name + `"|:exportname=` + name + `("|$)`)
 }
 
-// isRaw reports whether a node shows the whole volume as it is. In a format, the disk has a size of its own, to which the volume's could be a shrink.
-func isRaw(driver, file string) bool {
-	drivers := []string{driver}
-	for _, m := range regexp.MustCompile(`"driver": ?"([^"]*)"`).FindAllStringSubmatch(file, -1) {
-		drivers = append(drivers, m[1])
+// passingDrivers are QEMU's drivers that show all of the node below them as it is; read-only. zeroinit and alloc-track are Proxmox's.
+var passingDrivers = []string{
+	"raw", "throttle", "copy-on-read", "copy-before-write", "preallocate", "compress", "blkdebug", "blklogwrites", "blkreplay", "zeroinit", "alloc-track",
+}
+
+// showsVolume reports whether a node shows the whole volume as it is. In a format, the disk has a size of its own, to which the volume's could be a shrink.
+// file is QEMU's name for the node: the export's, or the tree of nodes in JSON.
+func showsVolume(volume, driver, file string) bool {
+	text, isTree := strings.CutPrefix(file, "json:")
+	if !isTree {
+		return (driver == "nbd" || slices.Contains(passingDrivers, driver)) && exportPattern(volume).MatchString(file)
 	}
-	return !strings.Contains(file, `"offset":`) && !slices.ContainsFunc(drivers, func(name string) bool {
-		return !slices.Contains([]string{"nbd", "raw", "throttle", "copy-on-read"}, name)
-	})
+	var node map[string]json.RawMessage
+	if json.Unmarshal([]byte(text), &node) != nil || json.Unmarshal(node["driver"], &driver) != nil {
+		return false
+	}
+	if driver == "nbd" {
+		return exportPattern(volume).MatchString(text)
+	}
+	if !slices.Contains(passingDrivers, driver) || node["offset"] != nil || node["size"] != nil {
+		return false
+	}
+	// Other children, such as the target of a backup, don't have the disk's data.
+	return slices.ContainsFunc([]string{"file", "next", "image"}, func(child string) bool { return showsVolume(volume, "", "json:"+string(node[child])) })
 }
 
 func (d *guestDisk) findNodes(ctx context.Context) error {
@@ -161,9 +177,8 @@ func (d *guestDisk) findNodes(ctx context.Context) error {
 	if err := d.call(ctx, "query-block", nil, &devices); err != nil {
 		return err
 	}
-	export := exportPattern(d.volume)
 	for _, device := range devices {
-		if top := device.Inserted; export.MatchString(top.File) && isRaw(top.Driver, top.File) {
+		if top := device.Inserted; showsVolume(d.volume, top.Driver, top.File) {
 			d.nodes = append(d.nodes, top.Node)
 		}
 	}
