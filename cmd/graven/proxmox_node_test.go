@@ -278,6 +278,7 @@ func (n *proxmoxNode) startVM(vmid int, volid string, more ...string) *proxmoxVM
 		more = append(more, "-drive", "file="+n.path(volid, nil)+",if=none,id=drive0,format=raw")
 	} else {
 		raw := map[string]any{"driver": "raw", "file": n.call("qemu_blockdev_options", volid, "10.0", map[string]any{})}
+		raw = map[string]any{"driver": "blkdebug", "image": raw} // for the filter zeroinit of a disk that was moved, which only Proxmox's QEMU has
 		more = append(more, "-object", "throttle-group,id=limits",
 			"-blockdev", n.encode(map[string]any{"driver": "throttle", "throttle-group": "limits", "node-name": "drive0", "file": raw}))
 	}

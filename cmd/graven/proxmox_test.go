@@ -279,6 +279,7 @@ func TestProxmoxStorage(t *testing.T) {
 
 	writeFile(t, in, string(stream[:len(stream)/2]))
 	n.refuses("has ended after", "volume_import", "<"+in, "gv:vm-100-disk-1", "raw+size", nil, nil, 0, 0)
+	n.returns(nil, "free_image", "gv", p.storages["gv"], "vm-100-disk-1") // nothing is left of it
 	writeFile(t, in, string(binary.LittleEndian.AppendUint64(nil, 1024))+string(data[:1024]))
 	n.returns("hv:vm-100-disk-1", "volume_import", "<"+in, "hv:vm-100-disk-0", "raw+size", nil, nil, 0, 1)
 	exports("hv:vm-100-disk-1", bytes.Join([][]byte{binary.LittleEndian.AppendUint64(nil, 4096), data[:1024], make([]byte, 3072)}, nil))

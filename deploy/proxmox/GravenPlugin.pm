@@ -374,7 +374,7 @@ sub without_gateway {
     my $error = $@;
     unlink state_file($volume);
     $name = $volume if $error;
-    release_host($name) if defined $name;
+    release_host($name);
     die $error if $error;
     return;
 }
@@ -537,15 +537,49 @@ sub alloc_image {
     return $disk->{name};
 }
 
+# A deleted disk has this name until its data is removed. It is no name of a disk, and none that a user would choose.
+sub deleted_name {
+    my ($scfg, $record) = @_;
+    my ($id) = $record->{volume_id} =~ /\A([0-9a-f-]+)\z/ or die "volume $record->{name} has no ID\n";
+    return join '.', grep { length } $scfg->{graven_prefix}, 'deleted', $id;
+}
+
+sub deleted_volumes {
+    my ($scfg, $disk) = @_;
+    return grep { $_->{name} eq deleted_name($scfg, $_) } @{ graven($disk->{volume}, ['volume', 'ls'])->{items} };
+}
+
+# remove_volume returns why it has failed, or nothing. It takes as long as the store needs.
+sub remove_volume {
+    my ($disk, $record) = @_;
+    my (undef, $problem) = try_graven($disk->{volume}, ['volume', 'rm', $record->{volume_id}, '--snapshots', '--yes'], timeout => 0);
+    return $problem && $problem->{kind} ne 'not-found' ? "volume $record->{name}: $problem->{text}" : ();
+}
+
+# remove_deleted removes the volume of a disk, if it has one, and then those that earlier tasks have left.
+sub remove_deleted {
+    my ($scfg, $disk, $record) = @_;
+    if ($record && remove_volume($disk, $record)) {
+        die $_ for remove_volume($disk, $record);    # the first attempt may have met the deletion of its last clone
+    }
+    my @errors = map { remove_volume($disk, $_) } deleted_volumes($scfg, $disk);
+    die join '', @errors if @errors && !$record;
+    warn $_ for @errors;
+    return;
+}
+
+# Proxmox holds the cluster's lock of the storage here, for 60 seconds at most. So this only frees the disk's name, and returns the code
+# for a task that removes the data.
 sub free_image {
     my ($class, $storeid, $scfg, $volname) = @_;
     my $disk = disk($scfg, $volname);
-    return undef if !find_volume($disk->{volume});
-    without_gateway($disk, sub {
-        graven($disk->{volume}, ['volume', 'rm', $disk->{volume}, '--snapshots', '--yes']);
-        return undef;
-    });
-    return undef;
+    my $record = find_volume($disk->{volume});
+    return undef if !$record && !deleted_volumes($scfg, $disk);
+    if ($record && $record->{state} ne 'deleting') {    # else no node can use it any more
+        $record->{name} = deleted_name($scfg, $record);
+        without_gateway($disk, sub { rename_to($disk, { volume => $record->{name} }) });
+    }
+    return sub { remove_deleted($scfg, $disk, $record) };
 }
 
 sub rename_to {
@@ -752,7 +786,7 @@ sub volume_import {
         take_snapshot($disk, TEMPLATE_SNAPSHOT) if $disk->{is_template};
     };
     if (my $error = $@) {
-        eval { $class->free_image($storeid, $scfg, $disk->{name}); 1 } or warn $@;
+        eval { $_->() for $class->free_image($storeid, $scfg, $disk->{name}) // (); 1 } or warn $@;
         die $error;
     }
     return "$storeid:$disk->{name}";

@@ -94,7 +94,8 @@ sub vdisk_free {
     my ($id, $scfg, $name) = find_by_id(@_);
     my @bases = map { ($plugin->parse_volname($_->{volid} =~ s/.*://r))[3] // () } @{ $plugin->list_images($id, $scfg) };
     die "$name is in use by linked clones\n" if grep { $_ eq ($plugin->parse_volname($name))[1] } @bases;
-    die "free_image has returned a worker\n" if $plugin->free_image($id, $scfg, $name);
+    my $worker = $plugin->free_image($id, $scfg, $name);    # under the cluster's storage lock
+    $worker->('UPID') if $worker;
     return;
 }
 
