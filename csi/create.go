@@ -21,7 +21,7 @@ import (
 const clonePrefix = "csi-clone-"
 
 // parameters are the flags of `graven volume create` that a StorageClass can set.
-const parameters = "ack capacity failure-domain label media min-copies replicas store transport"
+const parameters = "ack block-size capacity failure-domain label media min-copies replicas store transport"
 
 // source is what a new volume begins as.
 type source struct {

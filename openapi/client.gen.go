@@ -765,22 +765,26 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/report (the `ReportVolume` operationId).
 	ReportVolume(ctx context.Context, volume VolumeRef, body ReportVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ResizeVolumeWithBody Make a served volume larger
+	// ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
+	//
+	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
 	ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// ResizeVolume Make a served volume larger
+	// ResizeVolume Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
+	//
+	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -2300,11 +2304,13 @@ func (c *Client) ReportVolume(ctx context.Context, volume VolumeRef, body Report
 	return c.Client.Do(req)
 }
 
-// ResizeVolumeWithBody Make a served volume larger
+// ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
+//
+// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
 // Takes any type of body and a specified content type.
 //
@@ -2321,11 +2327,13 @@ func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, con
 	return c.Client.Do(req)
 }
 
-// ResizeVolume Make a served volume larger
+// ResizeVolume Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
+//
+// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -6556,22 +6564,26 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/volumes/{volume}/report (the `ReportVolume` operationId).
 	ReportVolumeWithResponse(ctx context.Context, volume VolumeRef, body ReportVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportVolumeResponse, error)
 
-	// ResizeVolumeWithBodyWithResponse Make a served volume larger
+	// ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
+	//
+	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/volumes/{volume}/resize (the `ResizeVolume` operationId).
 	ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
 
-	// ResizeVolumeWithResponse Make a served volume larger
+	// ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
+	//
+	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -12481,11 +12493,13 @@ func (c *ClientWithResponses) ReportVolumeWithResponse(ctx context.Context, volu
 	return ParseReportVolumeResponse(rsp)
 }
 
-// ResizeVolumeWithBodyWithResponse Make a served volume larger
+// ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
+//
+// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12498,11 +12512,13 @@ func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Conte
 	return ParseResizeVolumeResponse(rsp)
 }
 
-// ResizeVolumeWithResponse Make a served volume larger
+// ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
+//
+// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -1224,11 +1224,13 @@ paths:
       operationId: resizeVolume
       x-roles: [client]
       tags: [volumes]
-      summary: Make a served volume larger
+      summary: Make a served volume larger, or change the block size of an idle one
       description: |
         The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
         new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
         and use `graven volume resize --shrink`.
+
+        With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
       requestBody:
         required: true
         content:
@@ -1240,8 +1242,8 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger.
-          x-problem-types: [not-served, gateway-silent, conflict]
+          description: No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict).
+          x-problem-types: [not-served, gateway-silent, conflict, log-in-use]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
@@ -2297,6 +2299,7 @@ components:
         name: v1
         state: served
         size_bytes: 10737418240
+        block_size_bytes: 512
         stores:
           - store_id: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
             url: s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
@@ -3714,6 +3717,13 @@ components:
       required: *volumeStoreRequired
       additionalProperties: false
       properties: *volumeStore
+    BlockSize:
+      type: integer
+      format: int32
+      description: The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
+      minimum: 512
+      maximum: 4096
+      example: 512
     VolumeSize:
       type: integer
       format: int64
@@ -3733,6 +3743,10 @@ components:
           description: Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized.
           allOf:
             - $ref: '#/components/schemas/VolumeSize'
+        block_size_bytes:
+          description: If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+          allOf:
+            - $ref: '#/components/schemas/BlockSize'
         stores:
           type: array
           description: One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's.
@@ -3868,6 +3882,10 @@ components:
         name: {$ref: '#/components/schemas/ID'}
         state: {x-go-type: VolumeState, anyOf: [{$ref: '#/components/schemas/VolumeState'}, {type: string}]}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+        block_size_bytes:
+          description: Absent from servers of older releases.
+          allOf:
+            - $ref: '#/components/schemas/BlockSize'
         stores:
           type: array
           description: One store; two while the volume is being moved from the first to the second.
@@ -4300,10 +4318,11 @@ components:
           description: The store has nothing of the volume any more.
     ResizeVolumeRequest:
       type: object
-      required: [size_bytes]
+      description: Either `size_bytes` or `block_size_bytes`.
       additionalProperties: false
       properties:
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
+        block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
         reconnect:
           type: boolean
           description: |

@@ -177,7 +177,7 @@ type ServerInterface interface {
 	// ReportVolume Report how full a volume is and what is wrong with its store
 	// (POST /v1/volumes/{volume}/report)
 	ReportVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
-	// ResizeVolume Make a served volume larger
+	// ResizeVolume Make a served volume larger, or change the block size of an idle one
 	// (POST /v1/volumes/{volume}/resize)
 	ResizeVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// RetireVolume Delete a volume whose clones stay
@@ -522,7 +522,7 @@ func (_ Unimplemented) ReportVolume(w http.ResponseWriter, r *http.Request, volu
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// ResizeVolume Make a served volume larger
+// ResizeVolume Make a served volume larger, or change the block size of an idle one
 // (POST /v1/volumes/{volume}/resize)
 func (_ Unimplemented) ResizeVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -9163,7 +9163,7 @@ type StrictServerInterface interface {
 	// ReportVolume Report how full a volume is and what is wrong with its store
 	// (POST /v1/volumes/{volume}/report)
 	ReportVolume(ctx context.Context, request ReportVolumeRequestObject) (ReportVolumeResponseObject, error)
-	// ResizeVolume Make a served volume larger
+	// ResizeVolume Make a served volume larger, or change the block size of an idle one
 	// (POST /v1/volumes/{volume}/resize)
 	ResizeVolume(ctx context.Context, request ResizeVolumeRequestObject) (ResizeVolumeResponseObject, error)
 	// RetireVolume Delete a volume whose clones stay

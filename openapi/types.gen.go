@@ -988,6 +988,11 @@ type AnnounceGatewayRequest struct {
 	Key ClientKey `json:"key,omitempty,omitzero"`
 }
 
+// BlockSize The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
+//
+// Example: 512
+type BlockSize = int32
+
 // Bytes A size in bytes, at most 1 PiB.
 //
 // Example: 4294967296
@@ -1194,6 +1199,9 @@ type CreateSnapshotRequest struct {
 type CreateVolumeRequest struct {
 	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
 	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+
+	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
+	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
 	// From A snapshot of a volume, each by its ID or name.
 	From *SnapshotOf `json:"from,omitempty"`
@@ -2962,8 +2970,13 @@ type ReportedSnapshot struct {
 	SnapshotID UUID `json:"snapshot_id"`
 }
 
-// ResizeVolumeRequest defines model for ResizeVolumeRequest.
+// ResizeVolumeRequest Either `size_bytes` or `block_size_bytes`.
 type ResizeVolumeRequest struct {
+	// BlockSizeBytes The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
+	//
+	// Example: 512
+	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
+
 	// Reconnect The gateway then ends its connections to the disk, except those of the kernel. QEMU with `reconnect-delay` connects again with its
 	// next request, and learns the size.
 	Reconnect bool `json:"reconnect,omitempty,omitzero"`
@@ -2971,7 +2984,7 @@ type ResizeVolumeRequest struct {
 	// SizeBytes Size of the disk in bytes.
 	//
 	// Example: 10737418240
-	SizeBytes VolumeSize `json:"size_bytes"`
+	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
 }
 
 // RetiredVolume What is left of a volume that was deleted before its clones. Absent while the volume exists.
@@ -3348,6 +3361,9 @@ type UntriedDaemon struct {
 
 // Volume defines model for Volume.
 type Volume struct {
+	// BlockSizeBytes Absent from servers of older releases.
+	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
+
 	// CloneCount How many volumes were cloned from this one, and need its objects. Absent if there are none.
 	CloneCount int32 `json:"clone_count,omitempty,omitzero"`
 

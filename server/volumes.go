@@ -75,6 +75,7 @@ func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequest
 		v, err = create(ctx, s, log, func(l store.CreateLogRequest) (*store.Volume, error) {
 			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
 				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
+				BlockSize: int(b.BlockSizeBytes),
 			})
 		})
 	}
@@ -200,6 +201,7 @@ func volume(v *store.Volume) openapi.Volume {
 			Retired: retired(c.Retired),
 		}
 	}
+	out.BlockSizeBytes = int32(v.BlockSize)
 	out.Copies, out.Hosts = volumeCopies(v.Copies), hostEntries(v.Hosts, nil)
 	for i, st := range v.Stores {
 		out.Stores[i] = openapi.VolumeStore{StoreID: st.StoreID, URL: st.URL}

@@ -58,7 +58,18 @@ func (s *Server) ResizeVolume(ctx context.Context, r openapi.ResizeVolumeRequest
 	if r.Body.Reconnect {
 		resize = s.store.ResizeVolumeUnderGuest
 	}
-	if err := resize(ctx, r.Volume, r.Body.SizeBytes); err != nil {
+	var err error
+	switch b := r.Body; {
+	case b.BlockSizeBytes == 0 && b.SizeBytes == 0:
+		err = invalid("size_bytes", "is required")
+	case b.BlockSizeBytes == 0:
+		err = resize(ctx, r.Volume, b.SizeBytes)
+	case b.SizeBytes != 0 || b.Reconnect:
+		err = invalid("block_size_bytes", "must be without size_bytes and reconnect")
+	default:
+		err = s.store.SetBlockSize(ctx, r.Volume, int(b.BlockSizeBytes))
+	}
+	if err != nil {
 		return nil, err
 	}
 	return openapi.ResizeVolume204Response{}, nil

@@ -60,6 +60,7 @@
 //	/graven/writers/<log_id>               its current writer (writerRecord)      on the writer's lease
 //	/graven/volumes/<volume_id>            size, store, log (volumeRecord)        until deleted
 //	/graven/volumenames/<name>             volume ID (volumeNameRecord)           as the volume
+//	/graven/blocksizes/<volume_id>         its block size (blockSizeRecord)       as the volume
 //	/graven/volumereports/<volume_id>      its gateway's last report              as the volume
 //	                                       (volumeReportRecord)
 //	/graven/snapshots/<volume_id>          its snapshots, as its gateway has      as the volume
@@ -154,6 +155,7 @@
 //	ReportVolume        log unchanged (and with it the writer)
 //	change hosts        hosts, volume and writer unchanged
 //	RenameVolume        volume and writer unchanged, the new name absent
+//	SetBlockSize        volume and writer unchanged
 //	MoveVolume          volume unchanged, no clone is newer than the view in which there was none; to the daemons'
 //	                    disks: as CreateLog for the copies
 //	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set

@@ -51,6 +51,8 @@ func (t *tables) set(e entry, now time.Time) error {
 			t.setVolume(id, rec, e.mod)
 			t.logChanged(rec.LogID)
 		})
+	case tableBlockSizes:
+		return load(e, func(rec *blockSizeRecord) { t.volumeRow(id).blockSize = rec.Bytes })
 	case tableVolumeReports:
 		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
 	case tableSnapshots:
@@ -177,6 +179,10 @@ func (t *tables) remove(key string, now time.Time) {
 		t.changeSnapshots(id, func(r *snapshotRow) { r.base = nil })
 	case tableSnapshotChanges:
 		t.changeSnapshots(id, func(r *snapshotRow) { r.changes = nil })
+	case tableBlockSizes:
+		if v := t.volumes[id]; v != nil {
+			v.blockSize = 0
+		}
 	case tableSnapshotTasks:
 		t.removeSnapshotTask(id)
 	case tableClones:

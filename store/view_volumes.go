@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"maps"
 	"time"
 )
@@ -9,6 +10,7 @@ import (
 type volumeRow struct {
 	rec       *volumeRecord
 	mod       int64
+	blockSize int // 0 without a record
 	report    *VolumeReport
 	snapshots []Snapshot
 	deleting  []string // IDs of the snapshots that its writer is about to delete
@@ -77,6 +79,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
 	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.in(t.life).Entries
+	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
 	if v.report != nil {
 		r := *v.report

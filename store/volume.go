@@ -47,6 +47,8 @@ type Volume struct {
 	Name      string
 	State     VolumeState
 	SizeBytes int64
+	// BlockSize is the logical block size of its attached disks, in bytes.
+	BlockSize int
 	// Stores has one, or two while the volume is being moved to the second.
 	Stores []VolumeStore
 	Former []FormerStore

@@ -16,6 +16,8 @@ type CreateVolumeRequest struct {
 	From      *SnapshotOf
 	SizeBytes int64
 	Stores    []VolumeStore
+	// BlockSize is 512 or 4096; 0 is what the origin has, or else 512 unless servers of an older release run.
+	BlockSize int
 	// MinCopies is how many copies on the cluster's own disks must have a write before the log forgets it; 0 is 1, or what the origin has.
 	MinCopies int
 	// Exclude has the daemons that get no copy at first.
@@ -35,7 +37,7 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	v := volumeCreation{id: uuid.NewString(), from: r.From, rec: volumeRecord{
+	v := volumeCreation{id: uuid.NewString(), from: r.From, blockSize: r.BlockSize, rec: volumeRecord{
 		version: current(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat,
 	}, copies: copySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, wishes: wishes{exclude: r.Exclude}}
@@ -96,6 +98,8 @@ type volumeCreation struct {
 	rec    volumeRecord
 	copies copySetRecord // without copies
 	wishes               // for the copies
+
+	blockSize int // 0 for the default
 }
 
 // add returns the comparisons and writes for the log's transaction. name is the entry of the volume's name.
@@ -115,7 +119,11 @@ func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life u
 		}
 		cmps, ops = append(cmps, ifs...), append(ops, then)
 	}
-	v.rec.LogID = logID
+	blockSize, err := s.firstBlockSize(ctx, v)
+	if err != nil {
+		return nil, nil, err
+	}
+	v.rec.LogID, ops = logID, append(ops, putBlockSize(v.id, blockSize))
 	return append(cmps, name.unchanged()),
 		append(ops, put(prefixVolumes+v.id, v.rec), put(name.key, volumeNameRecord{version: current(), VolumeID: v.id})), nil
 }
@@ -140,7 +148,8 @@ func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
 	}
 	out := publicVolume(v.id, &v.rec, *log)
 	out.ModRevision, out.Copies = v.volume.mod, s.view.volumeCopies(v.id)
-	return &out, nil
+	out.BlockSize, err = s.readBlockSize(ctx, v.id)
+	return &out, err
 }
 
 // publicVolume returns the public form of a volume.

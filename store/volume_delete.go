@@ -101,6 +101,7 @@ func (v *volumeEntries) records() []clientv3.Op {
 		clientv3.OpDelete(prefixSnapshots + v.id), clientv3.OpDelete(snapshotTaskKey(v.id, ""), clientv3.WithPrefix()),
 		clientv3.OpDelete(cloneKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(prefixHosts + v.id),
 		clientv3.OpDelete(gatewayKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(prefixSnapshotChanges + v.id),
+		clientv3.OpDelete(prefixBlockSizes + v.id),
 	}
 }
 

@@ -29,6 +29,7 @@ func newVolumeCreate(a *app) *cobra.Command {
 	var ack, minCopies int32
 	var store, from string
 	var bytes size
+	var block blockSize
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	replicas := int32(3)
 	capacity := size(256 << 20)
@@ -68,6 +69,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 	f.Var(&bytes, "size", "size of the disk, a multiple of 4KiB up to "+largestDisk())
 	f.StringVar(&from, "from", "", "begin the disk as `VOLUME@SNAPSHOT`, or as an image file; - for the standard input")
 	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
+	f.Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096 (default 512, or that of a clone's origin)")
 	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: how many copies must have a write while no other host has room for one; 2 lets writes wait")
 	f.Int32Var(&replicas, "replicas", replicas, "number of the log's replicas, 1 to 7, each on another daemon")
 	f.Int32Var(&ack, "ack", 0, "ack quorum: how many replicas must persist a write before it is acknowledged, from a majority (the default) to all")
@@ -104,6 +106,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 		}
 		req := openapi.CreateVolumeRequest{
 			Name: args[0], Replicas: replicas, AckQuorum: ack, LogCapacityBytes: int64(capacity), Placement: r.placement(),
+			BlockSizeBytes: int32(block),
 		}
 		var clone *cloning
 		var im *image
@@ -133,7 +136,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 			req.MinCopies = minCopies
 		}
 		key := uuid.NewString()
-		rsp, err := checked(api.CreateVolumeWithResponse(cmd.Context(), &openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
+		rsp, err := checked(api.CreateVolumeWithResponse(block.optional(cmd.Context()), &openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
 		if err != nil {
 			return r.explain(nameHint(volumeHint(err), args[0]))
 		}
@@ -383,6 +386,9 @@ func volumeDetails(t *table, v *openapi.Volume) {
 	t.row("volume ID", v.VolumeID)
 	t.row("state", v.State)
 	t.row("size", humanSize(v.SizeBytes))
+	if v.BlockSizeBytes != 0 {
+		t.row("block size", v.BlockSizeBytes)
+	}
 	if r := v.Report; r != nil {
 		t.row("used", humanSize(r.UsedBytes))
 	}

@@ -272,6 +272,10 @@ func (t *attachment) keep(ctx context.Context) error {
 			}
 			return kernel.Identity{VolumeID: r.VolumeID, Memory: uint64(r.MemoryID), Departures: r.Departures}, err
 		},
+		BlockSize: func() (uint32, error) {
+			r, err := readLockFile(t.socket)
+			return uint32(r.BlockSize), err
+		},
 		Ready: func(r kernel.Record) {
 			_ = t.show(r) // the disk works without a reader
 			notifyReady()

@@ -18,6 +18,9 @@ import (
 // for ever with its first write.
 func (g *gateway) canOpen(ctx context.Context) error {
 	v, err := findVolume(ctx, g.api, g.record.VolumeID)
+	if err == nil {
+		err = g.noteBlockSize(&v)
+	}
 	if err != nil {
 		return err
 	}

@@ -45,6 +45,8 @@ type gatewayRecord struct {
 	PID      int    `json:"pid"`
 	Gone     bool   `json:"gone,omitempty"`      // the last gateway has not found the volume
 	MemoryID uint32 `json:"memory_id,omitempty"` // tells this record from one that was lost
+	// BlockSize is the volume's logical block size; 0 if the gateway, or the API server, is of an older release.
+	BlockSize int32 `json:"block_size_bytes,omitempty"`
 	serving.Memory
 }
 

@@ -37,6 +37,9 @@ func (g *gateway) openServed(ctx context.Context, o serving.Opening, current *cu
 	if one.record.Name != g.record.Name {
 		return nil, fmt.Errorf("volume %s has the name %s now: %w", g.record.Name, one.record.Name, serving.ErrGone)
 	}
+	if err := g.noteBlockSize(&one.record); err != nil {
+		return nil, err
+	}
 	closeRest, err := one.open(ctx)
 	if openapi.IsProblem(err, openapi.ProblemOtherHost) {
 		return nil, fmt.Errorf("%w: %w", serving.ErrElsewhere, err)

@@ -13,10 +13,11 @@ import (
 
 func newVolumeSet(a *app) *cobra.Command {
 	var store string
+	var block blockSize
 	var fl ownerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Change where a volume's store is, or to whom the volume belongs",
+		Short: "Change a volume's block size, its store's place, or its owner",
 		Long: `Change a volume's record.
 
 --store is another address or path of its store, after the store was moved there
@@ -25,23 +26,29 @@ that serves the volume uses the new place from its next start on. To copy a
 store, stop the gateway first. To have a gateway copy a volume to another store,
 use ` + "`graven volume move`" + `.
 
+--block-size is the logical block size of the disk that ` + "`graven volume attach`" + `
+makes. Detach the volume and stop its gateway first. The data stays as it is.
+A partition table is only found with the block size for which it was made.
+
 --owner and --group are the client and the groups that may serve, change and
 delete the volume. Only its owner and admins may change them.`,
 		Example: `  graven volume set v1 --store s3://volumes?endpoint=https://s3.new.example.com
   graven volume set v1 --store /mnt/new/volumes
+  graven volume set v1 --block-size 512
   graven volume set v1 --group gateways  # all members may serve it
   graven volume set v1 --owner vm-h2`,
 		Args: exactly("NAME"),
 	}
 	cmd.Flags().StringVar(&store, "store", "", "`FOLDER` or S3 URL to which the store has moved")
+	cmd.Flags().Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096")
 	fl.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		owner, err := fl.request(cmd.Flags())
 		if err != nil {
 			return err
 		}
-		if store == "" && owner == nil {
-			return usagef("--store, --owner or --group is missing: say what to change")
+		if store == "" && owner == nil && block == 0 {
+			return usagef("--block-size, --store, --owner or --group is missing: say what to change")
 		}
 		ctx := cmd.Context()
 		api, err := a.client()
@@ -51,6 +58,11 @@ delete the volume. Only its owner and admins may change them.`,
 		v, err := findVolume(ctx, api, args[0])
 		if err != nil {
 			return err
+		}
+		if block != 0 {
+			if err := setBlockSize(ctx, api, &v, block); err != nil {
+				return err
+			}
 		}
 		if store != "" {
 			if err := a.moveStore(ctx, api, &v, store); err != nil {
@@ -62,8 +74,11 @@ delete the volume. Only its owner and admins may change them.`,
 				return err
 			}
 		}
-		return a.showValue(map[string]any{"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups}, func(t *table) {
+		return a.showValue(map[string]any{"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups, "block_size_bytes": blockSizeOf(&v)}, func(t *table) {
 			t.row("volume", v.Name)
+			if block != 0 {
+				t.row("block size", v.BlockSizeBytes)
+			}
 			t.row("store", v.Stores[0].URL)
 			if v.Log.Owner != "" {
 				t.row("owner", ownerText(&v.Log))

@@ -41,10 +41,11 @@ type driver interface {
 
 // service is what a driver needs of a keeper.
 type service struct {
-	token uint64
-	index int
-	next  func(context.Context) (*nbd.Link, error) // waits for a gateway
-	ready func(index int) error
+	token   uint64
+	index   int
+	logical uint32                                   // the block size of a new device; one that exists keeps its own
+	next    func(context.Context) (*nbd.Link, error) // waits for a gateway
+	ready   func(index int) error
 }
 
 func driverOf(name string) (driver, error) {

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,8 @@ type Options struct {
 
 	// Identify returns what the gateway on the socket serves, or has served last.
 	Identify func() (Identity, error)
+	// BlockSize returns the logical block size for a new device, once the gateway has admitted the keeper. If it is nil or returns 0, that is 4096.
+	BlockSize func() (uint32, error)
 	// Ready is called when the device can be used.
 	Ready func(Record)
 	// ShutsDown reports whether the host does.
@@ -166,8 +169,14 @@ func (k *keeper) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var logical uint32
+	if k.BlockSize != nil {
+		if logical, err = k.BlockSize(); err != nil {
+			return errors.Join(err, first.Close())
+		}
+	}
 	return k.driver.serve(ctx, &service{
-		token: r.Token, index: index, ready: k.ready,
+		token: r.Token, index: index, logical: cmp.Or(logical, blockSize), ready: k.ready,
 		next: func(ctx context.Context) (*nbd.Link, error) { return k.connect(ctx, false) },
 	}, first)
 }

@@ -168,7 +168,7 @@ func (nbdDriver) begin(s *service, link *nbd.Link) (index int, err error) {
 		err = reconnect(index, s.token, link)
 	} else if index, err = askNBD(nbdConnect, link, func(e *netlink.AttributeEncoder) {
 		e.Uint64(nbdSize, link.Size)
-		e.Uint64(nbdBlockSize, blockSize)
+		e.Uint64(nbdBlockSize, uint64(s.logical))
 		e.Uint64(nbdServerFlags, uint64(link.Flags))
 		e.Uint64(nbdDeadTimeout, nbdPatience)
 		e.String(nbdBackend, backend(s.token))

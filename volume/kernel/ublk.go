@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -141,7 +142,7 @@ func (d ublkDriver) find(token uint64) (int, error) {
 }
 
 // add makes a device, which has no disk yet.
-func (d ublkDriver) add(token, size uint64) (int, error) {
+func (d ublkDriver) add(token, size uint64, logical uint32) (int, error) {
 	features, err := ublkFeatures()
 	if err != nil {
 		return noDevice, err
@@ -154,7 +155,7 @@ func (d ublkDriver) add(token, size uint64) (int, error) {
 	}
 	const basicAndDiscard, longestTrim = 3, 1 << 30
 	p := ublkParams{ // without a write cache, so that the kernel sends no flush
-		Types: basicAndDiscard, LogicalShift: blockShift, PhysicalShift: blockShift, BestShift: blockShift, LeastShift: blockShift,
+		Types: basicAndDiscard, LogicalShift: uint8(bits.TrailingZeros32(logical)), PhysicalShift: blockShift, BestShift: blockShift, LeastShift: blockShift,
 		MaxSectors: longestRequest / sector, Sectors: size / sector,
 		DiscardGranularity: blockSize, MaxDiscard: longestTrim / sector, MaxZeroes: longestTrim / sector, MaxDiscardSegments: 1,
 	}
@@ -181,7 +182,7 @@ func (d ublkDriver) serve(ctx context.Context, s *service, first *nbd.Link) (err
 	defer first.Close()
 	index, start := s.index, uint32(ublkEndRecovery)
 	if index == noDevice {
-		index, err = d.add(s.token, first.Size)
+		index, err = d.add(s.token, first.Size, s.logical)
 		start = ublkStart
 	} else {
 		err = recoverUblk(ctx, index)

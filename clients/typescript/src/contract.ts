@@ -744,10 +744,12 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Make a served volume larger
+         * Make a served volume larger, or change the block size of an idle one
          * @description The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
          *     new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
          *     and use `graven volume resize --shrink`.
+         *
+         *     With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
          */
         post: operations["resizeVolume"];
         delete?: never;
@@ -2461,6 +2463,12 @@ export interface components {
             url: string;
         };
         /**
+         * Format: int32
+         * @description The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
+         * @example 512
+         */
+        BlockSize: number;
+        /**
          * Format: int64
          * @description Size of the disk in bytes.
          * @example 10737418240
@@ -2471,6 +2479,8 @@ export interface components {
             from?: components["schemas"]["SnapshotOf"];
             /** @description Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized. */
             size_bytes?: components["schemas"]["VolumeSize"];
+            /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
+            block_size_bytes?: components["schemas"]["BlockSize"];
             /** @description One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's. */
             stores?: components["schemas"]["NewVolumeStore"][];
             /**
@@ -2558,6 +2568,8 @@ export interface components {
             name: components["schemas"]["ID"];
             state: components["schemas"]["VolumeState"] | string;
             size_bytes: components["schemas"]["VolumeSize"];
+            /** @description Absent from servers of older releases. */
+            block_size_bytes?: components["schemas"]["BlockSize"];
             /** @description One store; two while the volume is being moved from the first to the second. */
             stores: components["schemas"]["VolumeStore"][];
             /**
@@ -2942,8 +2954,10 @@ export interface components {
             /** @description The store has nothing of the volume any more. */
             emptied?: boolean;
         };
+        /** @description Either `size_bytes` or `block_size_bytes`. */
         ResizeVolumeRequest: {
-            size_bytes: components["schemas"]["VolumeSize"];
+            size_bytes?: components["schemas"]["VolumeSize"];
+            block_size_bytes?: components["schemas"]["BlockSize"];
             /**
              * @description The gateway then ends its connections to the disk, except those of the kernel. QEMU with `reconnect-delay` connects again with its
              *     next request, and learns the size.
@@ -5538,7 +5552,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. */
+            /** @description No gateway serves the volume, its gateway did not answer, or it can't do this (conflict), for example because the disk is larger. For a block size, a gateway serves it, or older servers run (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;

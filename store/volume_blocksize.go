@@ -1,0 +1,122 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+const (
+	// newBlockSize is the logical block size of a new volume, and VolumeBlock that of one without a blockSizeRecord.
+	newBlockSize = 512
+	// blockSizesLevel is the first level of servers that tell gateways a volume's block size.
+	blockSizesLevel = 3
+)
+
+// blockSizeRecord is the logical block size of a volume's attached disks. It has a key of its own, since older servers drop what they don't know
+// from the volume's record. Each change rewrites that record, too, so a comparison of that covers both.
+type blockSizeRecord struct {
+	version
+	Bytes int `json:"bytes"`
+}
+
+func putBlockSize(volumeID string, bytes int) clientv3.Op {
+	return put(prefixBlockSizes+volumeID, blockSizeRecord{current(), bytes})
+}
+
+func (s *Store) readBlockSize(ctx context.Context, volumeID string) (int, error) {
+	es, _, err := s.read(ctx, prefixBlockSizes+volumeID)
+	if err != nil {
+		return 0, err
+	}
+	rec, err := decodeIf[blockSizeRecord](es[0])
+	return cmp.Or(rec.Bytes, VolumeBlock), err
+}
+
+// checkBlockSize refuses an invalid size, and one that would depend on which server a gateway asks.
+func (v *View) checkBlockSize(bytes int) error {
+	if bytes == VolumeBlock {
+		return nil
+	}
+	if bytes != newBlockSize {
+		return invalid("block_size_bytes", "must be %d or %d, not %d", newBlockSize, VolumeBlock, bytes)
+	}
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	var older []string
+	for key, c := range v.t.candidates {
+		if v.t.servers[strings.TrimPrefix(key, keyElection+"/")] < blockSizesLevel {
+			older = append(older, c.name)
+		}
+	}
+	if slices.Sort(older); len(older) > 0 {
+		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded", ErrOlderServers, strings.Join(slices.Compact(older), ", "), VolumeBlock)
+	}
+	return nil
+}
+
+// firstBlockSize returns the block size of a new volume.
+func (s *Store) firstBlockSize(ctx context.Context, v *volumeCreation) (int, error) {
+	switch {
+	case v.blockSize != 0:
+		return v.blockSize, s.view.checkBlockSize(v.blockSize)
+	case v.rec.Origin != nil:
+		return s.readBlockSize(ctx, v.rec.Origin.VolumeID)
+	case s.view.checkBlockSize(newBlockSize) == nil:
+		return newBlockSize, nil
+	}
+	return VolumeBlock, nil
+}
+
+// SetBlockSize changes the logical block size with which a volume is attached from now on. Its clones keep theirs.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrLogInUse, as an InUseError, because a gateway reads the size when it opens the
+// volume; ErrConflict; ErrUnavailable.
+func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) error {
+	if err := s.view.checkBlockSize(bytes); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return retry(ctx, fmt.Errorf("set the block size of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		idOrName = v.id
+		l, err := s.readLog(ctx, v.rec.LogID)
+		if err != nil {
+			return false, err
+		}
+		if err := l.mayOwn(ctx); err != nil {
+			return false, err
+		}
+		switch now, err := s.readBlockSize(ctx, v.id); {
+		case err != nil || now == bytes:
+			return err == nil, err
+		case !v.rec.DeletingSince.IsZero():
+			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case l.writerRec != nil && !l.writerRec.Recovering:
+			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
+		}
+		return s.trySetBlockSize(ctx, v, l, bytes)
+	})
+}
+
+func (s *Store) trySetBlockSize(ctx context.Context, v *volumeEntries, l *logEntries, bytes int) (bool, error) {
+	if err := s.noTarget(ctx, v); err != nil {
+		return false, err
+	}
+	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)})
+	if err != nil {
+		return false, err
+	}
+	_, ok, err := s.commit(ctx,
+		[]clientv3.Cmp{v.volume.unchanged(), l.writer.unchanged()},
+		[]clientv3.Op{put(v.volume.key, v.rec), putBlockSize(v.id, bytes), told})
+	return ok, err
+}
