@@ -17,6 +17,7 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/settings"
+	"github.com/gravenio/graven/textfile"
 )
 
 const (
@@ -118,7 +119,7 @@ func (b *bundle) variablesText(environ []string) (text string) {
 		}
 		if !slices.Contains(plain, name) {
 			if secretName.MatchString(name) {
-				b.secrets = append(b.secrets, value)
+				b.secrets = append(b.secrets, textfile.Word(value))
 			}
 			value = leftOut
 		}

@@ -14,6 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/gravenio/graven/textfile"
 )
 
 // Location says where a store is: in a folder, or below a prefix in an S3 bucket.
@@ -201,7 +203,7 @@ func (l Location) Complete(getenv func(string) string) (Location, error) {
 		}
 		*field = otherwise
 		for _, name := range variables {
-			if value := getenv(name); value != "" {
+			if value := textfile.Word(getenv(name)); value != "" {
 				var err error
 				if *field, err = parse(value); err != nil {
 					return fmt.Errorf("read $%s: %w", name, err)

@@ -219,8 +219,15 @@ func (s *S3) tail(ctx context.Context, name string, most int64) ([]byte, error) 
 	ctx, cancel := s.whileMoving(ctx, s.patience)
 	defer cancel()
 	body, size, err := s.get(ctx, name, 0, -most)
-	if errors.Is(err, io.EOF) {
-		return nil, nil // an empty object
+	if errors.Is(err, io.EOF) { // the object is empty, or the server refuses a range that begins before it
+		var info minio.ObjectInfo
+		body, info, _, err = s.client.GetObject(ctx, s.at.Bucket, s.prefix+name, minio.GetObjectOptions{})
+		if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
+			return nil, nil
+		}
+		if size = info.Size; err == nil && (size < 0 || size > most) {
+			err = errors.Join(fmt.Errorf("the S3 server refuses to send the last %d of its %d bytes", most, size), body.Close())
+		}
 	}
 	if err != nil {
 		return nil, s.failed(ctx, "read", name, err)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"unicode"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
@@ -23,6 +24,9 @@ type keys struct {
 	read   bool
 }
 
+// variable returns a variable without the newline of a Kubernetes secret, quotes, and the like.
+func (k *keys) variable(name string) string { return textfile.Word(k.getenv(name)) }
+
 // Retrieve implements credentials.Provider.
 func (k *keys) Retrieve() (credentials.Value, error) {
 	v := credentials.Value{SignerType: credentials.SignatureV4}
@@ -31,10 +35,15 @@ func (k *keys) Retrieve() (credentials.Value, error) {
 		{"MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"},
 		{"MINIO_ACCESS_KEY", "MINIO_SECRET_KEY"},
 	} {
-		v.AccessKeyID, v.SecretAccessKey = k.getenv(names[0]), k.getenv(names[1])
+		v.AccessKeyID, v.SecretAccessKey = k.variable(names[0]), k.variable(names[1])
 		if v.AccessKeyID != "" && v.SecretAccessKey != "" {
 			if names[2] != "" {
-				v.SessionToken = cmp.Or(k.getenv("AWS_SECURITY_TOKEN"), k.getenv(names[2]))
+				v.SessionToken = cmp.Or(k.variable("AWS_SECURITY_TOKEN"), k.variable(names[2]))
+			}
+			for _, name := range names {
+				if strings.ContainsFunc(k.variable(name), unicode.IsControl) {
+					return credentials.Value{}, fmt.Errorf("$%s has several lines, or a control character: set it to the key alone", name)
+				}
 			}
 			k.read = true
 			return v, nil
@@ -47,7 +56,7 @@ func (k *keys) Retrieve() (credentials.Value, error) {
 
 // readFile reads the keys of the profile, first in the AWS credentials file, then in the config file.
 func (k *keys) readFile(v *credentials.Value) error {
-	profile := cmp.Or(k.getenv("AWS_PROFILE"), k.getenv("AWS_DEFAULT_PROFILE"), "default")
+	profile := cmp.Or(k.variable("AWS_PROFILE"), k.variable("AWS_DEFAULT_PROFILE"), "default")
 	var seen, damaged []string
 	for _, f := range [][2]string{{"AWS_SHARED_CREDENTIALS_FILE", "credentials"}, {"AWS_CONFIG_FILE", "config"}} {
 		path := k.path(f[0], f[1])
@@ -80,8 +89,8 @@ func (k *keys) readFile(v *credentials.Value) error {
 
 // path returns where a file of the AWS tools is.
 func (k *keys) path(variable, name string) string {
-	home := filepath.Join("/", k.getenv("HOME")) // absolute, also without a home
-	path := k.getenv(variable)
+	home := filepath.Join("/", k.variable("HOME")) // absolute, also without a home
+	path := k.variable(variable)
 	if rest, ok := strings.CutPrefix(path, "~/"); ok {
 		return filepath.Join(home, rest)
 	}
