@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -240,8 +242,26 @@ func is[T error](err error) bool {
 	return ok
 }
 
-// unprefixed removes the names of Go packages from error texts; read-only.
-var unprefixed = strings.NewReplacer("store: ", "", "placement: ", "", "identity: ", "")
+// packageName matches the name of a Go package with which an error begins; read-only.
+var packageName = regexp.MustCompile(`^(store|placement|identity): `)
+
+// unprefixed returns an error's text without the names of packages with which it, and the errors in it, begin. Elsewhere these words are part of
+// a sentence or of a name.
+func unprefixed(err error) string {
+	var causes []error
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		causes = joined.Unwrap()
+	} else if cause := errors.Unwrap(err); cause != nil {
+		causes = []error{cause}
+	}
+	head, tail := err.Error(), ""
+	for _, cause := range slices.Backward(causes) {
+		if i := strings.LastIndex(head, cause.Error()); i >= 0 {
+			head, tail = head[:i], unprefixed(cause)+head[i+len(cause.Error()):]+tail
+		}
+	}
+	return packageName.ReplaceAllString(head, "") + tail
+}
 
 // problemOf returns the problem that the client gets. It hides the text of an unexpected
 // error, which may hold internal details.
@@ -259,7 +279,7 @@ func problemOf(err error) openapi.Problem {
 		p.Detail = "etcd can't be reached or refuses writes, or this server's view of it is out of date; retry"
 		return p
 	}
-	p.Detail = unprefixed.Replace(err.Error())
+	p.Detail = unprefixed(err)
 	p.Fields = fieldsOf(err)
 	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
 		p.Placement = placementProblem(e)

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gravenio/graven/openapi"
@@ -21,7 +20,7 @@ func (s *Server) GetReady(context.Context, openapi.GetReadyRequestObject) (opena
 		return nil, err
 	}
 	if err := s.store.Warning(); err != nil {
-		return openapi.GetReady200TextResponse("ready, except for writes: " + strings.ReplaceAll(err.Error(), "store: ", "") + "\n"), nil
+		return openapi.GetReady200TextResponse("ready, except for writes: " + unprefixed(err) + "\n"), nil
 	}
 	return openapi.GetReady200TextResponse("ready\n"), nil
 }
@@ -130,7 +129,7 @@ func summaryOf(s *openapi.Status) string {
 func serverAlarms(ready error, h store.EtcdHealth) []alarm {
 	var out []alarm
 	if ready != nil {
-		a := newAlarm(openapi.AlarmNotReady, strings.TrimPrefix(ready.Error(), "store: "))
+		a := newAlarm(openapi.AlarmNotReady, unprefixed(ready))
 		a.reason = a.Detail
 		out = append(out, a)
 	}
