@@ -31,7 +31,7 @@ func NewClient(address, key string, own tls.Certificate) *Client {
 			return nil
 		},
 	}
-	return &Client{url: "https://" + address + path, transport: &http.Transport{
+	return &Client{url: "https://" + address, transport: &http.Transport{
 		DialContext: (&net.Dialer{Timeout: dialTime}).DialContext, TLSClientConfig: config, TLSHandshakeTimeout: dialTime,
 		DisableCompression: true, MaxIdleConnsPerHost: maxIdle, MaxConnsPerHost: maxIdle, IdleConnTimeout: idleTime,
 	}}
@@ -42,12 +42,7 @@ func (c *Client) Read(ctx context.Context, p []byte, off uint64) error {
 	if len(p) == 0 {
 		return nil
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url, nil)
-	if err != nil {
-		return err
-	}
-	r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", off, off+uint64(len(p))-1))
-	rsp, err := c.transport.RoundTrip(r)
+	rsp, err := c.get(ctx, path, off, uint64(len(p)))
 	if err != nil {
 		return err
 	}
@@ -57,11 +52,24 @@ func (c *Client) Read(ctx context.Context, p []byte, off uint64) error {
 		return err
 	}
 	b, _ := io.ReadAll(io.LimitReader(rsp.Body, maxText)) // the status says enough
-	text := strings.TrimSpace(string(b))
-	if rsp.StatusCode == http.StatusUnprocessableEntity {
+	return refusal(rsp.StatusCode, b)
+}
+
+func (c *Client) get(ctx context.Context, path string, off, n uint64) (*http.Response, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", off, off+n-1))
+	return c.transport.RoundTrip(r)
+}
+
+func refusal(status int, body []byte) error {
+	text := strings.TrimSpace(string(body[:min(len(body), maxText)]))
+	if status == http.StatusUnprocessableEntity {
 		return fmt.Errorf("%w: the other gateway says %q", ErrUnreadable, text)
 	}
-	return fmt.Errorf("status %d: %q", rsp.StatusCode, text)
+	return fmt.Errorf("status %d: %q", status, text)
 }
 
 // Close closes the connections, once their reads have ended.

@@ -21,4 +21,9 @@
 //	GET /v1/disk    with a header Range: bytes=FIRST-LAST, for up to 32 MiB
 //
 // The answer has the status 206 and the bytes, 422 if they can never be read, or 503 if this gateway can't read them now.
+//
+//	GET /v1/allocation    with such a header, for any length
+//
+// The answer has the status 200 and up to 8192 parts from the range's beginning, or a status as above. A part is its length in 8 bytes, big endian,
+// with the highest bit set for a hole. Gateways of earlier releases answer 404.
 package relay

@@ -89,11 +89,11 @@ func FuzzRange(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, header string) {
-		off, n, ok := parseRange(header)
+		off, n, ok := parseRange(header, maxRead)
 		if !ok {
 			return
 		}
-		if again, m, _ := parseRange(fmt.Sprintf("bytes=%d-%d", off, off+uint64(n)-1)); n < 1 || n > maxRead || again != off || m != n {
+		if again, m, _ := parseRange(fmt.Sprintf("bytes=%d-%d", off, off+uint64(n)-1), maxRead); n < 1 || n > maxRead || again != off || m != n {
 			t.Errorf("%q is %d bytes at %d", header, n, off)
 		}
 	})

@@ -22,7 +22,7 @@ func (g *Gateway) Read(ctx context.Context, p []byte, off uint64) error {
 		func(ctx context.Context, other *relay.Client) error { return other.Read(ctx, p, off) })
 }
 
-// Allocation implements nbd.Mapper. What the other gateway has counts as data.
+// Allocation implements nbd.Mapper.
 func (g *Gateway) Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
 	told := false
 	return g.read(ctx,
@@ -32,11 +32,11 @@ func (g *Gateway) Allocation(ctx context.Context, off, n uint64, f func(n uint64
 			}
 			return v.Allocation(ctx, off, n, func(n uint64, hole bool) bool { told = true; return f(n, hole) })
 		},
-		func(context.Context, *relay.Client) error {
-			if !told {
-				f(n, false)
+		func(ctx context.Context, other *relay.Client) error {
+			if told {
+				return nil
 			}
-			return nil
+			return other.Allocation(ctx, off, n, f)
 		})
 }
 

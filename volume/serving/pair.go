@@ -74,16 +74,23 @@ func (g *Gateway) beginPair(ctx context.Context, v Volume) error {
 		return fmt.Errorf("listen for the other host of the migration: %w", err)
 	}
 	p := &g.pair
-	server := relay.Serve(ln, g.o.Key, func() string { return *p.key.Load() }, func(ctx context.Context, b []byte, off uint64) error {
+	confirmed := func(ctx context.Context, do func() error) error {
 		err := v.Confirm(ctx)
 		if err == nil {
-			err = v.Read(ctx, b, off)
+			err = do()
 		}
 		if v.Final(err) {
 			return fmt.Errorf("%w: %w", relay.ErrUnreadable, err)
 		}
 		return err
-	}, g.o.Logger)
+	}
+	server := relay.ServeDisk(ln, g.o.Key, func() string { return *p.key.Load() },
+		func(ctx context.Context, b []byte, off uint64) error {
+			return confirmed(ctx, func() error { return v.Read(ctx, b, off) })
+		},
+		func(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
+			return confirmed(ctx, func() error { return v.Allocation(ctx, off, n, f) })
+		}, g.o.Logger)
 	light, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	running.Go(func() { v.Lighten(light) })
