@@ -64,7 +64,8 @@ type gateway struct {
 	stats   *volumeMetrics
 	memory  uint64 // that the gateway may use, in bytes; 0 for no limit
 
-	as serving.Opening // of `volume serve`
+	as     serving.Opening // of `volume serve`
+	served bool            // that has become ready
 
 	upgrade  bool   // the volume gets the newest format
 	shorten  bool   // and short checkpoints, if it is large
@@ -171,7 +172,7 @@ func (g *gateway) lockPlace() (release func() error, err error) {
 		return nil, err
 	}
 	if g.lock, err = lockSocket(path, g.socket == ""); err == nil {
-		return g.lock.release, nil
+		return g.unlock, nil
 	}
 	if !g.brief || !errors.Is(err, errSocketInUse) {
 		return nil, err

@@ -91,22 +91,32 @@ func lockSocket(path string, usual bool) (*socketLock, error) {
 			return nil, withHint(err, "remove it, or choose another place with --socket")
 		}
 	}
+	for {
+		l, err := lockFileOf(path)
+		if err != nil || l.hasItsName() {
+			return l, err
+		}
+		if err := l.release(); err != nil { // its last holder has removed it
+			return nil, err
+		}
+	}
+}
+
+func lockFileOf(path string) (*socketLock, error) {
 	file, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, withHint(fmt.Errorf("--socket: %w", err), "the folder must exist, and you must be allowed to write to it")
 	}
 	l := &socketLock{file: file, socket: path}
+	locked := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	text, err := io.ReadAll(io.LimitReader(file, maxLockFile))
-	if err == nil {
-		l.length = len(text) - 1
-		_ = json.Unmarshal(text, &l.last) // an empty or damaged one names no predecessor
-		err = unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	}
-	if errors.Is(err, unix.EWOULDBLOCK) {
+	l.length = len(text) - 1
+	_ = json.Unmarshal(text, &l.last) // an empty or damaged one names no predecessor
+	if errors.Is(locked, unix.EWOULDBLOCK) {
 		return nil, errors.Join(withHint(fmt.Errorf("%w (process %d) uses the socket %s", errSocketInUse, l.last.PID, path),
 			"stop it, or choose another socket with --socket"), file.Close())
 	}
-	if err != nil {
+	if err := errors.Join(locked, err); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock %s: %w", file.Name(), err), file.Close())
 	}
 	return l, nil
@@ -191,5 +201,5 @@ func (l *socketLock) listen() (net.Listener, error) {
 	return ln, nil
 }
 
-// release gives the path up. The file stays: to remove it while another process opens it would give both a lock.
+// release gives the path up. The file stays; see remove.
 func (l *socketLock) release() error { return l.file.Close() }

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
@@ -74,7 +75,11 @@ type recordedOpen struct {
 
 // Open implements replog.Control.
 func (c recordedOpen) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, error) {
-	grant, err := c.Control.Open(ctx, r)
+	// The control plane may have granted the log when a signal comes, so its answer gets a moment.
+	asking, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { _ = sleep(asking, time.Second); cancel() })()
+	grant, err := c.Control.Open(asking, r)
 	if err != nil {
 		return grant, err
 	}

@@ -36,6 +36,9 @@ first, whose socket and export have the name.`,
 			if err != nil {
 				return nameHint(volumeHint(err), args[1])
 			}
+			if args[1] != v.Name {
+				removeLockFile(&v)
+			}
 			return a.showValue(map[string]any{"volume": args[1], "former_name": v.Name}, func(t *table) {
 				t.row("volume", args[1])
 				t.row("former name", v.Name)

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"reflect"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// hasItsName reports whether the locked file is still the one beside the socket.
+func (l *socketLock) hasItsName() bool {
+	own, err := l.file.Stat()
+	named, gone := os.Stat(l.file.Name())
+	return err != nil || gone == nil && os.SameFile(own, named)
+}
+
+// isOnlyOpenHere reports whether no other process has the file open: only then does the kernel grant a lease. It is false on a file system without leases.
+func (l *socketLock) isOnlyOpenHere() bool {
+	_, err := unix.FcntlInt(l.file.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
+	if err == nil {
+		_, err = unix.FcntlInt(l.file.Fd(), unix.F_SETLEASE, unix.F_UNLCK)
+	}
+	return err == nil
+}
+
+// remove gives the path up, and removes the file if it can. A process that has opened the file could lock it afterwards, beside one that makes a new file.
+// lockSocket notices that, but earlier releases don't. So the file stays if another process has it open, and one that opens it at the last moment
+// finds it locked.
+func (l *socketLock) remove() error {
+	if l.hasItsName() && l.isOnlyOpenHere() && os.Remove(l.file.Name()) == nil {
+		for begun := time.Now(); !l.isOnlyOpenHere() && time.Since(begun) < 5*time.Second; {
+			_ = sleep(context.Background(), time.Millisecond)
+		}
+	}
+	return l.release()
+}
+
+// unlock gives the socket up. Its lock file stays if it may tell the next gateway something: of a lease, of clients, or of an attached disk.
+func (g *gateway) unlock() error {
+	r := g.lock.left(g.lock.last.VolumeID)
+	_, disk := os.Stat(string(diskOf(g.record.Name)))
+	switch {
+	case r.WriterID != "" || r.Gone || disk == nil:
+	case reflect.ValueOf(r.Memory).IsZero(), // no gateway has served here
+		g.served && len(r.Clients) == 0 && r.Joined == 0 && !g.flusher && errors.Is(disk, fs.ErrNotExist):
+		return g.lock.remove()
+	}
+	return g.lock.release()
+}
+
+// removeLockFile removes what gateways have left beside the usual socket of a volume that was deleted or renamed.
+func removeLockFile(v *openapi.Volume) {
+	socket := defaultSocket(v.Name)
+	_, disk := os.Stat(string(diskOf(v.Name)))
+	if r, err := readLockFile(socket); err != nil || r.VolumeID != v.VolumeID || disk == nil {
+		return
+	}
+	l, err := lockSocket(socket, true)
+	switch {
+	case err != nil: // a gateway runs there
+	case l.last.VolumeID == v.VolumeID && !l.last.HasClients():
+		_ = l.remove()
+	default:
+		_ = l.release()
+	}
+}
