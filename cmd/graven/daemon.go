@@ -42,6 +42,10 @@ func newDaemonLs(a *app) *cobra.Command {
 		if err := checkTransport(transport); err != nil {
 			return err
 		}
+		wanted, err := parseLabels(labels)
+		if err != nil {
+			return err
+		}
 		api, err := a.client()
 		if err != nil {
 			return err
@@ -51,7 +55,7 @@ func newDaemonLs(a *app) *cobra.Command {
 				State:     optional(openapi.DaemonState(state)),
 				Media:     optional(openapi.Media(media)),
 				Transport: optional(openapi.Transport(transport)),
-				Label:     labelWords(labels),
+				Label:     labelSelectors(wanted),
 				Limit:     limit,
 				Continue:  from,
 			})

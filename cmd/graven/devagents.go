@@ -186,12 +186,12 @@ func (d *dev) waitUp(ctx context.Context, before map[string]time.Time) (int, err
 	return up, nil
 }
 
-// waitAgent returns the daemon once it is up with its disk for volumes, and has registered since before,
+// waitAgent returns the daemon once it is up, or drained, with its disk for volumes, and has registered since before,
 // or nil if its process has ended; reportEnd says why. The incarnation does not tell:
 // if a start was so short that the pool doesn't have its number, the next one has the same.
 func (d *dev) waitAgent(ctx context.Context, c *devAgent, before time.Time, tick <-chan time.Time) (*store.Daemon, error) {
 	for {
-		if x, ok := d.store.View().Daemon(c.id); ok && x.State == store.DaemonUp && !x.RegisteredAt.Equal(before) && x.Disk != nil && x.Disk.Offered {
+		if x, ok := d.store.View().Daemon(c.id); ok && x.State != store.DaemonDown && !x.RegisteredAt.Equal(before) && x.Disk != nil && x.Disk.Offered {
 			return &x, nil
 		}
 		select {
@@ -225,7 +225,14 @@ func (d *dev) announce(up int) {
 	d.say(d.out, "ready %s after %.1f s: %d of %d daemons up, media %s (%s)",
 		d.url, time.Since(d.began).Seconds(), up, d.daemons, media, honestly)
 	me := d.shortName()
-	replicas, capacity := min(3, up), firstCapacity(d.pool)
+	usable := up
+	for _, c := range d.agents {
+		if x, _ := d.store.View().Daemon(c.id); x.State == store.DaemonDraining {
+			d.say(d.out, "%s is drained, and gets nothing new until `%s daemon undrain %[1]s`", c.id, me)
+			usable--
+		}
+	}
+	replicas, capacity := min(3, max(1, usable)), firstCapacity(d.pool)
 	quorum := fmt.Sprintf("--replicas %d --ack %d", replicas, replicas/2+1)
 	if media == agent.MediaVolatile {
 		quorum += " --media volatile"

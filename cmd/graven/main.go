@@ -22,6 +22,7 @@ func main() {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		version, commit, date = stamped(info, version, commit, date)
 	}
+	cleanVariables()
 	ctx, stop := signals(context.Background())
 	code := run(ctx, os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr})
 	stop()

@@ -30,13 +30,14 @@ func newPlace(a *app) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		labels, _ := parseLabels(r.labels) // they were checked
 		rsp, err := checked(api.GetPlacementWithResponse(cmd.Context(), &openapi.GetPlacementParams{
 			Replicas:      replicas,
 			ReplicaSize:   int64(bytes),
 			FailureDomain: optional(openapi.FailureDomain(r.domain)),
 			Transport:     optional(openapi.Transport(r.transport)),
 			Media:         optional(openapi.Media(r.media)),
-			Label:         labelWords(r.labels),
+			Label:         labelSelectors(labels),
 			Exclude:       r.exclude,
 		}))
 		if err != nil {

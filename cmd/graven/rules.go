@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -71,36 +70,6 @@ func (r *rules) placement() openapi.PlacementRules {
 		Labels:        labels,
 		Exclude:       r.exclude,
 	}
-}
-
-const labelName = "label"
-
-// labelWords splits arguments with several KEY=VALUE: labels have no commas or spaces. It returns nil
-// if there are none, so that the request has no label.
-func labelWords(args []string) []string {
-	if len(args) == 0 {
-		return nil
-	}
-	return strings.FieldsFunc(strings.Join(args, ","), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
-}
-
-// parseLabels parses KEY=VALUE arguments. The server checks keys and values.
-func parseLabels(args []string) (openapi.Labels, error) {
-	var labels openapi.Labels
-	for _, arg := range labelWords(args) {
-		k, v, ok := strings.Cut(arg, "=")
-		if !ok || k == "" {
-			return nil, usagef("--label is %q: must be KEY=VALUE", arg)
-		}
-		if old, twice := labels[k]; twice && old != v {
-			return nil, usagef("--label sets %s twice, to %q and %q", k, old, v)
-		}
-		if labels == nil {
-			labels = openapi.Labels{}
-		}
-		labels[k] = v
-	}
-	return labels, nil
 }
 
 // explain adds a hint to the error of a failed placement if another --media would help.

@@ -36,7 +36,7 @@ func (fl *serverFlags) register(f *pflag.FlagSet) {
 	durationVar(f, &fl.ttl, "ttl", 10*time.Second, "default lease of daemons and writers")
 	fl.who.flags(f)
 	f.StringVar(&fl.audit, "audit-log", "", "append audit records, as JSON lines, to this `FILE` (default the server's log)")
-	f.StringVar(&fl.volumes, "volume-store", "", "`FOLDER` or S3 URL where clients create volumes unless they name another store")
+	f.StringVar(&fl.volumes, "volume-store", "", "`FOLDER`, S3 URL or cluster:// where clients create volumes unless they name another store")
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
 	downgradeFlag(f, &fl.downgrade)
 	asSettings(f)
@@ -159,6 +159,9 @@ func serveAPI(ctx context.Context, st *store.Store, ln net.Listener, o server.Op
 func volumeStore(text string) (string, error) {
 	if text == "" {
 		return "", nil
+	}
+	if namesCluster(text) {
+		return clusterStore, nil
 	}
 	where, err := objects.ParseLocation(text)
 	if err == nil {

@@ -47,12 +47,16 @@ func (a *app) applySettings(cmd *cobra.Command, environ []string) error {
 	asSettings(root.PersistentFlags())
 	known := settingNames(root)
 	env := settings.Variables(environ)
-	a.warnOfVariables(cmd, env, known)
 	a.given = map[string]settings.Value{}
 	file := a.config
 	if g, ok := env["config"]; ok && file == "" {
 		file = g.Texts[0]
 	}
+	if more := environmentIn(file); len(more) > 0 {
+		env, file = settings.Variables(append(more, environ...)), ""
+		exportVariables(more)
+	}
+	a.warnOfVariables(cmd, env, known)
 	if file != "" {
 		var err error
 		if a.given, err = settings.ReadFile(file, known); err != nil {
@@ -99,7 +103,11 @@ func applySetting(g settings.Value, set *pflag.FlagSet, f *pflag.Flag) error {
 	}
 	var items []string
 	for _, text := range g.Texts {
-		items = append(items, textfile.List(text)...)
+		more := textfile.List(text)
+		if f.Name == labelName && slices.ContainsFunc(more, func(item string) bool { return !strings.Contains(item, "=") }) {
+			more = []string{text} // so that the error shows all of it
+		}
+		items = append(items, more...)
 	}
 	if err := list.Replace(items); err != nil {
 		return usagef("%s: %s", g.Where, err)

@@ -187,7 +187,7 @@ func newStore(ctx context.Context, api *openapi.ClientWithResponses, text string
 			return none(usagef("--store is missing: name a folder or an S3 URL; the API servers have no --volume-store, and there are no two hosts whose daemons offer a disk for volumes"))
 		}
 	}
-	if text == clusterStore {
+	if namesCluster(text) {
 		return openapi.VolumeStore{StoreID: uuid.NewString(), URL: clusterStore}, objects.Place{}, nil
 	}
 	where, place, err := parseStore(text)

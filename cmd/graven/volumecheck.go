@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -71,10 +73,16 @@ The exit status is 1 if something is damaged or missing, also in only one copy.`
 			stop := a.showWhile(func() string {
 				return fmt.Sprintf("checking %s: %s of %s read", v.Name, humanSize(done.Load()), humanSize(all.Load()))
 			})
-			found, err := volume.Check(ctx, store, id, recorded, func(n, of int64) { done.Store(n); all.Store(of) })
+			found := &volume.Checked{}
+			if !lacksCopies(ctx, store, &v) {
+				found, err = volume.Check(ctx, store, id, recorded, func(n, of int64) { done.Store(n); all.Store(of) })
+			}
 			stop()
 			if err != nil {
 				return fmt.Errorf("check volume %s: %w", v.Name, err)
+			}
+			if from := v.ClonedFrom; from != nil && found.Objects == 0 {
+				note(a.err, "note: the clone %s has never been served, so its data is still that of %s: check that volume", v.Name, from.Volume)
 			}
 			a.judgeGaps(&v, found)
 			damaged := make([]damagedObject, len(found.Damaged))
@@ -99,6 +107,14 @@ The exit status is 1 if something is damaged or missing, also in only one copy.`
 			return err
 		},
 	}
+}
+
+// lacksCopies reports whether a volume's copies have yet to be made, by its first gateway.
+func lacksCopies(ctx context.Context, store objects.Store, v *openapi.Volume) bool {
+	if !inCluster(v) || v.Report != nil || slices.ContainsFunc(v.Copies, func(c openapi.VolumeCopy) bool { return c.Complete }) {
+		return false
+	}
+	return errors.Is(store.List(ctx, v.VolumeID+"/", func(string, int64) error { return nil }), copies.ErrNoCopy)
 }
 
 // damageRows lists the objects that no copy has intact, and those that are bad in one copy.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/hostlist"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/textfile"
 	"github.com/gravenio/graven/volume/control"
 )
 
@@ -42,7 +43,7 @@ func mayRewrite(v *openapi.Volume, predecessor string) error {
 
 // seeClients looks for the clients of an entry in the lock file of its gateway, which is only on that host.
 func seeClients(v *openapi.Volume, e hostlist.Entry) hostlist.Sight {
-	host, _ := thisHost(os.Getenv("GRAVEN_HOSTNAME")) // an invalid name is no entry's
+	host, _ := thisHost(textfile.Word(os.Getenv("GRAVEN_HOSTNAME"))) // an invalid name is no entry's
 	sockets := []string{e.Socket}
 	if e.Socket == "" { // a command has made the entry, or its gateway is of an older release
 		sockets = []string{defaultSocket(v.Name), unitSocket(v.Name)}

@@ -8,7 +8,9 @@ import (
 func TestGuestDiskUnderFilters(t *testing.T) {
 	const nbd = `{"server.path": "/run/v1.sock", "driver": "nbd", "export": "v1", "server.type": "unix"}`
 	const file = `{"driver": "file", "filename": "/other.qcow2"}`
-	node := func(driver, child, below string) string { return fmt.Sprintf(`{"driver": %q, %q: %s}`, driver, child, below) }
+	node := func(driver, child, below string) string {
+		return fmt.Sprintf(`{"driver": %q, %q: %s}`, driver, child, below)
+	}
 	raw, other := node("raw", "file", nbd), node("qcow2", "file", file)
 	for _, c := range []struct {
 		name, driver, file string

@@ -90,11 +90,11 @@ delete the volume. Only its owner and admins may change them.`,
 
 // moveStore records the place to which the volume's store has moved.
 func (a *app) moveStore(ctx context.Context, api *openapi.ClientWithResponses, v *openapi.Volume, store string) error {
-	if inCluster(v) && store == clusterStore {
+	if inCluster(v) && namesCluster(store) {
 		return fmt.Errorf("volume %s is on the daemons' disks: its gateway moves it when they are drained or lost", v.Name)
 	}
 	moved := openapi.VolumeStore{StoreID: v.VolumeID, URL: clusterStore} // as `volume move` names it
-	if store != clusterStore {
+	if !namesCluster(store) {
 		where, _, err := parseStore(store)
 		if err != nil {
 			return err

@@ -26,6 +26,9 @@ var (
 	_ move.Copies   = (*mirror.Store)(nil)
 )
 
+// namesCluster reports whether a user's text means clusterStore.
+func namesCluster(text string) bool { return strings.EqualFold(strings.TrimSpace(text), clusterStore) }
+
 // inCluster reports whether a volume's objects are on the daemons' disks.
 func inCluster(v *openapi.Volume) bool { return len(v.Stores) == 1 && v.Stores[0].URL == clusterStore }
 

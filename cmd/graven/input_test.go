@@ -1,0 +1,138 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+func TestLabelsHoweverTheyAreTyped(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"a=b c=d", "a=b, c=d;", "a = b c= d", `a="b" c='d'`, "a =b\r\nc=d\n"} {
+		if got, err := parseLabels([]string{text}); err != nil || fmt.Sprint(got) != "map[a:b c:d]" {
+			t.Errorf("%q is %v, %v", text, got, err)
+		}
+	}
+	if got, err := parseLabels([]string{"a= c=d"}); err != nil || fmt.Sprint(got) != "map[a: c:d]" {
+		t.Errorf("an empty value: %v, %v", got, err)
+	}
+
+	const spaced = `--label room is "main hall": a label has no spaces; write main-hall`
+	dir := t.TempDir()
+	file := func(name, text string) string {
+		writeFile(t, filepath.Join(dir, name), text)
+		return filepath.Join(dir, name)
+	}
+	agent := func(more ...string) []string { return append([]string{"agent", "--id", "d1", "--dir", dir}, more...) }
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{agent("--config", file("map", "label:\n  host: h1\n  room: main hall\n")), spaced + " (--label is set by " + dir},
+		{agent("--config", file("key", "label: {my room: hall}\n")), `--label is "my room=hall": a label has no spaces; write my-room=hall`},
+		{agent("--config", file("comma", "label: {room: 'main, hall'}\n")), `--label is "room=main, hall": must be KEY=VALUE`},
+		{agent("--label", `room="main hall" rack=r1`), spaced},
+		{[]string{"daemon", "ls", "--label", "room=main hall"}, spaced},
+		{[]string{"place", "--label", "room=main hall"}, spaced},
+		{[]string{"log", "create", "l1", "--capacity", "1MiB", "--label", "room=main hall"}, spaced},
+		{[]string{"volume", "create", "v1", "--size", "1GiB", "--label", "room=main hall"}, spaced},
+		{[]string{"place", "--label", "room"}, `--label is "room": must be KEY=VALUE`},
+	} {
+		var out bytes.Buffer
+		if status := run(t.Context(), append(c.args, "--api", "http://127.0.0.1:1"), streams{out: &out, err: &out}); status != exitUsage || !strings.Contains(out.String(), c.want) {
+			t.Errorf("%q: status %d, %s; want %q", c.args, status, &out, c.want)
+		}
+	}
+}
+
+func TestVolumeStoreOfTheServer(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"cluster://", "Cluster://\n"} {
+		if got, err := volumeStore(text); got != clusterStore || err != nil {
+			t.Errorf("%q is %q, %v", text, got, err)
+		}
+		if got, _, err := newStore(t.Context(), nil, text); got.URL != clusterStore || err != nil {
+			t.Errorf("as --store, %q is %q, %v", text, got.URL, err)
+		}
+	}
+}
+
+func TestVariablesOfLibraries(t *testing.T) {
+	t.Setenv("SSL_CERT_FILE", "/a b\r\n")
+	t.Setenv("no_proxy", `"127.0.0.1"`)
+	cleanVariables()
+	if got := os.Getenv("SSL_CERT_FILE") + "|" + os.Getenv("no_proxy"); got != "/a b|127.0.0.1" {
+		t.Errorf("they are %q", got)
+	}
+}
+
+// A command takes the settings of the gateways from their file, with all that systemd allows there.
+func TestConfigIsAnEnvironmentFile(t *testing.T) {
+	for _, name := range []string{"AWS_REGION", "GRAVEN_HOSTNAME", "GRAVEN_LOG_LEVEL"} {
+		t.Setenv(name, "") // and back afterwards
+	}
+	t.Setenv("AWS_PROFILE", "own")
+	a, cmd, notes := commandNamed(t, "volume serve")
+	a.config = filepath.Join(t.TempDir(), "volume.env")
+	writeFile(t, a.config, "# the hosts' API\r\n; another\r\n\r\nGRAVEN_HOSTNAME = \"h 1\"\r\nGRAVEN_LOG_LEVEL=warn\r\nAWS_REGION=r1\r\nAWS_PROFILE=other\r\n")
+	if err := a.applySettings(cmd, []string{"GRAVEN_LOG_LEVEL=debug"}); err != nil {
+		t.Fatal(err)
+	}
+	flag := func(name string) string { return cmd.Flags().Lookup(name).Value.String() }
+	if got := strings.Join([]string{flag("hostname"), flag("log-level"), os.Getenv("AWS_REGION"), os.Getenv("AWS_PROFILE"), notes.String()}, "|"); got != "h 1|debug|r1|own|" {
+		t.Errorf("it sets %q", got)
+	}
+	writeFile(t, a.config, "hostname: h2\n") // YAML with such a name
+	a2, cmd, _ := commandNamed(t, "volume serve")
+	a2.config = a.config
+	if err := a2.applySettings(cmd, nil); err != nil || cmd.Flags().Lookup("hostname").Value.String() != "h2" {
+		t.Errorf("YAML: %v", err)
+	}
+	if page, err := os.ReadFile("../../docs/deployment.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {
+		t.Errorf("deployment.md has a shell read such a file: %v", err)
+	}
+}
+
+func TestDevStartsWithADrainedDaemon(t *testing.T) {
+	skipShort(t)
+	data := t.TempDir()
+	c := startDev(t, data, "--pool-size", "16MiB", "--ttl", "2s")
+	must(t, "daemon", "drain", "d3", "--api", c.api)
+	c.awaitState("d3", openapi.DaemonDraining)
+	if err := c.stop(); err != nil {
+		t.Fatal(err)
+	}
+	c = startDev(t, data, "--pool-size", "16MiB", "--ttl", "2s")
+	c.dev.await(t, `log create l1 --replicas 2 --ack 2`)
+	c.dev.await(t, `d3 is drained.*daemon undrain d3`)
+}
+
+func TestCheckOfAVolumeThatWasNeverServed(t *testing.T) {
+	skipShort(t)
+	c := volumeCluster(t)
+	must(t, "volume", "create", "never", "--size", "8MiB", "--capacity", "64MiB", "--api", c.api)
+	if out := must(t, "volume", "check", "never", "--api", c.api); !strings.Contains(out, "0 objects") {
+		t.Errorf("it says %s", out)
+	}
+
+	// Copies that are lost are no such case.
+	s := c.serveVolume(t, "never")
+	s.must("write 0 1M")
+	s.stop()
+	for _, lost := range c.volume("never").Copies {
+		folders, _ := filepath.Glob(filepath.Join(lost.Dir, "*", lost.CopyID))
+		for _, folder := range append(folders, filepath.Join(lost.Dir, lost.CopyID)) {
+			if err := os.RemoveAll(folder); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if out, _, status := graven(t, nil, "volume", "check", "never", "--api", c.api); status == 0 {
+		t.Errorf("without its copies: %s", out)
+	}
+}
