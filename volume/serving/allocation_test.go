@@ -8,7 +8,7 @@ import (
 
 // Allocation says that the disk has data in its first KiB, in two parts.
 func (v *fakeVolume) Allocation(_ context.Context, _, n uint64, f func(n uint64, hole bool) bool) error {
-	_ = f(512, false) && f(512, false) && f(n-1024, true)
+	_ = f(256, false) && f(768, false) && f(n-1024, true)
 	return nil
 }
 
