@@ -52,16 +52,22 @@ func (e *RefusedError) Error() string {
 // Unwrap returns ErrRefused.
 func (e *RefusedError) Unwrap() error { return ErrRefused }
 
+// newPool and asNewDaemon never advise to empty the agent's folder: by default, the store disk is in it.
+const (
+	newPool     = "move the file " + PoolFile + " out of the agent's folder, or format the pool's device, and keep the store disk, which has the data of volumes"
+	asNewDaemon = "start with a new ID and a new pool: " + newPool + "; `graven store release` hands it to the new ID"
+)
+
 // advice is what to do about each problem that ends an agent; read-only.
 var advice = map[openapi.ProblemType]string{
 	openapi.ProblemStaleIncarnation: "another process with this ID and pool was started later: keep the one with the newest data, stop the other and delete its pool",
 	openapi.ProblemPoolCloned:       "another process serves a copy of this pool under the same ID: keep the one with the newest data, stop the other and delete its pool",
 	openapi.ProblemPoolWiped:        "start it with the pool that the ID is bound to, or under a new ID; if that pool is lost for good, remove the daemon (`graven daemon rm`) first",
 	openapi.ProblemPoolMismatch:     "start it under the ID that this pool is bound to",
-	openapi.ProblemIncarnationAhead: "the pool's superblock is damaged, or another program wrote to it: check the pool (`graven pool check`), or start with a new ID and an empty folder",
-	openapi.ProblemPoolRolledBack:   "the pool is an older copy and may lack acknowledged records: restore the newest one, or remove this daemon (`graven daemon rm`) and start with a new ID and an empty folder",
+	openapi.ProblemIncarnationAhead: "the pool's superblock is damaged, or another program wrote to it: check the pool (`graven pool check`), or " + asNewDaemon,
+	openapi.ProblemPoolRolledBack:   "the pool is an older copy and may lack acknowledged records: restore the newest one, or remove this daemon (`graven daemon rm`) and " + asNewDaemon,
 	openapi.ProblemAddressInUse:     "stop the other daemon or choose another address to listen on",
-	openapi.ProblemDaemonGone:       "the daemon was deleted: start with a new ID and an empty folder",
+	openapi.ProblemDaemonGone:       "the daemon was deleted: " + asNewDaemon,
 	openapi.ProblemInvalidRequest:   "correct the options of the agent",
 	openapi.ProblemTTLTooShort:      "set a longer lease (--ttl)",
 }

@@ -184,8 +184,9 @@ func (l *lease) checkCluster(ctx context.Context) error {
 }
 
 func (l *lease) otherCluster(mine format.ID, theirs string) error {
-	return fmt.Errorf("%w: %s, but %s is the API of cluster %s; set --api to the pool's cluster, or start with an empty folder",
-		ErrOtherCluster, mine, l.api.URL(), theirs)
+	return fmt.Errorf("%w: %s, but %s is the API of cluster %s; set --api to the pool's cluster, or restore its etcd from a backup. "+
+		"If there is none, start with a new pool: %s; then `graven volume adopt` takes these volumes into the new cluster",
+		ErrOtherCluster, mine, l.api.URL(), theirs, newPool)
 }
 
 // accept applies a registration. The background jobs store it.

@@ -36,6 +36,8 @@ type storeDisk struct {
 	tests   *diskTests                   // of other daemons' disks
 	audits  *audits
 
+	descriptions *descriptions
+
 	mu       sync.Mutex // never held during I/O
 	disk     *copies.Disk
 	stop     func()        // ends the scrub of disk, and waits for it
@@ -57,6 +59,7 @@ func newStoreDisk(a *Agent) (*storeDisk, error) {
 		removes: make(chan struct{}, 1), news: make(chan struct{}, 1), looked: make(chan struct{}),
 	}
 	d.tests, d.audits = newDiskTests(a, d.news), newAudits(a.log, d.now, d.news)
+	d.descriptions = newDescriptions(a.log, d.now, d.news)
 	var err error
 	d.status.Incarnation, err = loadDisk(a.opts.Dir, d.dir)
 	if err != nil {
@@ -89,7 +92,7 @@ func (d *storeDisk) createFirst() error {
 func (d *storeDisk) run(ctx context.Context, ln net.Listener) error {
 	apart, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
-	for _, part := range []func(context.Context){d.watch, d.remove, d.report, d.tests.run, d.audits.run} {
+	for _, part := range []func(context.Context){d.watch, d.remove, d.report, d.tests.run, d.audits.run, d.descriptions.run} {
 		wg.Go(func() { part(apart) })
 	}
 	err := d.serve(ctx, ln)
@@ -148,6 +151,7 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 			damaged += len(c.Damaged)
 		}
 		d.audits.look(all)
+		d.descriptions.look(all)
 	}
 	d.mu.Lock()
 	was, more := d.err, damaged > d.damaged

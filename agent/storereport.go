@@ -50,6 +50,7 @@ func (d *storeDisk) report(ctx context.Context) {
 			d.a.tends.asked(tasks.Tend)
 			d.tests.asked(tasks.Test)
 			d.audits.asked(tasks.Audit)
+			d.descriptions.asked(tasks.Describe)
 			continue
 		}
 		next = retryReport
@@ -90,7 +91,7 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	d.mu.Unlock()
 	out := openapi.ReportStoreRequest{
 		Incarnation: int64(d.a.Incarnation()), Address: d.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
-		Untested: d.a.opts.AdvertiseUntried, Audits: true,
+		Untested: d.a.opts.AdvertiseUntried, Audits: true, Describes: true,
 		DiskID: cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
 	}
 	if err != nil {
@@ -108,7 +109,7 @@ func (d *storeDisk) copies(disk *copies.Disk) []openapi.StoredCopy {
 			if !c.Removing { // that goes on by itself
 				one := openapi.StoredCopy{
 					CopyID: c.ID, VolumeID: c.Volume, Bytes: int64(c.Bytes), Damaged: int32(len(c.Damaged)), Missing: int32(c.Missing), Audited: c.Audited,
-					MissingSum: int64(c.MissingSum),
+					MissingSum: int64(c.MissingSum), Described: int64(c.Described),
 				}
 				if c.Err != nil { // it must not count as intact
 					one.Damaged = 1

@@ -553,6 +553,9 @@ type ClientInterface interface {
 	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 	// can't be cloned (409), nor one of a volume that a command of an older release has open.
 	//
+	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
+	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
@@ -564,6 +567,9 @@ type ClientInterface interface {
 	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 	// can't be cloned (409), nor one of a volume that a command of an older release has open.
+	//
+	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -1872,6 +1878,9 @@ func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, req
 // let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 // can't be cloned (409), nor one of a volume that a command of an older release has open.
 //
+// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
+//
 // Takes any type of body and a specified content type.
 //
 // Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
@@ -1893,6 +1902,9 @@ func (c *Client) CreateVolumeWithBody(ctx context.Context, params *CreateVolumeP
 // to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 // let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 // can't be cloned (409), nor one of a volume that a command of an older release has open.
+//
+// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -4710,6 +4722,14 @@ func NewListVolumesRequest(server string, params *ListVolumesParams) (*http.Requ
 		// per the OpenAPI spec (e.g. "color=blue,black,brown").
 		var rawQueryFragments []string
 
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "unlisted", params.Unlisted, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
 		if params.Search != nil {
 
 			if queryFrag, err := runtime.StyleParamWithOptions("form", true, "search", *params.Search, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "string", Format: ""}); err != nil {
@@ -6344,6 +6364,9 @@ type ClientWithResponsesInterface interface {
 	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 	// can't be cloned (409), nor one of a volume that a command of an older release has open.
 	//
+	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
+	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
@@ -6355,6 +6378,9 @@ type ClientWithResponsesInterface interface {
 	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 	// can't be cloned (409), nor one of a volume that a command of an older release has open.
+	//
+	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -12141,6 +12167,9 @@ func (c *ClientWithResponses) ListVolumesWithResponse(ctx context.Context, param
 // let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 // can't be cloned (409), nor one of a volume that a command of an older release has open.
 //
+// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
+//
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
 // Corresponds with POST /v1/volumes (the `CreateVolume` operationId).
@@ -12158,6 +12187,9 @@ func (c *ClientWithResponses) CreateVolumeWithBodyWithResponse(ctx context.Conte
 // to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 // let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
 // can't be cloned (409), nor one of a volume that a command of an older release has open.
+//
+// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //

@@ -858,6 +858,10 @@ paths:
       tags: [volumes]
       summary: List the volumes, ordered by name
       parameters:
+        - name: unlisted
+          in: query
+          description: The answer also has `unlisted` and `retired`, which say what can be adopted.
+          schema: {type: boolean}
         - $ref: '#/components/parameters/SearchFilter'
         - $ref: '#/components/parameters/TroubledFilter'
         - $ref: '#/components/parameters/Limit'
@@ -883,6 +887,9 @@ paths:
         to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
         let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
         can't be cloned (409), nor one of a volume that a command of an older release has open.
+
+        With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+        knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
@@ -3361,6 +3368,9 @@ components:
         audits:
           type: boolean
           description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
+        describes:
+          type: boolean
+          description: The daemon stores descriptions when an answer asks for it. Daemons of older releases don't.
         copies:
           type: array
           description: All copies on the disk.
@@ -3423,6 +3433,20 @@ components:
           format: int64
           description: The round of the copy's last audit; absent if an audit is due, and 1 for a new copy.
           minimum: 0
+        described:
+          type: integer
+          format: int64
+          description: The CRC32C of the copy's description; absent without one.
+          minimum: 0
+    CopyDescription:
+      type: object
+      description: What is needed besides a copy's objects to adopt its volume when etcd is lost.
+      required: [copy_id, text]
+      properties:
+        copy_id: {$ref: '#/components/schemas/UUID'}
+        text:
+          type: string
+          description: JSON with the volume's name, size and origin.
     CopyAudit:
       type: object
       description: A complete copy, and what it must have.
@@ -3480,6 +3504,10 @@ components:
           type: array
           description: Copies that the daemon compares with what their volumes need. Its next reports count the objects that they lack.
           items: {$ref: '#/components/schemas/CopyAudit'}
+        describe:
+          type: array
+          description: Copies whose description is missing or out of date. The daemon stores the text beside the copy's objects.
+          items: {$ref: '#/components/schemas/CopyDescription'}
         report_every_seconds:
           type: number
           format: double
@@ -3739,6 +3767,7 @@ components:
       properties:
         name: {$ref: '#/components/schemas/ID'}
         from: {$ref: '#/components/schemas/SnapshotOf'}
+        adopt: {$ref: '#/components/schemas/Adoption'}
         size_bytes:
           description: Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized.
           allOf:
@@ -3819,6 +3848,56 @@ components:
           x-go-type-skip-optional-pointer: false
           allOf:
             - $ref: '#/components/schemas/PlacementRules'
+    Adoption:
+      type: object
+      description: A volume whose objects are in a store, and that the cluster does not know. It can't be combined with `from`.
+      x-go-type-skip-optional-pointer: false
+      required: [volume_id, epoch, initial_format]
+      additionalProperties: false
+      properties:
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        epoch:
+          description: The highest epoch in the names of its objects. The new log's epochs follow it.
+          allOf:
+            - $ref: '#/components/schemas/Epoch'
+        initial_format:
+          type: integer
+          format: int32
+          description: The format of its objects.
+          minimum: 1
+          maximum: 2
+        owner: &adoptedOwner
+          type: string
+          description: Its owner; the caller if absent.
+          maxLength: 128
+        groups: &adoptedGroups
+          type: array
+          description: Groups whose members have the owner's rights.
+          maxItems: 32
+          items: {type: string, minLength: 1, maxLength: 128}
+        origins:
+          type: array
+          description: |
+            For a clone: its origin, that volume's origin, and so on, up to the first one that the cluster knows. Those that the cluster does not
+            know must have been deleted, and are adopted with the clone.
+          maxItems: 64
+          items: {$ref: '#/components/schemas/AdoptedOrigin'}
+    AdoptedOrigin:
+      type: object
+      description: The snapshot as which an adopted volume, or the origin before this one, began.
+      required: [volume_id, snapshot_id, volume, snapshot]
+      additionalProperties: false
+      properties:
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        volume: {$ref: '#/components/schemas/ID'}
+        snapshot: {$ref: '#/components/schemas/SnapshotName'}
+        checkpoint:
+          type: string
+          description: Only for a deleted volume. Its last checkpoint, which keeps the snapshot for the clone.
+          maxLength: 64
+        owner: *adoptedOwner
+        groups: *adoptedGroups
     SnapshotOf:
       type: object
       description: A snapshot of a volume, each by its ID or name.
@@ -3890,6 +3969,9 @@ components:
           type: array
           description: One store; two while the volume is being moved from the first to the second.
           items: {$ref: '#/components/schemas/VolumeStore'}
+        adopting:
+          type: boolean
+          description: Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it.
         former_stores:
           type: array
           description: |
@@ -4144,6 +4226,9 @@ components:
             has reported are added as incomplete.
           maxItems: 3
           items: {$ref: '#/components/schemas/UUID'}
+        unlisted:
+          type: boolean
+          description: If the cluster does not know the volume's ID, an admin gets the copies that daemons have reported, and a grant to read them.
         add:
           type: boolean
           description: Another copy is wanted, on a host that has none. It is incomplete.
@@ -4486,6 +4571,14 @@ components:
         continue:
           type: string
           description: Absent on the last page.
+        unlisted:
+          type: array
+          description: With the parameter `unlisted`. The volumes that the cluster does not know, and of which store disks have copies.
+          items: {$ref: '#/components/schemas/UUID'}
+        retired:
+          type: array
+          description: With the parameter `unlisted`. The deleted volumes whose objects are kept for clones.
+          items: {$ref: '#/components/schemas/UUID'}
         default_store:
           type: string
           description: |

@@ -955,6 +955,62 @@ func (e VolumeState) Valid() bool {
 	}
 }
 
+// AdoptedOrigin The snapshot as which an adopted volume, or the origin before this one, began.
+type AdoptedOrigin struct {
+	// Checkpoint Only for a deleted volume. Its last checkpoint, which keeps the snapshot for the clone.
+	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
+
+	// Groups Groups whose members have the owner's rights.
+	Groups []string `json:"groups,omitempty,omitzero"`
+
+	// Owner Its owner; the caller if absent.
+	Owner string `json:"owner,omitempty,omitzero"`
+
+	// Snapshot Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
+	//
+	// Example: monday
+	Snapshot SnapshotName `json:"snapshot"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID `json:"snapshot_id"`
+
+	// Volume An ID or name.
+	//
+	// Example: d1
+	Volume ID `json:"volume"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
+// Adoption A volume whose objects are in a store, and that the cluster does not know. It can't be combined with `from`.
+type Adoption struct {
+	// Epoch The highest epoch in the names of its objects. The new log's epochs follow it.
+	Epoch Epoch `json:"epoch"`
+
+	// Groups Groups whose members have the owner's rights.
+	Groups []string `json:"groups,omitempty,omitzero"`
+
+	// InitialFormat The format of its objects.
+	InitialFormat int32 `json:"initial_format"`
+
+	// Origins For a clone: its origin, that volume's origin, and so on, up to the first one that the cluster knows. Those that the cluster does not
+	// know must have been deleted, and are adopted with the clone.
+	Origins []AdoptedOrigin `json:"origins,omitempty,omitzero"`
+
+	// Owner Its owner; the caller if absent.
+	Owner string `json:"owner,omitempty,omitzero"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
 // Alarm defines model for Alarm.
 type Alarm struct {
 	DaemonID string    `json:"daemon_id,omitempty,omitzero"`
@@ -1035,6 +1091,9 @@ type ChangeCopiesRequest struct {
 
 	// Remove Copies that are no longer needed. The last complete one is never removed.
 	Remove []UUID `json:"remove,omitempty,omitzero"`
+
+	// Unlisted If the cluster does not know the volume's ID, an admin gets the copies that daemons have reported, and a grant to read them.
+	Unlisted bool `json:"unlisted,omitempty,omitzero"`
 
 	// WriterID The writer of the volume's log, with its epoch and nonce; required for a change, unless the volume was deleted.
 	WriterID WriterID `json:"writer_id,omitempty,omitzero"`
@@ -1144,6 +1203,17 @@ type CopyAudit struct {
 	Round int64 `json:"round"`
 }
 
+// CopyDescription What is needed besides a copy's objects to adopt its volume when etcd is lost.
+type CopyDescription struct {
+	// CopyID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	CopyID UUID `json:"copy_id"`
+
+	// Text JSON with the volume's name, size and origin.
+	Text string `json:"text"`
+}
+
 // CopySet defines model for CopySet.
 type CopySet struct {
 	Copies []VolumeCopy `json:"copies"`
@@ -1199,6 +1269,9 @@ type CreateSnapshotRequest struct {
 type CreateVolumeRequest struct {
 	// AckQuorum How many replicas must persist a write before it is acknowledged: at least a majority (the default), at most all.
 	AckQuorum int32 `json:"ack_quorum,omitempty,omitzero"`
+
+	// Adopt A volume whose objects are in a store, and that the cluster does not know. It can't be combined with `from`.
+	Adopt *Adoption `json:"adopt,omitempty"`
 
 	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
@@ -2829,6 +2902,9 @@ type ReportStoreRequest struct {
 	// Copies All copies on the disk.
 	Copies []StoredCopy `json:"copies"`
 
+	// Describes The daemon stores descriptions when an answer asks for it. Daemons of older releases don't.
+	Describes bool `json:"describes,omitempty,omitzero"`
+
 	// Dir Its folder on the daemon's host. A gateway there reads from the folder.
 	Dir string `json:"dir,omitempty,omitzero"`
 
@@ -3262,6 +3338,9 @@ type StoreTasks struct {
 	// Audit Copies that the daemon compares with what their volumes need. Its next reports count the objects that they lack.
 	Audit []CopyAudit `json:"audit,omitempty,omitzero"`
 
+	// Describe Copies whose description is missing or out of date. The daemon stores the text beside the copy's objects.
+	Describe []CopyDescription `json:"describe,omitempty,omitzero"`
+
 	// Remove Copies that are no longer needed. The daemon removes them with all their objects.
 	Remove             []UUID  `json:"remove"`
 	ReportEverySeconds float64 `json:"report_every_seconds"`
@@ -3290,6 +3369,9 @@ type StoredCopy struct {
 
 	// Damaged How many of its objects are damaged or missing.
 	Damaged int32 `json:"damaged,omitempty,omitzero"`
+
+	// Described The CRC32C of the copy's description; absent without one.
+	Described int64 `json:"described,omitempty,omitzero"`
 
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
 	Missing int32 `json:"missing,omitempty,omitzero"`
@@ -3361,6 +3443,9 @@ type UntriedDaemon struct {
 
 // Volume defines model for Volume.
 type Volume struct {
+	// Adopting Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it.
+	Adopting bool `json:"adopting,omitempty,omitzero"`
+
 	// BlockSizeBytes Absent from servers of older releases.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
@@ -3561,6 +3646,12 @@ type VolumeList struct {
 	// has set none.
 	DefaultStore string   `json:"default_store,omitempty,omitzero"`
 	Items        []Volume `json:"items"`
+
+	// Retired With the parameter `unlisted`. The deleted volumes whose objects are kept for clones.
+	Retired []UUID `json:"retired,omitempty,omitzero"`
+
+	// Unlisted With the parameter `unlisted`. The volumes that the cluster does not know, and of which store disks have copies.
+	Unlisted []UUID `json:"unlisted,omitempty,omitzero"`
 }
 
 // VolumeReport defines model for VolumeReport.
@@ -4046,6 +4137,9 @@ type GetPlacementParams struct {
 
 // ListVolumesParams defines parameters for ListVolumes.
 type ListVolumesParams struct {
+	// Unlisted The answer also has `unlisted` and `retired`, which say what can be adopted.
+	Unlisted bool `form:"unlisted,omitempty" json:"unlisted,omitempty,omitzero"`
+
 	// Search Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
 	// daemon by the values of its labels.
 	Search *SearchFilter `form:"search,omitempty" json:"search,omitempty"`

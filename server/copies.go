@@ -40,6 +40,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	}
 	return openapi.ReportStore200JSONResponse{
 		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),
+		Describe: s.toDescribe(b),
 	}, nil
 }
 
@@ -48,7 +49,7 @@ func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequest
 	b := r.Body
 	got, err := s.store.ChangeCopies(ctx, r.Volume, store.ChangeCopiesRequest{
 		Writer: store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: clientKey(ctx, b.ClientKey)},
-		Number: b.Number, Adopt: b.Adopt, Incomplete: b.Incomplete, Complete: b.Complete, Remove: b.Remove, Add: b.Add,
+		Number: b.Number, Adopt: b.Adopt, Incomplete: b.Incomplete, Complete: b.Complete, Remove: b.Remove, Add: b.Add, Unlisted: b.Unlisted,
 	})
 	if err != nil {
 		return nil, err

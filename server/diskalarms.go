@@ -123,7 +123,7 @@ func diskAlarms(d *store.Daemon) []alarm {
 		for _, c := range d.Disk.Unlisted {
 			bytes += c.Bytes
 		}
-		add("has copies that no volume lists: %d, with %d bytes; they stay, since an etcd from an older backup may need them: `graven daemon show %s` names them, and `graven store remove` removes them", n, bytes, d.DaemonID)
+		add("has copies that no volume lists: %d, with %d bytes; they may be all that is left of volumes that etcd has lost: `graven store ls` lists those, and `graven volume adopt` takes them back; `graven daemon show %s` names the copies, and `graven store remove` removes them", n, bytes, d.DaemonID)
 	}
 	if n := d.Disk.Damaged; n > 0 {
 		add("has %d damaged or missing objects; the gateways of their volumes replace them; if more follow, replace the disk", n)

@@ -24,6 +24,9 @@ func (s *Server) ListVolumes(_ context.Context, r openapi.ListVolumesRequestObje
 	for i := range items {
 		body.Items[i] = volume(&items[i])
 	}
+	if r.Params.Unlisted {
+		body.Unlisted, body.Retired = s.store.View().UnlistedVolumes()
+	}
 	return openapi.ListVolumes200JSONResponse{
 		Body:    body,
 		Headers: openapi.ListVolumes200ResponseHeaders{GravenRevision: s.generation().encode(rev)},
@@ -76,6 +79,7 @@ func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequest
 			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
 				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
 				BlockSize: int(b.BlockSizeBytes),
+				Adopt:     adoption(b.Adopt),
 			})
 		})
 	}
@@ -203,6 +207,7 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.Copies, out.Hosts = volumeCopies(v.Copies), hostEntries(v.Hosts, nil)
+	out.Adopting = v.Adopting
 	for i, st := range v.Stores {
 		out.Stores[i] = openapi.VolumeStore{StoreID: st.StoreID, URL: st.URL}
 	}

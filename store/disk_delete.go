@@ -136,7 +136,7 @@ func (t *tables) mayHaveObjects(id string) bool {
 		return true // it was deleted before its clones
 	}
 	l := t.logs[v.rec.LogID]
-	return l == nil || l.rec.Epoch > 0 || l.rec.Life < t.life
+	return l == nil || l.rec.lastEpoch() > 0 || l.rec.Life < t.life
 }
 
 // titleOfVolume returns the name of a volume, which may have been deleted before its clones.

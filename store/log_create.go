@@ -209,6 +209,9 @@ func (c *creation) record(ctx context.Context) logRecord {
 		SetVersion: 1, CreatedAt: time.Now().UTC(), Placement: c.req.Placement, Life: c.life,
 	}
 	rec.Owner, rec.Groups = ownerOfNew(ctx)
+	if c.volume != nil && c.volume.adopt != nil {
+		c.volume.adopt.complete(&rec)
+	}
 	for _, id := range c.req.Daemons {
 		rec.Replicas = append(rec.Replicas, replicaRecord{
 			ReplicaID: uuid.NewString(), DaemonID: id, State: ReplicaAllocated,

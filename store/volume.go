@@ -67,7 +67,9 @@ type Volume struct {
 	Hosts []hostlist.Entry
 	// LostGateway is nil unless the volume should have a gateway, and has none.
 	LostGateway *LostGateway
-	CreatedAt   time.Time
+	// Adopting says that it was adopted, and that no gateway has opened its disk since.
+	Adopting  bool
+	CreatedAt time.Time
 	// ModRevision is the etcd revision of the volume's record.
 	ModRevision int64
 }
@@ -118,6 +120,8 @@ type volumeRecord struct {
 	InitialFormat int `json:"initial_format,omitempty"`
 	// Origin is nil unless the volume is a clone.
 	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
+	// Adopted says that its objects are older than this record.
+	Adopted bool `json:"adopted,omitempty"`
 	// DeletingSince is when its deletion began.
 	DeletingSince time.Time `json:"deleting_since,omitzero"`
 }

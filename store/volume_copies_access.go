@@ -39,7 +39,9 @@ func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopie
 		v, err := s.readVolume(ctx, idOrName)
 		switch {
 		case errors.Is(err, ErrNotFound) && isUUID(idOrName):
-			c, err = s.retiredCopiesFor(ctx, idOrName, &r, &use)
+			if c, err = s.retiredCopiesFor(ctx, idOrName, &r, &use); errors.Is(err, ErrNotFound) && r.Unlisted && !r.changes() {
+				c, err = s.unlistedCopiesFor(ctx, idOrName, &use)
+			}
 		case err == nil:
 			c, err = s.copiesFor(ctx, v, &r, &use)
 		}

@@ -21,6 +21,8 @@ type ChangeCopiesRequest struct {
 	// The changes are made in this order, all or none. Add places another copy.
 	Adopt, Incomplete, Complete, Remove []string
 	Add                                 bool
+	// Unlisted asks for the copies that daemons have reported, if the cluster does not know the volume.
+	Unlisted bool
 }
 
 func (r *ChangeCopiesRequest) changes() bool {

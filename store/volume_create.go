@@ -22,6 +22,8 @@ type CreateVolumeRequest struct {
 	MinCopies int
 	// Exclude has the daemons that get no copy at first.
 	Exclude []string
+	// Adopt is nil unless the volume's objects are in its store already.
+	Adopt *Adoption
 	// Log describes the volume's log, except for its name. Its idempotency key and its request hash are the
 	// volume's.
 	Log CreateLogRequest
@@ -41,6 +43,11 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 		version: current(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat,
 	}, copies: copySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, wishes: wishes{exclude: r.Exclude}}
+	if r.Adopt != nil {
+		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
+			return nil, err
+		}
+	}
 	r.Log.Name = volumeLogPrefix + v.id
 	log, err := s.createLog(ctx, creation{req: r.Log, volume: &v})
 	if err != nil {
@@ -95,6 +102,7 @@ func checkVolumeSize(bytes int64) error {
 type volumeCreation struct {
 	id     string
 	from   *SnapshotOf
+	adopt  *Adoption
 	rec    volumeRecord
 	copies copySetRecord // without copies
 	wishes               // for the copies
@@ -112,7 +120,11 @@ func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life u
 			return nil, nil, err
 		}
 	}
-	if v.rec.onDisks() {
+	if v.adopt != nil {
+		if cmps, ops, err = s.addAdopted(ctx, v, life); err != nil {
+			return nil, nil, err
+		}
+	} else if v.rec.onDisks() {
 		ifs, then, err := s.firstCopies(ctx, v, life)
 		if err != nil {
 			return nil, nil, err

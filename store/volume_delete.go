@@ -108,6 +108,9 @@ func (v *volumeEntries) records() []clientv3.Op {
 // describe summarizes the volume in one line.
 func (v *volumeRecord) describe() string {
 	text := fmt.Sprintf("%d bytes", v.SizeBytes)
+	if v.Adopted {
+		text += ", adopted from its store"
+	}
 	if v.Origin != nil {
 		text += fmt.Sprintf(", cloned from %s@%s", v.Origin.Volume, v.Origin.Snapshot)
 	}

@@ -209,8 +209,10 @@ func (v *Volume) sweepOnce() (sum int64) {
 		sum, left = 0, nil
 		clear(copies)
 		return false, v.store.List(ctx, v.opts.ID.String()+"/", func(name string, size int64) error {
-			sum += size
 			n, ok := format.ParseName(name)
+			if ok {
+				sum += size
+			}
 			if isOld(n, ok) && !named(n) {
 				left = append(left, layout.Dropped{Name: n, Size: size})
 			}

@@ -12,7 +12,7 @@ import (
 )
 
 func newStoreCommand(a *app) *cobra.Command {
-	return group("store", "Prepare disks on which agents keep copies of volumes", "", newStoreFormat(a), newStoreRelease(a), newStoreRemove(a))
+	return group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a), newStoreRelease(a), newStoreRemove(a))
 }
 
 func newStoreRelease(a *app) *cobra.Command {

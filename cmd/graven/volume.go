@@ -21,7 +21,7 @@ func newVolume(a *app) *cobra.Command {
 	return group("volume", "Create block volumes and serve them as disks", "",
 		newVolumeCreate(a), newVolumeServe(a), newVolumeAttach(a), newVolumeDetach(a), newVolumeLs(a), newVolumeShow(a), newVolumeTakeover(a), newVolumeJoin(a), newVolumeRelease(a),
 		newVolumeSet(a), newVolumeRename(a), newVolumeMove(a), newVolumeResize(a), newVolumeUpgrade(a), newSnapshot(a),
-		newVolumeExport(a), newVolumeImport(a), newVolumeCheck(a), newVolumeRecover(a), newVolumeRm(a))
+		newVolumeExport(a), newVolumeImport(a), newVolumeCheck(a), newVolumeRecover(a), newVolumeAdopt(a), newVolumeRm(a))
 }
 
 func newVolumeCreate(a *app) *cobra.Command {
@@ -385,6 +385,9 @@ func volumeDetails(t *table, v *openapi.Volume) {
 	t.row("volume", v.Name)
 	t.row("volume ID", v.VolumeID)
 	t.row("state", v.State)
+	if v.Adopting {
+		t.row("adoption", fmt.Sprintf("not finished: repeat `graven volume adopt %s`", v.Name))
+	}
 	t.row("size", humanSize(v.SizeBytes))
 	if v.BlockSizeBytes != 0 {
 		t.row("block size", v.BlockSizeBytes)

@@ -74,6 +74,8 @@ type gateway struct {
 	tending  string // the name of the agent that opens the volume only to make its copies complete; "" for others
 
 	recovery *volumeRecovery // of `volume recover`; nil for others
+	// adopts recovers the disk of a volume that `volume adopt` has given an empty log; nil for others.
+	adopts func(context.Context, volume.Options) error
 }
 
 // with opens a volume, calls f, which closes the volume, and closes the rest.
@@ -131,7 +133,7 @@ func (g *gateway) open(ctx context.Context) (closeRest func() error, err error) 
 	if err := g.openStores(ctx); err != nil {
 		return nil, err
 	}
-	closeRest = func() error {
+	closeAll := func() error {
 		g.closeLog()
 		g.origins.stop()
 		return within(hangTime, g.store.Close)
@@ -140,9 +142,10 @@ func (g *gateway) open(ctx context.Context) (closeRest func() error, err error) 
 		err = g.openVolume(ctx)
 	}
 	if err != nil {
-		return nil, errors.Join(err, closeRest())
+		return nil, errors.Join(err, closeAll())
 	}
-	return closeRest, nil
+	stop := g.keepDescribed(ctx)
+	return func() error { stop(); return closeAll() }, nil
 }
 
 func (g *gateway) closeLog() {

@@ -138,6 +138,9 @@ func (g *gateway) openVolume(ctx context.Context) error {
 	if damage := (*volume.DamagedError)(nil); errors.As(err, &damage) {
 		return g.notOpened(ctx, who, damage)
 	}
+	if errors.Is(err, volume.ErrLogBehind) && g.record.Adopting {
+		return withHint(fmt.Errorf("the adoption of volume %s is not finished", g.record.Name), "repeat `graven volume adopt %s`", g.record.Name)
+	}
 	if errors.Is(err, volume.ErrLogBehind) {
 		return withHint(fmt.Errorf("open volume %s: %w", g.record.Name, err), "`graven volume recover %s` opens the disk as the store has it", g.record.Name)
 	}
@@ -166,6 +169,12 @@ func (g *gateway) openVolume(ctx context.Context) error {
 // openOrRecover opens the volume's disk, after a recovery if one is wanted and needed.
 func (g *gateway) openOrRecover(ctx context.Context, o volume.Options) (*volume.Volume, error) {
 	v, err := g.openDisk(ctx, o)
+	if g.adopts != nil && errors.Is(err, volume.ErrLogBehind) && o.Log.Tail() == 0 {
+		if err := g.adopts(ctx, o); err != nil {
+			return nil, err
+		}
+		return g.openDisk(ctx, o)
+	}
 	if g.recovery == nil || !errors.Is(err, volume.ErrLogBehind) && !errors.Is(err, volume.ErrDamaged) {
 		return v, err
 	}

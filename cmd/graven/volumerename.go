@@ -39,6 +39,9 @@ first, whose socket and export have the name.`,
 			if args[1] != v.Name {
 				removeLockFile(&v)
 			}
+			renamed := v
+			renamed.Name = args[1]
+			a.describe(ctx, &renamed)
 			return a.showValue(map[string]any{"volume": args[1], "former_name": v.Name}, func(t *table) {
 				t.row("volume", args[1])
 				t.row("former name", v.Name)

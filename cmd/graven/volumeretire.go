@@ -62,6 +62,7 @@ func (d *deletion) retire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	d.describeDeleted(ctx)
 	return d.prune(ctx, d.v.VolumeID, &left, "")
 }
 

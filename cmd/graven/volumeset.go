@@ -74,6 +74,7 @@ delete the volume. Only its owner and admins may change them.`,
 				return err
 			}
 		}
+		a.describe(ctx, &v)
 		return a.showValue(map[string]any{"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups, "block_size_bytes": blockSizeOf(&v)}, func(t *table) {
 			t.row("volume", v.Name)
 			if block != 0 {

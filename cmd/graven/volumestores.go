@@ -64,6 +64,7 @@ func (g *gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later 
 	}
 	o := mirror.Options{Logger: g.log, Grace: g.grace(), Rate: int(g.copyRate), Lost: g.lost}
 	o.Confirm = func(ctx context.Context) error { return g.writer.Confirm(ctx) } // the log is opened after the stores
+	o.ListsAll = g.record.Adopting
 	if g.recovery != nil {
 		o.GiveUp = g.recovery.giveUpCopies(g)
 	}

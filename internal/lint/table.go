@@ -41,6 +41,7 @@ func Table() []Package {
 		{Path: "agent", Imports: []string{
 			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "httplog", "volume/copies",
 		}, Tests: []string{"server", "store", "placement", "identity"}},
+		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},
 		{Path: "csi", Imports: []string{"openapi"}},
 		{Path: "volume/kernel", Imports: []string{"volume/nbd"}},
 		{Path: "volume/control", Imports: []string{"apiclient", "hostlist", "openapi", "volume", "volume/format", "volume/mirror", "volume/serving"}},
@@ -68,8 +69,9 @@ func Table() []Package {
 		},
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
 		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
-		{Path: "server", Imports: []string{"openapi", "store", "history", "hostlist", "placement", "identity", "web", "textfile", "httplog"}, Tests: []string{"grant"}},
+		{Path: "server", Imports: []string{"openapi", "store", "history", "hostlist", "placement", "identity", "web", "textfile", "httplog", "internal/description"}, Tests: []string{"grant"}},
 		{Path: "store", Imports: []string{"history", "hostlist", "placement", "planner", "grant", "identity"}},
+		{Path: "internal/description", Imports: []string{"openapi"}},
 		{Path: "history"},
 		{Path: "hostlist", Pure: true},
 		{Path: "planner", Imports: []string{"placement"}, Pure: true},

@@ -42,6 +42,7 @@ type Copy struct {
 	Missing        int      // how many of them are missing
 	MissingSum     uint32   // a checksum of the names of the missing ones
 	Audited        int64    // the round of the last audit, or 0 if one is due; see [Disk.Audit]
+	Described      uint32   // the CRC32C of its description, or 0; see [Disk.Describe]
 	Removing       bool     // Remove has begun, and has to be called again
 	// Err says why the copy can't be used, if its own file is damaged.
 	Err error
@@ -62,6 +63,8 @@ type volumeCopy struct {
 	damaged        map[string]struct{} // by name
 	grants         []string            // see record
 	owners         grant.Owners        // the same
+	cluster        string              // the same
+	described      uint32              // see Copy
 	scrub          progress
 	audit          audit
 	changed        bool // the record has to be stored
@@ -160,7 +163,7 @@ func (d *Disk) Copies() []Copy {
 		all = append(all, Copy{
 			ID: c.id, Volume: c.volume.String(), Bytes: c.bytes, Objects: c.objects,
 			Damaged: c.toRepair(), Missing: len(c.audit.missing), MissingSum: c.audit.sum(),
-			Audited: c.audit.round, Removing: c.removing, Err: c.err,
+			Audited: c.audit.round, Described: c.described, Removing: c.removing, Err: c.err,
 		})
 	}
 	slices.SortFunc(all, func(a, b Copy) int { return cmp.Compare(a.ID, b.ID) })

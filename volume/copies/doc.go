@@ -36,6 +36,7 @@
 //	graven-disk                  the disk's ID, the daemon's, and how often the disk was opened
 //	copies/COPY/                 a folder store, whose ID is the copy's; see package volume/objects
 //	copies/COPY/graven-copy      the volume's ID, accepted grants and the newest owners in them, damaged objects, and how far the scrub is
+//	copies/COPY/graven-volume    the volume's description, and when it was stored; see [Disk.Describe]
 //	copies/COPY.new/             a copy that is being created
 //	copies/removed-COPY/         one that is being removed
 //
@@ -54,6 +55,7 @@
 //	GET    /v1/copies/COPY?prefix=     text with a line for each object, in the order of names: its size and its name
 //	PUT    /v1/copies/COPY?volume=VOLUME    creates the copy, unless it exists
 //	GET    /v1/copies/COPY/room        {"free":…,"size":…,"damaged":[…],"doubts":"…"}: see [Health]
+//	GET    /v1/copies/COPY/description    {"text":"…","at":"…"}: see [Description]
 //
 // The header Graven-Error of an answer says what is wrong, see the table in answers.go. The status alone says nothing: it may be a proxy's.
 package copies

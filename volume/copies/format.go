@@ -14,6 +14,9 @@ import (
 // markerName is the file by which a disk is recognized: an unmounted one looks like an empty folder.
 const markerName = "graven-disk"
 
+// setAside is the advice for a folder that can't be used as it is.
+const setAside = "move the folder's files to another place and keep them, since they may be the only copy of volumes (`graven store ls` lists those)"
+
 // marker is the content of that file.
 type marker struct {
 	Incarnation
@@ -32,9 +35,9 @@ func Format(dir string) (string, error) {
 	case err == nil && m.Opens == 0:
 		return m.Disk, syncFolder(root, ".")
 	case err == nil:
-		return "", fmt.Errorf("%w: %s is disk %s; start its agent with it, or remove all that is in it to begin anew", ErrIsDisk, dir, m.Disk)
+		return "", fmt.Errorf("%w: %s is disk %s; start its agent with it, or for a new disk, %s", ErrIsDisk, dir, m.Disk, setAside)
 	case !errors.Is(err, fs.ErrNotExist):
-		return "", fmt.Errorf("%w; remove all that is in the folder to begin anew", err)
+		return "", fmt.Errorf("%w; for a new disk, %s", err, setAside)
 	}
 	files, err := fs.ReadDir(root.FS(), ".")
 	if err != nil {

@@ -65,6 +65,7 @@ func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 	mux.Handle("PUT /v1/copies/{copy}", h.serve(h.create))
 	mux.Handle("GET /v1/copies/{copy}", h.copy(h.list))
 	mux.Handle("GET /v1/copies/{copy}/room", h.copy(h.room))
+	mux.Handle("GET /v1/copies/{copy}/description", h.copy(h.description))
 	return mux
 }
 
@@ -77,6 +78,7 @@ type exchange struct {
 	conn *http.ResponseController
 
 	accepted string       // digest of a grant that the copy has to remember
+	cluster  string       // that has issued it
 	owners   grant.Owners // that this grant names, if it is for the copy's volume
 	log      string       // ID of the volume's log, as the grant names it
 	snapshot string       // ID of the snapshot to whose objects the grant is limited; "" for no limit

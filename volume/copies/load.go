@@ -68,7 +68,8 @@ func (d *Disk) loadCopy(id string, removing bool) (*volumeCopy, error) {
 		return c, nil
 	}
 	c.volume, c.grants, c.scrub, c.damaged = volume, r.Grants, r.Scrub, map[string]struct{}{}
-	c.owners = r.Owners
+	c.owners, c.cluster = r.Owners, r.Cluster
+	c.described = descriptionSum(readDescription(d.root, c.dir()).Text)
 	err := d.eachObject(c, "", "", func(name string, size func() (int64, error)) error {
 		n, err := size()
 		if err != nil {

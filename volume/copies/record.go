@@ -19,6 +19,8 @@ type record struct {
 
 	// Owners are the newest that an accepted grant has named for the volume.
 	Owners grant.Owners `json:"owners,omitzero"`
+	// Cluster has issued these grants. The revisions of one cluster say nothing in another one, which may adopt the volume.
+	Cluster string `json:"cluster,omitempty"`
 }
 
 // progress says how far the scrub of a copy is.
@@ -29,7 +31,7 @@ type progress struct {
 
 // record returns what the copy's file should have. The disk's lock is held.
 func (c *volumeCopy) record() *record {
-	return &record{Volume: c.volume.String(), Grants: slices.Clone(c.grants), Damaged: slices.Sorted(maps.Keys(c.damaged)), Scrub: c.scrub, Owners: c.owners}
+	return &record{Volume: c.volume.String(), Grants: slices.Clone(c.grants), Damaged: slices.Sorted(maps.Keys(c.damaged)), Scrub: c.scrub, Owners: c.owners, Cluster: c.cluster}
 }
 
 // keep stores the copy's record, unless the copy is being removed.

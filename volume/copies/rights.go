@@ -31,7 +31,7 @@ func (x *exchange) permit(write bool) error {
 	keys, cluster, period := x.h.trust()
 	sum := sha256.Sum256([]byte(token))
 	digest := hex.EncodeToString(sum[:16])
-	known, owners := x.h.disk.knows(x.copy, digest)
+	known, owners := x.h.disk.knows(x.copy, digest, cluster)
 	claims, verified := x.h.verified.Get(digest)
 	retired := false
 	if !known || !verified { // to verify a signature takes longer than to read a block
@@ -61,7 +61,7 @@ func (x *exchange) permit(write bool) error {
 	if retired {
 		return fmt.Errorf("%w: its key is retired; get a new grant", ErrRights)
 	}
-	if x.accepted = digest; own {
+	if x.accepted, x.cluster = digest, cluster; own {
 		x.owners = claims.Owners
 	}
 	return nil
@@ -94,13 +94,21 @@ func (x *exchange) volume() string {
 }
 
 // knows reports whether a copy has accepted a grant, and returns the newest owners that it has seen. The copy may be nil.
-func (d *Disk) knows(c *volumeCopy, digest string) (bool, grant.Owners) {
+func (d *Disk) knows(c *volumeCopy, digest, cluster string) (bool, grant.Owners) {
 	if c == nil {
 		return false, grant.Owners{}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Contains(c.grants, digest), c.owners
+	return slices.Contains(c.grants, digest), c.ownersIn(cluster)
+}
+
+// ownersIn returns the newest owners that a cluster's grants have named. The disk's lock is held.
+func (c *volumeCopy) ownersIn(cluster string) grant.Owners {
+	if c.cluster != "" && c.cluster != cluster {
+		return grant.Owners{}
+	}
+	return c.owners
 }
 
 // remember stores that the copy has accepted the request's grant. If the disk can't store it, the next request tries again.
@@ -114,6 +122,7 @@ func (x *exchange) remember() {
 	if !known {
 		c.grants = append(c.grants[max(0, len(c.grants)+1-maxGrants):], x.accepted)
 	}
+	c.owners, c.cluster = c.ownersIn(x.cluster), x.cluster
 	if x.owners.After(c.owners) {
 		c.owners = x.owners
 	}

@@ -17,7 +17,7 @@ func (s *Store) List(ctx context.Context, prefix string, visit func(name string,
 	s.mu.Lock()
 	if own == s.opts.Volume.String() || prefix == "" {
 		ids := s.set.Complete()
-		if each = len(ids) == 0; each {
+		if each = len(ids) == 0 || s.opts.ListsAll; each {
 			ids = s.set.IDs()
 		}
 		for _, id := range ids {

@@ -34,6 +34,8 @@ type Options struct {
 	// GiveUp is for a recovery. If no complete copy can be read, it is called with all copies that can't, and returns nil if the volume shall go on without them:
 	// what only they have is lost.
 	GiveUp func(ctx context.Context, lost []Copy) error
+	// ListsAll is for an adoption: no log says which copies have the newest objects, so List asks each copy, also the incomplete ones.
+	ListsAll bool
 	// LostAfter is for how long blocks have to be damaged in all copies before they are given up; a minute if zero. Lost is told about their object then, and must
 	// return at once.
 	LostAfter time.Duration

@@ -492,6 +492,9 @@ export interface paths {
          *     to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
          *     let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
          *     can't be cloned (409), nor one of a volume that a command of an older release has open.
+         *
+         *     With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
+         *     knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
          */
         post: operations["createVolume"];
         delete?: never;
@@ -2180,6 +2183,8 @@ export interface components {
             untested?: boolean;
             /** @description The daemon audits copies when an answer asks for it. Daemons of older releases don't. */
             audits?: boolean;
+            /** @description The daemon stores descriptions when an answer asks for it. Daemons of older releases don't. */
+            describes?: boolean;
             /** @description All copies on the disk. */
             copies: components["schemas"]["StoredCopy"][];
             /** @description The disks that the daemon was asked to test, and to which it can't connect. */
@@ -2233,6 +2238,17 @@ export interface components {
              * @description The round of the copy's last audit; absent if an audit is due, and 1 for a new copy.
              */
             audited?: number;
+            /**
+             * Format: int64
+             * @description The CRC32C of the copy's description; absent without one.
+             */
+            described?: number;
+        };
+        /** @description What is needed besides a copy's objects to adopt its volume when etcd is lost. */
+        CopyDescription: {
+            copy_id: components["schemas"]["UUID"];
+            /** @description JSON with the volume's name, size and origin. */
+            text: string;
         };
         /** @description A complete copy, and what it must have. */
         CopyAudit: {
@@ -2274,6 +2290,8 @@ export interface components {
             test?: components["schemas"]["StoreAddress"][];
             /** @description Copies that the daemon compares with what their volumes need. Its next reports count the objects that they lack. */
             audit?: components["schemas"]["CopyAudit"][];
+            /** @description Copies whose description is missing or out of date. The daemon stores the text beside the copy's objects. */
+            describe?: components["schemas"]["CopyDescription"][];
             /** Format: double */
             report_every_seconds: number;
         };
@@ -2477,6 +2495,7 @@ export interface components {
         CreateVolumeRequest: {
             name: components["schemas"]["ID"];
             from?: components["schemas"]["SnapshotOf"];
+            adopt?: components["schemas"]["Adoption"];
             /** @description Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized. */
             size_bytes?: components["schemas"]["VolumeSize"];
             /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
@@ -2529,6 +2548,39 @@ export interface components {
             log_capacity_bytes?: number;
             placement?: components["schemas"]["PlacementRules"];
         };
+        /** @description A volume whose objects are in a store, and that the cluster does not know. It can't be combined with `from`. */
+        Adoption: {
+            volume_id: components["schemas"]["UUID"];
+            /** @description The highest epoch in the names of its objects. The new log's epochs follow it. */
+            epoch: components["schemas"]["Epoch"];
+            /**
+             * Format: int32
+             * @description The format of its objects.
+             */
+            initial_format: number;
+            /** @description Its owner; the caller if absent. */
+            owner?: string;
+            /** @description Groups whose members have the owner's rights. */
+            groups?: string[];
+            /**
+             * @description For a clone: its origin, that volume's origin, and so on, up to the first one that the cluster knows. Those that the cluster does not
+             *     know must have been deleted, and are adopted with the clone.
+             */
+            origins?: components["schemas"]["AdoptedOrigin"][];
+        };
+        /** @description The snapshot as which an adopted volume, or the origin before this one, began. */
+        AdoptedOrigin: {
+            volume_id: components["schemas"]["UUID"];
+            snapshot_id: components["schemas"]["UUID"];
+            volume: components["schemas"]["ID"];
+            snapshot: components["schemas"]["SnapshotName"];
+            /** @description Only for a deleted volume. Its last checkpoint, which keeps the snapshot for the clone. */
+            checkpoint?: string;
+            /** @description Its owner; the caller if absent. */
+            owner?: string;
+            /** @description Groups whose members have the owner's rights. */
+            groups?: string[];
+        };
         /** @description A snapshot of a volume, each by its ID or name. */
         SnapshotOf: {
             volume: components["schemas"]["ID"];
@@ -2572,6 +2624,8 @@ export interface components {
             block_size_bytes?: components["schemas"]["BlockSize"];
             /** @description One store; two while the volume is being moved from the first to the second. */
             stores: components["schemas"]["VolumeStore"][];
+            /** @description Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it. */
+            adopting?: boolean;
             /**
              * @description Folders and buckets that the volume has left, or gave up on its way there. It can't be moved to them again, because a gateway that was
              *     stopped while it removed the volume's objects there may go on later.
@@ -2778,6 +2832,8 @@ export interface components {
              *     has reported are added as incomplete.
              */
             adopt?: components["schemas"]["UUID"][];
+            /** @description If the cluster does not know the volume's ID, an admin gets the copies that daemons have reported, and a grant to read them. */
+            unlisted?: boolean;
             /** @description Another copy is wanted, on a host that has none. It is incomplete. */
             add?: boolean;
         };
@@ -3070,6 +3126,10 @@ export interface components {
             items: components["schemas"]["Volume"][];
             /** @description Absent on the last page. */
             continue?: string;
+            /** @description With the parameter `unlisted`. The volumes that the cluster does not know, and of which store disks have copies. */
+            unlisted?: components["schemas"]["UUID"][];
+            /** @description With the parameter `unlisted`. The deleted volumes whose objects are kept for clones. */
+            retired?: components["schemas"]["UUID"][];
             /**
              * @description Where clients should create volumes when the user names no store, as a store's `url`; absent if the servers' operator
              *     has set none.
@@ -4987,6 +5047,8 @@ export interface operations {
     listVolumes: {
         parameters: {
             query?: {
+                /** @description The answer also has `unlisted` and `retired`, which say what can be adopted. */
+                unlisted?: boolean;
                 /**
                  * @description Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
                  *     daemon by the values of its labels.

@@ -1,0 +1,84 @@
+package description
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// MaxBytes is the size of the largest description.
+const MaxBytes = 64 << 10
+
+// Description is the part of a volume's record that its objects don't have.
+type Description struct {
+	VolumeID  string  `json:"volume_id"`
+	Name      string  `json:"name"`
+	SizeBytes int64   `json:"size_bytes,omitempty"`
+	BlockSize int32   `json:"block_size_bytes,omitempty"`
+	Origin    *Origin `json:"cloned_from,omitempty"`
+	// Deleted says that only its clones need the objects.
+	Deleted bool `json:"deleted,omitempty"`
+
+	Owner  string   `json:"owner,omitempty"`
+	Groups []string `json:"groups,omitempty"`
+
+	InitialFormat int32 `json:"initial_format,omitempty"`
+	MinCopies     int32 `json:"min_copies,omitempty"`
+	Replicas      int32 `json:"replicas,omitempty"`
+	AckQuorum     int32 `json:"ack_quorum,omitempty"`
+	LogBytes      int64 `json:"log_capacity_bytes,omitempty"`
+}
+
+// Origin is the snapshot as which a clone began.
+type Origin struct {
+	VolumeID   string `json:"volume_id"`
+	SnapshotID string `json:"snapshot_id"`
+	Volume     string `json:"volume"`
+	Snapshot   string `json:"snapshot"`
+}
+
+// Of returns the description of a volume.
+func Of(v *openapi.Volume) *Description {
+	d := &Description{
+		VolumeID: v.VolumeID, Name: v.Name, SizeBytes: v.SizeBytes, Deleted: v.State == openapi.VolumeDeleting, Owner: v.Log.Owner, Groups: v.Log.Groups,
+		BlockSize: v.BlockSizeBytes, InitialFormat: v.InitialFormat, AckQuorum: v.Log.AckQuorum, LogBytes: v.Log.CapacityBytes,
+	}
+	if c := v.ClonedFrom; c != nil {
+		d.Origin = &Origin{VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Volume: c.Volume, Snapshot: c.Snapshot}
+	}
+	for i := range v.Log.Replicas {
+		if v.Log.Replicas[i].State != openapi.ReplicaLearner {
+			d.Replicas++
+		}
+	}
+	return d
+}
+
+// Object returns the name of a volume's description in a folder or a bucket.
+func Object(volumeID string) string { return volumeID + "/graven-volume" }
+
+// Encode returns the bytes that are stored.
+func (d *Description) Encode() []byte {
+	b, err := json.Marshal(d)
+	if err != nil {
+		panic(err) // it has only strings and numbers
+	}
+	return append(b, '\n')
+}
+
+// Decode reads the description of the volume with this ID.
+func Decode(b []byte, volumeID string) (*Description, error) {
+	var d Description
+	if err := json.Unmarshal(b, &d); err != nil {
+		return nil, fmt.Errorf("the description of volume %s is damaged: %w", volumeID, err)
+	}
+	if d.VolumeID != volumeID {
+		return nil, fmt.Errorf("the description of volume %s is that of %.40q", volumeID, d.VolumeID)
+	}
+	return &d, nil
+}
+
+// Sum returns the checksum by which an agent reports which description it has.
+func Sum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }

@@ -1,0 +1,78 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// UnlistedVolumes returns the IDs of the volumes that the cluster does not know and of which daemons have reported copies, and those of the deleted volumes
+// whose objects are kept for clones.
+func (v *View) UnlistedVolumes() (unlisted, retired []string) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	ids := map[string]bool{}
+	for daemonID := range v.t.disks {
+		for _, c := range v.t.unlisted(daemonID) {
+			if row := v.t.volumes[c.VolumeID]; (row == nil || row.rec == nil) && v.t.retired[c.VolumeID] == nil {
+				ids[c.VolumeID] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(ids)), slices.Sorted(maps.Keys(v.t.retired))
+}
+
+// unlistedOf returns the copies of a volume that daemons have reported, and that it does not list.
+func (v *View) unlistedOf(volumeID string) (found []copyRecord) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for diskID, daemonID := range v.t.diskOwners {
+		for _, c := range v.t.unlisted(daemonID) {
+			if c.VolumeID == volumeID {
+				found = append(found, copyRecord{CopyID: c.CopyID, DaemonID: daemonID, DiskID: diskID})
+			}
+		}
+	}
+	slices.SortFunc(found, func(a, b copyRecord) int {
+		return cmp.Or(cmp.Compare(a.DaemonID, b.DaemonID), cmp.Compare(a.CopyID, b.CopyID))
+	})
+	return found
+}
+
+// unlistedCopiesFor is copiesFor for a volume that the cluster does not know. An admin may read its copies, to adopt it.
+func (s *Store) unlistedCopiesFor(ctx context.Context, id string, use *copyUse) (*copyChange, error) {
+	if err := mayAdopt(ctx); err != nil {
+		return nil, err
+	}
+	ident, err := s.mustKnow()
+	if err != nil {
+		return nil, err
+	}
+	found := s.view.unlistedOf(id)
+	if len(found) == 0 {
+		return nil, fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
+	}
+	use.ident, use.volumeID = ident, id
+	return &copyChange{set: &copySetRecord{MinCopies: 1, Copies: found}}, nil
+}
+
+// CopyVolume returns the volume that lists a copy, for the copy's description, and how many copies must have each write. Of a volume that was deleted before its
+// clones, only the names, the origin and the owners are left, and its state is VolumeDeleting. It returns false for a copy that no volume lists, and for one
+// that a move is filling.
+func (v *View) CopyVolume(volumeID, copyID string) (vol Volume, minCopies int, ok bool) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	set := v.t.sets[volumeID]
+	if set == nil || set.find(copyID) == nil {
+		return vol, 0, false
+	}
+	if left := v.t.retired[volumeID]; left != nil {
+		vol = Volume{VolumeID: volumeID, Name: left.Name, State: VolumeDeleting, ClonedFrom: v.t.clonedFrom(volumeID, left.Origin)}
+		vol.Log.Owner, vol.Log.Groups = set.Owner, set.Groups
+		return vol, set.MinCopies, true
+	}
+	vol, ok = v.t.volume(volumeID)
+	return vol, set.MinCopies, ok && vol.Stores[0].URL == ClusterStore
+}

@@ -1,0 +1,205 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	caller "github.com/gravenio/graven/identity"
+)
+
+// Adoption describes a volume whose objects are in a store, and that the cluster does not know: etcd was lost, or restored to a time before the volume was
+// created. The volume gets a record and an empty log. Its client then recovers the disk from the objects.
+type Adoption struct {
+	VolumeID string
+	// Epoch is the highest in the names of its objects. A gateway deletes only what lower epochs than its own have left.
+	Epoch         uint64
+	InitialFormat int
+	// Without an Owner, the volume is the caller's.
+	Ownership
+	// Origins has a clone's origin, that volume's origin, and so on, up to the first one that the cluster knows.
+	Origins []AdoptedOrigin
+}
+
+// AdoptedOrigin is a volume from which an adopted one was cloned.
+type AdoptedOrigin struct {
+	VolumeOrigin
+	// Checkpoint is the last one of a deleted volume, and Ownership its last owners.
+	Checkpoint string
+	Ownership
+}
+
+// mayAdopt returns an error unless the caller is an admin: the objects may be any client's.
+func mayAdopt(ctx context.Context) error {
+	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleAdmin) {
+		return fmt.Errorf("%w: only an admin may read or adopt volumes that the cluster does not know, and %s is none", ErrForeignLog, p)
+	}
+	return nil
+}
+
+func (a *Adoption) check() error {
+	if a.Epoch >= MaxLife<<generationShift {
+		return invalid("adopt.epoch", "must be below %d, not %d", uint64(MaxLife<<generationShift), a.Epoch)
+	}
+	if a.InitialFormat < 1 || a.InitialFormat > NewVolumeFormat {
+		return invalid("adopt.initial_format", "must be 1 to %d, not %d", NewVolumeFormat, a.InitialFormat)
+	}
+	if len(a.Origins) > maxOrigins {
+		return invalid("adopt.origins", "must be at most %d, not %d", maxOrigins, len(a.Origins))
+	}
+	errs := []error{checkUUID("adopt.volume_id", a.VolumeID), a.checkIfSet()}
+	seen := map[string]bool{a.VolumeID: true}
+	for i := range a.Origins {
+		o := &a.Origins[i]
+		if seen[o.VolumeID] {
+			return invalid("adopt.origins", "name volume %s twice", clip(o.VolumeID))
+		}
+		seen[o.VolumeID] = true
+		errs = append(errs, checkUUID("adopt.origins.volume_id", o.VolumeID), checkUUID("adopt.origins.snapshot_id", o.SnapshotID),
+			checkLogName(o.Volume), checkSnapshotName("adopt.origins.snapshot", o.Snapshot), o.checkIfSet())
+	}
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
+		return errs[i]
+	}
+	return nil
+}
+
+func (o *Ownership) checkIfSet() error {
+	if o.Owner == "" && len(o.Groups) == 0 {
+		return nil
+	}
+	return o.check()
+}
+
+// beginAdoption gives the new volume the identity of the adopted one.
+func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoption) error {
+	if err := mayAdopt(ctx); err != nil {
+		return err
+	}
+	if v.from != nil {
+		return invalid("adopt", "must be without from")
+	}
+	if err := a.check(); err != nil {
+		return err
+	}
+	v.id, v.adopt, v.rec.Adopted, v.rec.InitialFormat = a.VolumeID, a, true, a.InitialFormat
+	if len(a.Origins) > 0 {
+		v.rec.Origin = &a.Origins[0].VolumeOrigin
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	_, err := s.readUnknown(ctx, v.id) // else the error would be that the name of its log is taken
+	return err
+}
+
+// complete makes the record of the new log go on where the lost one has ended.
+func (a *Adoption) complete(rec *logRecord) {
+	rec.EpochsFrom = a.Epoch
+	if a.Owner != "" {
+		rec.Owner, rec.Groups = a.Owner, a.Groups
+	}
+}
+
+// readUnknown returns an error if the cluster knows a volume, and otherwise the comparisons that it still does not.
+func (s *Store) readUnknown(ctx context.Context, id string) ([]clientv3.Cmp, error) {
+	es, rev, err := s.read(ctx, prefixVolumes+id, prefixRetired+id)
+	if err == nil {
+		err = s.view.WaitRevision(ctx, rev) // it has the reports of the disks
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case es[0].exists() || es[1].exists():
+		return nil, &worded{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
+	}
+	return []clientv3.Cmp{es[0].unchanged(), es[1].unchanged()}, nil
+}
+
+// addAdopted returns the comparisons and writes for the copies of an adopted volume, and for its origins.
+func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) ([]clientv3.Cmp, []clientv3.Op, error) {
+	if err := s.view.noOlderServers(); err != nil {
+		return nil, nil, err
+	}
+	var c setChange
+	if err := s.adoptObjects(ctx, &c, v, v.id, v.copies.in(life)); err != nil {
+		return nil, nil, err
+	}
+	clone, name := v.id, v.rec.Name
+	for i := range v.adopt.Origins {
+		o := &v.adopt.Origins[i]
+		if known, err := s.joinOrigin(ctx, &c, v, &o.VolumeOrigin, clone, name); known || err != nil {
+			return c.cmps, c.ops, err
+		}
+		if o.Checkpoint == "" || len(o.Checkpoint) > maxCheckpoint {
+			return nil, nil, &worded{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt that one first", o.VolumeID, name)}
+		}
+		left := retiredRecord{version: current(), RetiredVolume: RetiredVolume{o.Checkpoint, []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
+		if i+1 < len(v.adopt.Origins) {
+			left.Origin = &v.adopt.Origins[i+1].VolumeOrigin
+		}
+		set := v.copies.in(life)
+		set.Owner, set.Groups = o.Owner, o.Groups
+		if err := s.adoptObjects(ctx, &c, v, o.VolumeID, set); err != nil {
+			return nil, nil, err
+		}
+		c.ops = append(c.ops, put(prefixRetired+o.VolumeID, left))
+		clone, name = o.VolumeID, o.Volume
+	}
+	return c.cmps, c.ops, nil
+}
+
+// adoptObjects adds that the cluster does not know a volume, and the list of its copies if it is on the daemons' disks. None counts as complete: the first
+// gateway compares them.
+func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreation, id string, set copySetRecord) error {
+	unknown, err := s.readUnknown(ctx, id)
+	if c.cmps = append(c.cmps, unknown...); err != nil || !v.rec.onDisks() {
+		return err
+	}
+	found := s.view.unlistedOf(id)
+	switch {
+	case len(found) == 0:
+		return fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
+	case len(found) > maxCopies:
+		return &worded{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
+			id, len(found), describeCopies(found), maxCopies)}
+	}
+	for _, one := range found {
+		c.cmps = append(c.cmps, entry{key: unneededKey(one.DaemonID, one.CopyID)}.unchanged())
+	}
+	set.Number, set.Copies = 1, found
+	c.ops = append(c.ops, put(prefixCopies+id, set))
+	return nil
+}
+
+// joinOrigin has an origin keep its objects for a clone, and reports whether the cluster knows the origin. The gateway of one that is not deleted has to
+// confirm that it holds the snapshot, as for a new clone.
+func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation, o *VolumeOrigin, clone, name string) (known bool, err error) {
+	es, _, err := s.read(ctx, prefixVolumes+o.VolumeID, prefixRetired+o.VolumeID)
+	switch {
+	case err != nil:
+		return false, err
+	case es[1].exists():
+		left, err := decode[retiredRecord](es[1].key, es[1].value)
+		if !slices.Contains(left.Clones, clone) {
+			left.Clones = append(left.Clones, clone)
+		}
+		c.cmps, c.ops = append(c.cmps, es[1].unchanged()), append(c.ops, put(es[1].key, left))
+		return true, err
+	case !es[0].exists():
+		return false, nil
+	}
+	origin, err := decode[volumeRecord](es[0].key, es[0].value)
+	switch {
+	case err != nil:
+		return true, err
+	case !origin.DeletingSince.IsZero() || origin.isMoving():
+		return true, &worded{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)}
+	case origin.onDisks() != v.rec.onDisks() || !origin.onDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
+		return true, &worded{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)}
+	}
+	c.cmps, c.ops = append(c.cmps, es[0].unchanged()), append(c.ops, put(cloneKey(o.VolumeID, clone), o.clone(name, cloneWanted)))
+	return true, nil
+}
