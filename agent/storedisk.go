@@ -156,10 +156,14 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 	d.mu.Lock()
 	was, more := d.err, damaged > d.damaged
 	d.err, d.damaged = err, damaged
+	wasSlow := d.status.SlowRate > 0
 	if s != nil {
 		d.status = *s
 	}
 	d.mu.Unlock()
+	if s != nil && wasSlow != (s.SlowRate > 0) {
+		d.tellSpeed(s.SlowRate)
+	}
 	switch {
 	case err != nil && (was == nil || was.Error() != err.Error()):
 		d.a.log.Error("the store disk can't be used; the agent tries again, and serves its replicas meanwhile", "dir", d.dir, "err", err)
@@ -169,6 +173,16 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 		d.a.log.Error("objects on the store disk are damaged or missing; the gateways of their volumes replace them", "dir", d.dir, "objects", damaged)
 	default:
 		return
+	}
+	signal(d.news)
+}
+
+// tellSpeed logs and reports that the disk has become slow, or with 0 that it no longer is.
+func (d *storeDisk) tellSpeed(rate uint64) {
+	if rate > 0 {
+		d.a.log.Warn("the store disk is slow; see whether the kernel reports errors of the disk", "dir", d.dir, "bytes_per_second", rate)
+	} else {
+		d.a.log.Info("the store disk is no longer slow", "dir", d.dir)
 	}
 	signal(d.news)
 }
@@ -192,6 +206,9 @@ func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		watching.Go(func() { disk.WatchSpeed(scrubbing) })
 		disk.Scrub(scrubbing)
 	}()
 	d.mu.Lock()

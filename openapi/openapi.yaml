@@ -3368,6 +3368,11 @@ components:
         audits:
           type: boolean
           description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
+        slow_bytes_per_second:
+          type: integer
+          format: int64
+          description: How fast the disk was in the daemon's last test, while that is too slow; else absent.
+          minimum: 0
         describes:
           type: boolean
           description: The daemon stores descriptions when an answer asks for it. Daemons of older releases don't.
@@ -3969,6 +3974,10 @@ components:
           type: array
           description: One store; two while the volume is being moved from the first to the second.
           items: {$ref: '#/components/schemas/VolumeStore'}
+        origins:
+          type: array
+          description: For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads.
+          items: {$ref: '#/components/schemas/OriginCopies'}
         adopting:
           type: boolean
           description: Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it.
@@ -4154,6 +4163,21 @@ components:
         its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
       enum: [ok, draining, down, failed, lost]
       x-enum-varnames: [CopyOK, CopyDraining, CopyDown, CopyFailed, CopyLost]
+    OriginCopies:
+      type: object
+      description: A volume from which a clone descends, and its copies.
+      required: [volume_id, volume, copies]
+      properties:
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        volume:
+          type: string
+          description: Its name.
+        retired:
+          type: boolean
+          description: It was deleted, and its copies are kept for its clones.
+        copies:
+          type: array
+          items: {$ref: '#/components/schemas/VolumeCopy'}
     VolumeCopy:
       type: object
       description: A copy of a volume's objects on a daemon's disk.
@@ -4166,6 +4190,9 @@ components:
         complete:
           type: boolean
           description: Whether it has got everything that the volume needs. `damaged` and `missing` count what it has lost since.
+        retired:
+          type: boolean
+          description: Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it.
         state: {x-go-type: VolumeCopyState, anyOf: [{$ref: '#/components/schemas/VolumeCopyState'}, {type: string}]}
         away_seconds:
           type: number

@@ -2410,6 +2410,22 @@ type OperatorStatus struct {
 // `condemned`; the scrub is `due`.
 type OperatorStatusReason string
 
+// OriginCopies A volume from which a clone descends, and its copies.
+type OriginCopies struct {
+	Copies []VolumeCopy `json:"copies"`
+
+	// Retired It was deleted, and its copies are kept for its clones.
+	Retired bool `json:"retired,omitempty,omitzero"`
+
+	// Volume Its name.
+	Volume string `json:"volume"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
 // Placement defines model for Placement.
 type Placement struct {
 	Daemons []PlacedDaemon `json:"daemons"`
@@ -2929,6 +2945,9 @@ type ReportStoreRequest struct {
 
 	// SizeBytes What copies may take in all.
 	SizeBytes int64 `json:"size_bytes"`
+
+	// SlowBytesPerSecond How fast the disk was in the daemon's last test, while that is too slow; else absent.
+	SlowBytesPerSecond int64 `json:"slow_bytes_per_second,omitempty,omitzero"`
 
 	// Unreachable The disks that the daemon was asked to test, and to which it can't connect.
 	Unreachable []UnreachableStore `json:"unreachable,omitempty,omitzero"`
@@ -3485,6 +3504,9 @@ type Volume struct {
 	// Example: d1
 	Name ID `json:"name"`
 
+	// Origins For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads.
+	Origins []OriginCopies `json:"origins,omitempty,omitzero"`
+
 	// Report The last gateway's last report; null if there is none yet.
 	Report *VolumeReport `json:"report"`
 
@@ -3568,7 +3590,10 @@ type VolumeCopy struct {
 	DiskID UUID `json:"disk_id"`
 
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
-	Missing int32           `json:"missing,omitempty,omitzero"`
+	Missing int32 `json:"missing,omitempty,omitzero"`
+
+	// Retired Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it.
+	Retired bool            `json:"retired,omitempty,omitzero"`
 	State   VolumeCopyState `json:"state"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.

@@ -25,6 +25,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 		Disk: store.Disk{
 			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested, Audits: b.Audits,
 			SizeBytes: b.SizeBytes, UsedBytes: b.UsedBytes, FreeBytes: b.FreeBytes, Error: b.Error,
+			SlowRate: b.SlowBytesPerSecond,
 		},
 	})
 	if err != nil {
@@ -69,7 +70,7 @@ func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
 		out[i] = openapi.VolumeCopy{
 			CopyID: c.CopyID, VolumeID: c.VolumeID, DaemonID: c.DaemonID, DiskID: c.DiskID, Complete: c.Complete,
 			State: openapi.VolumeCopyState(c.State), AwaySeconds: c.Away.Seconds(), Bytes: c.Bytes, Damaged: int32(c.Damaged),
-			Missing: int32(c.Missing), Address: c.Address, Dir: c.Dir,
+			Missing: int32(c.Missing), Address: c.Address, Dir: c.Dir, Retired: c.Retired,
 		}
 	}
 	return out

@@ -10,7 +10,8 @@ import (
 
 // copyAlarms returns the alarms about volumes with fewer than two complete copies on the cluster's own disks: unavailable has those without any.
 func copyAlarms(view *store.View) (unavailable, weak []alarm) {
-	for _, w := range view.WeakCopies() {
+	all := view.WeakCopies()
+	for _, w := range all {
 		var at, others, causes []string
 		filling, lacking := false, false
 		for i := range w.Copies {
@@ -50,7 +51,7 @@ func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 			weak = append(weak, a)
 		}
 	}
-	return unavailable, weak
+	return withClones(unavailable, all), withClones(weak, all)
 }
 
 // copyRemedy says what gives the volume a second copy.

@@ -207,7 +207,7 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.Copies, out.Hosts = volumeCopies(v.Copies), hostEntries(v.Hosts, nil)
-	out.Adopting = v.Adopting
+	out.Adopting, out.Origins = v.Adopting, originCopies(v.Origins)
 	for i, st := range v.Stores {
 		out.Stores[i] = openapi.VolumeStore{StoreID: st.StoreID, URL: st.URL}
 	}

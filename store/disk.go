@@ -22,6 +22,8 @@ type Disk struct {
 	SizeBytes int64 `json:"size_bytes"`
 	UsedBytes int64 `json:"used_bytes"`
 	FreeBytes int64 `json:"free_bytes"`
+	// SlowRate is how many bytes a second it moves while that is too slow; else 0.
+	SlowRate int64 `json:"slow_bytes_per_second,omitempty"`
 	// Error says why nothing can be stored there at present; "" if it can.
 	Error string `json:"error,omitempty"`
 }

@@ -122,8 +122,11 @@ func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, sin
 		if lost := t.lostGateway(id, v); lost != nil {
 			found(absentee{outageGateway, id}, lost.Since)
 		}
-		if v.report != nil && v.report.StoreError != "" {
-			found(absentee{outageStore, id}, v.report.At)
+		switch s := (absentee{outageStore, id}); {
+		case v.report != nil && v.report.StoreError != "":
+			found(s, v.report.At)
+		case t.storeTrouble(id, c.absences[s] != nil && c.absences[s].until.IsZero()) != "":
+			found(s, time.Time{})
 		}
 	}
 }

@@ -41,8 +41,8 @@ func (t *tables) about(s absentee) about {
 		a.why = fmt.Sprintf("%d of %d replicas are complete", t.copies(l, ""), l.rec.members())
 	case s.kind == outageGateway:
 		a.why = gatewayText(t.lostGateway(s.id, v), l)
-	case v.report != nil:
-		a.why = v.report.StoreError
+	default:
+		a.why = t.storeTrouble(s.id, false)
 	}
 	return a
 }

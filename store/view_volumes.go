@@ -81,6 +81,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.in(t.life).Entries
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
+	out.Origins = t.origins(id)
 	out.Adopting = v.rec.Adopted && v.report == nil
 	if v.report != nil {
 		r := *v.report

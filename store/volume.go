@@ -63,6 +63,8 @@ type Volume struct {
 	Clones     int         // how many it has
 	// Copies are on the cluster's own disks; nil if the volume's store is elsewhere.
 	Copies []VolumeCopy
+	// Origins are the volumes whose copies it reads, too.
+	Origins []OriginCopies
 	// Hosts are where it is: one, or two during a live migration.
 	Hosts []hostlist.Entry
 	// LostGateway is nil unless the volume should have a gateway, and has none.

@@ -35,7 +35,9 @@ type VolumeCopy struct {
 	DaemonID, DiskID string
 	// Complete says that it has all objects that the volume needs.
 	Complete bool
-	State    CopyState
+	// Retired says that its volume was deleted before its clones.
+	Retired bool
+	State   CopyState
 	// Away is for how long the daemon has been down, or its disk has failed.
 	Away time.Duration
 	// Bytes, Damaged and Missing are as in the daemon's last report.
@@ -159,6 +161,7 @@ func (t *tables) shownCopies(volumeID string, set *copySetRecord) []VolumeCopy {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
 		out[i] = VolumeCopy{CopyID: c.CopyID, VolumeID: volumeID, DaemonID: daemonID, DiskID: c.DiskID, Complete: c.Complete, State: state}
+		out[i].Retired = t.retired[volumeID] != nil
 		if state == CopyLost {
 			continue
 		}

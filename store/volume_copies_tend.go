@@ -14,7 +14,7 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 	ids := t.retiredToTend(daemonID, row.rec.DiskID)
 	for id := range t.onDisk[row.rec.DiskID] {
 		v := t.volumes[id]
-		if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.isMoving() { // the daemon may not reach the other store
+		if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() {
 			continue
 		}
 		l := t.logs[v.rec.LogID]
@@ -22,6 +22,9 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 			continue
 		}
 		set := t.sets[id].in(t.life)
+		if v.rec.Stores[0].URL != ClusterStore && set.complete() == 0 { // a move to the disks has not begun; only the log says whether one has ended
+			continue
+		}
 		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.differ(id, &set) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}

@@ -18,6 +18,8 @@ type WeakCopies struct {
 	Known bool
 	// NoDisk says why there is no place for another copy; "" if there is one, or a copy is being filled.
 	NoDisk string
+	// Clones need its copies, too.
+	Clones []Dependent
 }
 
 // AtHand says whether the copy's objects can be read now.
@@ -51,6 +53,7 @@ func (v *View) WeakCopies() []WeakCopies {
 		}
 		out = append(out, weak)
 	}
+	v.t.addDependents(out)
 	slices.SortFunc(out, func(a, b WeakCopies) int {
 		return cmp.Or(cmp.Compare(a.Title, b.Title), cmp.Compare(a.VolumeID, b.VolumeID))
 	})

@@ -170,7 +170,11 @@ const maxDamaged = 100
 func (v *Volume) retry(ctx context.Context, what string, f func(context.Context) (final bool, err error)) error {
 	pause, begun := firstRetry, time.Now()
 	var failing uint64
-	defer func() { v.health.ended(failing) }()
+	defer func() {
+		if v.ctx.Err() == nil { // else the last report would say that the store works
+			v.health.ended(failing)
+		}
+	}()
 	for {
 		final, err := f(ctx)
 		if err == nil || final {

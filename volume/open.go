@@ -42,6 +42,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		}
 	})
 	v.running.Go(v.frees)
+	v.running.Go(v.askAgain)
 	v.finding(func() {
 		v.stored.Add(v.sweepOnce())
 		v.running.Go(v.sweepLater)
@@ -67,6 +68,7 @@ func newVolume(o Options) (*Volume, error) {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
 	}
 	v.copies, _ = o.Store.(Copies)
+	v.unanswered = make(chan unanswered, 1)
 	v.rest.wake = make(chan struct{}, 1)
 	v.slow.Interval = slowEvery
 	v.refused.Interval = time.Hour

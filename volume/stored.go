@@ -160,7 +160,7 @@ func (v *Volume) get(r *request, p []byte, o layout.Object, ref format.Ref, off 
 	}
 	name := o.String()
 	if r.from != nil {
-		return v.retry(r, "read from the store", func(ctx context.Context) (bool, error) {
+		return v.retryRead(r, name, func(ctx context.Context) (bool, error) {
 			err := r.from.Get(ctx, name, off, p)
 			return isLost(err), err
 		})
@@ -174,7 +174,7 @@ func (v *Volume) ask(r *request, o layout.Object, ref format.Ref, off, n int64, 
 	begun, name := time.Now(), o.String()
 	defer func() { r.measure(stored, begun) }()
 	var since time.Time // when it was found to be missing; an outage before that says nothing
-	err := v.retry(r, "read from the store", func(ctx context.Context) (bool, error) {
+	err := v.retryRead(r, name, func(ctx context.Context) (bool, error) {
 		err := f(ctx)
 		if !isLost(err) {
 			since = time.Time{}

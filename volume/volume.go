@@ -157,16 +157,18 @@ type Volume struct {
 	rest    resting
 	pace    pace
 	health  health
-	slow    slowLog
-	stored  atomic.Int64 // bytes of objects
-	freer   freer
-	kept    sync.Once      // says that the store keeps what was deleted
-	refused rate.Sometimes // says that the store deletes nothing
-	noRoom  atomic.Bool    // the store was full for the last object of a checkpoint
-	light   atomic.Bool    // see Lighten
-	merged  time.Time      // when the last collection began; only merges use it
-	backlog backlog        // only merges use it
-	urgent  atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
+
+	unanswered chan unanswered // capacity 1
+	slow       slowLog
+	stored     atomic.Int64 // bytes of objects
+	freer      freer
+	kept       sync.Once      // says that the store keeps what was deleted
+	refused    rate.Sometimes // says that the store deletes nothing
+	noRoom     atomic.Bool    // the store was full for the last object of a checkpoint
+	light      atomic.Bool    // see Lighten
+	merged     time.Time      // when the last collection began; only merges use it
+	backlog    backlog        // only merges use it
+	urgent     atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
 
 	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one
 

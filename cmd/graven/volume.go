@@ -417,6 +417,7 @@ func volumeDetails(t *table, v *openapi.Volume) {
 		}
 		t.row("cloned from", text)
 	}
+	unreadableRow(t, v)
 	t.row("store", storeURLs(v))
 	for _, f := range v.FormerStores {
 		if !f.Emptied {

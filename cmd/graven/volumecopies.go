@@ -13,37 +13,47 @@ func placesText(v *openapi.Volume) string {
 	if !inCluster(v) || len(v.Copies) == 0 {
 		return storeURLs(v)
 	}
-	parts := make([]string, len(v.Copies))
-	for i := range v.Copies {
-		c := &v.Copies[i]
+	return "disks of " + holdersText(v.Copies, v.Log.Epoch > 0) + originsText(v)
+}
+
+// holdersText lists the daemons with these copies. opened says that a gateway has opened their volume.
+func holdersText(copies []openapi.VolumeCopy, opened bool) string {
+	parts := make([]string, len(copies))
+	for i := range copies {
+		c := &copies[i]
 		parts[i] = c.DaemonID
 		switch {
 		case c.State != openapi.CopyOK:
 			parts[i] += "(" + string(c.State) + ")"
-		case !c.Complete && v.Log.Epoch > 0, c.Missing > 0:
+		case !c.Complete && opened, c.Missing > 0:
 			parts[i] += "(incomplete)"
 		}
 	}
-	return "disks of " + strings.Join(parts, ",")
+	return strings.Join(parts, ",")
 }
 
 // copyRows lists a volume's copies on the daemons' disks.
 func copyRows(t *table, v *openapi.Volume) {
-	if len(v.Copies) == 0 {
+	copyTable(t, "COPY ON", v.Copies, v.Log.Epoch > 0)
+	originRows(t, v)
+}
+
+func copyTable(t *table, title string, copies []openapi.VolumeCopy, opened bool) {
+	if len(copies) == 0 {
 		return
 	}
 	_ = t.w.Flush()
 	t.row()
-	t.row("COPY ON", "DISK", "COPY", "SIZE", "DAMAGED OBJECTS")
-	for i := range v.Copies {
-		c := &v.Copies[i]
+	t.row(title, "DISK", "COPY", "SIZE", "DAMAGED OBJECTS")
+	for i := range copies {
+		c := &copies[i]
 		state := "incomplete"
 		switch {
 		case c.Missing > 0:
 			state = "lacks objects"
 		case c.Complete:
 			state = "complete"
-		case v.Log.Epoch == 0: // nobody has served the volume yet
+		case !opened:
 			state = "new"
 		}
 		disk := string(c.State)

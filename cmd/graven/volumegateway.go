@@ -74,6 +74,8 @@ type gateway struct {
 	tending  string // the name of the agent that opens the volume only to make its copies complete; "" for others
 
 	recovery *volumeRecovery // of `volume recover`; nil for others
+	// endTending ends the work of the agent; nil for others.
+	endTending context.CancelCauseFunc
 	// adopts recovers the disk of a volume that `volume adopt` has given an empty log; nil for others.
 	adopts func(context.Context, volume.Options) error
 }

@@ -10,8 +10,12 @@ import (
 	"github.com/gravenio/graven/volume/mirror"
 )
 
-// originsEvery is how often a gateway looks whether a volume from which its own was cloned has been deleted.
-const originsEvery = 5 * time.Minute
+// A gateway asks for the copies of an origin when its list of copies says that the origin was deleted, at which it looks every originsEvery. It also asks every
+// originsAgain: servers of older releases don't say that, and a request may have failed.
+const (
+	originsEvery = 2 * time.Second
+	originsAgain = 5 * time.Minute
+)
 
 // origins are the copies of deleted volumes from which a gateway's volume was cloned. They have no gateway any more, so this one replaces those
 // that are lost, if it has the rights of their owners or of a daemon. Otherwise an agent does it: see tendDeleted.
@@ -31,9 +35,17 @@ func (o *origins) start(g *gateway, own *mirror.Store, who control.Gateway) {
 	o.running.Go(func() {
 		every := time.NewTicker(originsEvery)
 		defer every.Stop()
+		type attempt struct {
+			id      format.ID
+			retired bool
+		}
+		tried := map[attempt]time.Time{}
 		for {
 			for _, id := range own.Origins() {
-				o.serve(ctx, g, who, id)
+				if a := (attempt{id, own.IsRetired(id)}); time.Since(tried[a]) >= originsAgain {
+					tried[a] = time.Now()
+					o.serve(ctx, g, who, id)
+				}
 			}
 			o.mu.Lock()
 			o.looked = true

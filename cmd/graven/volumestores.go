@@ -53,6 +53,9 @@ func (g *gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later 
 	if !ok {
 		return move.Place{}, fmt.Errorf("a store of volume %s has the ID %q, which is no UUID", g.record.Name, at.StoreID)
 	}
+	if at.URL != clusterStore && g.tending != "" {
+		return move.Place{ID: id, Store: move.Later(errNotForAgents, g.notForAgents)}, nil
+	}
 	if at.URL != clusterStore {
 		open := func(ctx context.Context) (objects.Store, error) { return openStoreAt(ctx, &g.record, at) }
 		store, err := open(ctx)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 const (
@@ -21,6 +22,17 @@ const (
 )
 
 var errStalled = errors.New("nothing was copied for 5 minutes")
+
+// errNotForAgents is the error of a store outside the cluster: an agent may lack its mounts and keys, and its files would belong to the agent's user.
+var errNotForAgents = errors.New("an agent repairs the copies, and does not use the other store; `graven volume move` goes on with the move")
+
+// notForAgents stands for opening such a store. If it has the volume, the copies are only the target of a move, and the agent can do nothing.
+func (g *gateway) notForAgents(context.Context) (objects.Store, error) {
+	if g.own() == nil {
+		g.endTending(errNotForAgents)
+	}
+	return nil, errNotForAgents
+}
 
 // tend makes the copies of a volume complete that no gateway serves. A gateway takes the volume over at once.
 func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger) error {
@@ -42,6 +54,7 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	g.endTending = cancel
 	stalled := time.AfterFunc(tendStall, func() { cancel(errStalled) })
 	defer stalled.Stop()
 	return g.with(ctx, volumeID, func() error {
@@ -51,7 +64,7 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 			return own == nil || own.Settled() && g.origins.isSettled()
 		}
 		for ok, last := true, int64(0); ok && !isSettled(); {
-			if left := g.progress().Bytes + g.origins.uncopied(); left != last {
+			if left := g.own().Progress().Bytes + g.origins.uncopied(); left != last {
 				last = left
 				stalled.Reset(tendStall)
 			}

@@ -69,6 +69,7 @@ type Disk struct {
 	built  atomic.Uint64 // see Status.FromLog
 	opened uint64        // at random: an older image of the disk repeats the count of opens
 	close  func() error
+	speed  speed
 
 	creating sync.Mutex // held while a copy is created or removed
 
@@ -85,6 +86,8 @@ type Status struct {
 	Place            objects.Place // what kind of file system it is on; see Volatile
 	Size, Used, Free uint64        // bytes
 	FromLog          uint64        // bytes of objects that were built from replicas of logs since the disk was opened
+	// SlowRate is how many bytes a second the disk moves while that is too slow; else 0. See [Disk.WatchSpeed].
+	SlowRate uint64
 	// Err says why nothing can be stored on the disk now, and what to do about it.
 	Err error
 }
@@ -212,6 +215,7 @@ func (d *Disk) Status() Status {
 	s := Status{Incarnation: d.marker.Incarnation, Place: d.place, Size: d.size, FromLog: d.built.Load(), Err: cmp.Or(d.isThere(), err)}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	s.SlowRate = d.speed.slow.Load()
 	s.Used, s.Free = d.used, d.left(free)
 	return s
 }

@@ -38,6 +38,7 @@ func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader) 
 		return err
 	}
 	defer release()
+	defer d.speed.request(size)()
 	file := path.Join(c.dir(), name.String())
 	done, err := d.begin(file)
 	if err != nil {

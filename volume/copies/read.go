@@ -22,6 +22,7 @@ func (d *Disk) length(c *volumeCopy, name format.Name) (int64, error) {
 
 // read fills p with the object's bytes from off on. An object that the medium can't read is a damaged one.
 func (d *Disk) read(c *volumeCopy, name format.Name, off int64, p []byte) error {
+	defer d.speed.request(int64(len(p)))()
 	err := d.folder.Get(context.Background(), path.Join(c.dir(), name.String()), off, p)
 	if errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused) {
 		d.isDamaged(c, name.String())

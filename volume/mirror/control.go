@@ -69,6 +69,7 @@ type Copy struct {
 	Away             time.Duration // for how long the daemon has been down
 	Address          string
 	Dir              string // the disk's folder on the daemon's host
+	Retired          bool   // its volume was deleted
 }
 
 func (s *State) record() copyset.Record {

@@ -63,6 +63,13 @@ func (s *Store) Origins() (all []format.ID) {
 	return all
 }
 
+// IsRetired reports whether the control plane has said that one of the origins was deleted. One of an older release does not say so.
+func (s *Store) IsRetired(origin format.ID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.origins, func(m *member) bool { return m.volume == origin && m.is().Retired })
+}
+
 func rank(m *member) int {
 	switch {
 	case !m.is().Complete:

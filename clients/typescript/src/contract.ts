@@ -2183,6 +2183,11 @@ export interface components {
             untested?: boolean;
             /** @description The daemon audits copies when an answer asks for it. Daemons of older releases don't. */
             audits?: boolean;
+            /**
+             * Format: int64
+             * @description How fast the disk was in the daemon's last test, while that is too slow; else absent.
+             */
+            slow_bytes_per_second?: number;
             /** @description The daemon stores descriptions when an answer asks for it. Daemons of older releases don't. */
             describes?: boolean;
             /** @description All copies on the disk. */
@@ -2624,6 +2629,8 @@ export interface components {
             block_size_bytes?: components["schemas"]["BlockSize"];
             /** @description One store; two while the volume is being moved from the first to the second. */
             stores: components["schemas"]["VolumeStore"][];
+            /** @description For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads. */
+            origins?: components["schemas"]["OriginCopies"][];
             /** @description Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it. */
             adopting?: boolean;
             /**
@@ -2769,6 +2776,15 @@ export interface components {
          * @enum {string}
          */
         VolumeCopyState: "ok" | "draining" | "down" | "failed" | "lost";
+        /** @description A volume from which a clone descends, and its copies. */
+        OriginCopies: {
+            volume_id: components["schemas"]["UUID"];
+            /** @description Its name. */
+            volume: string;
+            /** @description It was deleted, and its copies are kept for its clones. */
+            retired?: boolean;
+            copies: components["schemas"]["VolumeCopy"][];
+        };
         /** @description A copy of a volume's objects on a daemon's disk. */
         VolumeCopy: {
             copy_id: components["schemas"]["UUID"];
@@ -2777,6 +2793,8 @@ export interface components {
             disk_id: components["schemas"]["UUID"];
             /** @description Whether it has got everything that the volume needs. `damaged` and `missing` count what it has lost since. */
             complete: boolean;
+            /** @description Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it. */
+            retired?: boolean;
             state: components["schemas"]["VolumeCopyState"] | string;
             /**
              * Format: double

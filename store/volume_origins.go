@@ -1,0 +1,96 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+)
+
+// OriginCopies is a volume from which another one was cloned, also indirectly, with its copies on the daemons' disks. The clone reads them, too.
+type OriginCopies struct {
+	VolumeID, Name string
+	Deleted        bool
+	Copies         []VolumeCopy
+}
+
+// originIDs returns the volumes from which one was cloned, the nearest first.
+func (t *tables) originIDs(id string) (ids []string) {
+	for o := t.originOf(id); o != nil && !slices.Contains(ids, o.VolumeID); o = t.originOf(o.VolumeID) {
+		ids = append(ids, o.VolumeID)
+	}
+	return ids
+}
+
+// origins returns those of a volume that have copies.
+func (t *tables) origins(id string) (all []OriginCopies) {
+	for _, origin := range t.originIDs(id) {
+		o := OriginCopies{VolumeID: origin, Name: t.volumeName(origin, ""), Copies: t.volumeCopies(origin)}
+		if left := t.retired[origin]; left != nil {
+			o.Name, o.Deleted = left.Name, true
+		}
+		if len(o.Copies) > 0 {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// Dependent is a clone that needs the copies of another volume.
+type Dependent struct {
+	VolumeID, Name, LogID string
+	Served                bool
+}
+
+// addDependents gives each volume the clones that need it, also indirectly, by name.
+func (t *tables) addDependents(weak []WeakCopies) {
+	if len(weak) == 0 {
+		return
+	}
+	byID := make(map[string]*WeakCopies, len(weak))
+	for i := range weak {
+		byID[weak[i].VolumeID] = &weak[i]
+	}
+	t.volumeNames.Ascend("", func(name, id string) bool {
+		for _, origin := range t.originIDs(id) {
+			if w, rec := byID[origin], t.volumes[id].rec; w != nil && rec.DeletingSince.IsZero() {
+				w.Clones = append(w.Clones, Dependent{VolumeID: id, Name: name, LogID: rec.LogID, Served: t.isServed(id)})
+			}
+		}
+		return true
+	})
+}
+
+func (t *tables) isServed(id string) bool {
+	w := t.volumeWriter(id)
+	return w != nil && !w.Recovering
+}
+
+// isUnreadable says whether a volume has complete copies, and none of them is at hand.
+func (t *tables) isUnreadable(id string) bool {
+	set := t.sets[id]
+	if v := t.volumes[id]; set == nil || set.Life < t.life || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
+		return false
+	}
+	return set.complete() > 0 && !slices.ContainsFunc(set.Copies, func(c copyRecord) bool {
+		state, _ := t.copyState(&c)
+		return c.Complete && (state == CopyOK || state == CopyDraining)
+	})
+}
+
+// storeTrouble says why a volume can't use its store, or returns "". A gateway notices only what its requests meet, so the copies count, too: while the
+// volume is served, and until they are back if it already was in trouble.
+func (t *tables) storeTrouble(id string, already bool) string {
+	if already || t.isServed(id) {
+		if t.isUnreadable(id) {
+			return "no complete copy can be read"
+		}
+		for _, origin := range t.originIDs(id) {
+			if t.isUnreadable(origin) {
+				return fmt.Sprintf("no complete copy of its origin, %s, can be read", t.titleOfVolume(origin))
+			}
+		}
+	}
+	if report := t.volumes[id].report; report != nil {
+		return report.StoreError
+	}
+	return ""
+}
