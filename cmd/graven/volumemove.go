@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -155,8 +156,14 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 		case len(v.Stores) == 1 && v.Report != nil && v.Report.CopyError != "":
 			note(m.err, "note: %s still has objects of the volume, which its gateway will remove: %s", v.FormerStores[left].URL, v.Report.CopyError)
 			return line.ended(nil)
+		case isTended(&v):
+			line.progress("waiting for the agent that repairs " + v.Name)
 		case v.State == openapi.VolumeIdle:
-			err = m.here(ctx, id)
+			if err = m.here(ctx, id); err != nil {
+				if now, ferr := findVolume(ctx, m.api, id); ferr == nil && isTended(&now) { // since the last look
+					err = nil
+				}
+			}
 		default:
 			line.progress(moveText(&v))
 		}
@@ -167,6 +174,12 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 			return errors.Join(line.ended(nil), m.interrupted(ctx, err))
 		}
 	}
+}
+
+// isTended reports whether an agent has the volume open to repair its copies.
+func isTended(v *openapi.Volume) bool {
+	w := v.Log.Writer
+	return w != nil && w.Recovering && strings.HasPrefix(w.Name, "agent ")
 }
 
 func (m *volumeMove) interrupted(ctx context.Context, err error) error {

@@ -53,7 +53,7 @@ func (g *gateway) openPlace(ctx context.Context, at *openapi.VolumeStore, later 
 	if !ok {
 		return move.Place{}, fmt.Errorf("a store of volume %s has the ID %q, which is no UUID", g.record.Name, at.StoreID)
 	}
-	if at.URL != clusterStore && g.tending != "" {
+	if at.URL != clusterStore && g.endTending != nil {
 		return move.Place{ID: id, Store: move.Later(errNotForAgents, g.notForAgents)}, nil
 	}
 	if at.URL != clusterStore {
