@@ -19,7 +19,8 @@ func newStoreRemove(a *app) *cobra.Command {
 or when a disk was away while its volume was deleted.
 
 Such a copy may be all that is left of a volume: ` + "`graven store ls`" + ` names the
-volumes, and ` + "`graven volume adopt`" + ` takes them back. The command asks for the copy's ID.`,
+volumes, and ` + "`graven volume adopt`" + ` takes them back. The command asks for the
+copy's ID.`,
 		Example: `  graven store remove d4 4f1c0e6a-2b51-4f0e-8a57-0d2f0f6f8b11`,
 		Args:    exactly("DAEMON", "COPY"),
 	}

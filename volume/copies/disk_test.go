@@ -50,14 +50,14 @@ func TestFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Format(dir)
-	refuses(t, "a disk in use", err, ErrIsDisk, dir, "remove all")
+	refuses(t, "a disk in use", err, ErrIsDisk, dir, "keep them")
 	full := t.TempDir()
 	write(t, full+"/photo.jpg", "x")
 	_, err = Format(full)
 	refuses(t, "a folder with a file", err, ErrNotEmpty, full, "photo.jpg")
 	write(t, dir+"/graven-disk", "graven 1\n{}\n00000000\n")
 	_, err = Format(dir)
-	refuses(t, "a damaged disk", err, errSealed, dir, "remove all")
+	refuses(t, "a damaged disk", err, errSealed, dir, "keep them")
 }
 
 func TestOpenRefuses(t *testing.T) {
