@@ -62,6 +62,9 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 	if err == nil {
 		err = m.FindIn(groups, tree, mergeStep, m.pages(ctx))
 	}
+	if err == nil {
+		err = m.pin(ctx, groups)
+	}
 	if err != nil {
 		return 0, false, context.Cause(ctx) // the next checkpoint tries again
 	}
@@ -72,6 +75,7 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 		}
 		if !g.Movable() {
 			m.Spare(g)
+			moved += len(g.Living) // so that a checkpoint does not look at all that clones pin
 			continue
 		}
 		if m.moving.IsZero() {
@@ -94,6 +98,26 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 		moved += len(g.Living)
 	}
 	return moved, !m.v.isDue(), nil // segments must not wait for this
+}
+
+// pin finds out which objects of groups a clone needs. Without the map of its snapshot, all may be needed.
+func (m *merger) pin(ctx context.Context, groups []layout.Group) error {
+	for _, snapshot := range m.Pinning(&groups[0]) {
+		if !layout.MayMove(groups) {
+			return nil
+		}
+		tree, err := m.tree(ctx, snapshot)
+		if errors.Is(err, ErrDamaged) {
+			return nil
+		}
+		if err == nil {
+			err = m.Pin(groups, tree, mergeStep, m.pages(ctx))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // isDue reports whether another checkpoint has to be made soon.

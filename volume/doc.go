@@ -5,7 +5,7 @@
 //
 // A write is committed in the log, on an ack quorum of replicas, when [Volume.Write] returns nil. Log and
 // store together always hold exactly what was acknowledged, whatever crashes between two steps. The store alone
-// holds what the disk was at one moment, usually seconds ago. A block that can't be read is an error
+// holds what the disk was at one moment, usually seconds ago; a full store may lack blocks that were trimmed later. A block that can't be read is an error
 // ([ErrDamaged]), never zeroes.
 //
 // Each change passes these steps, in this order:

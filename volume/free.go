@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -73,6 +74,19 @@ func (v *Volume) free(checkpoint format.Number, objects []layout.Dropped) {
 	}
 }
 
+// names returns the objects that wait.
+func (f *freer) names() map[format.Name]bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	all := map[format.Name]bool{}
+	for _, w := range f.waiting {
+		for _, o := range w.objects {
+			all[o.Name] = true
+		}
+	}
+	return all
+}
+
 // some reports whether anything waits to be deleted.
 func (f *freer) some() bool {
 	f.mu.Lock()
@@ -89,17 +103,18 @@ func (f *freer) isIdle() bool {
 
 // finding runs a function in the background that may have objects deleted.
 func (v *Volume) finding(f func()) {
-	count := func(by int) {
-		v.freer.mu.Lock()
-		v.freer.finders += by
-		v.freer.mu.Unlock()
-		wake(v.tidied)
-	}
-	count(1)
+	v.countFinders(1)
 	v.running.Go(func() {
-		defer count(-1)
+		defer v.countFinders(-1)
 		f()
 	})
+}
+
+func (v *Volume) countFinders(by int) {
+	v.freer.mu.Lock()
+	v.freer.finders += by
+	v.freer.mu.Unlock()
+	wake(v.tidied)
 }
 
 // next returns some objects that may go now.
@@ -182,12 +197,23 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 	return left
 }
 
+// askForSweep has sweepLater sweep, and returns at once.
+func (v *Volume) askForSweep() {
+	v.countFinders(1)
+	select {
+	case v.sweepAgain <- struct{}{}:
+	default:
+		v.countFinders(-1)
+	}
+}
+
 // sweepLater sweeps again when a copy of the store has returned, which may have what nothing needs.
 func (v *Volume) sweepLater() {
 	for {
 		select {
 		case <-v.sweepAgain:
-			v.sweepOnce()
+			v.sweepOnce(true)
+			v.countFinders(-1)
 		case <-v.ctx.Done():
 			return
 		}
@@ -195,14 +221,17 @@ func (v *Volume) sweepLater() {
 }
 
 // sweepOnce finds what crashes and earlier gateways have left in the store: objects of other writers that nothing names. Their late requests may
-// still bring some; the next gateway finds these. It returns how many bytes the store has of the volume.
-func (v *Volume) sweepOnce() (sum int64) {
+// still bring some; the next gateway finds these. again is for a copy that has missed deletions, also of this gateway's objects. sweepOnce returns
+// how many bytes the store has of the volume.
+func (v *Volume) sweepOnce(again bool) (sum int64) {
 	isOld := func(n format.Name, ok bool) bool {
 		return ok && n.Volume == v.opts.ID && n.Epoch < v.opts.Term.Epoch
 	}
 	v.mu.Lock()
-	named, checkpoint, top := v.layout.Named(), v.layout.Head().Checkpoint, v.layout.Top()
+	head, top := v.layout.Head(), v.layout.Top()
+	keeps, checkpoint := needs.OfHead(v.opts.ID, v.opts.Term, &head, top, v.layout.Named()).Keeps, head.Checkpoint
 	v.mu.Unlock()
+	known := v.freer.names()
 	copies := map[format.Number]int{} // of checkpoints
 	var left []layout.Dropped
 	err := v.retry(v.ctx, "list the store", func(ctx context.Context) (bool, error) {
@@ -213,7 +242,7 @@ func (v *Volume) sweepOnce() (sum int64) {
 			if ok {
 				sum += size
 			}
-			if isOld(n, ok) && !named(n) {
+			if isOwn := again && ok && n.Volume == v.opts.ID && n.Term == v.opts.Term; (isOld(n, ok) || isOwn) && !keeps(n) && !known[n] {
 				left = append(left, layout.Dropped{Name: n, Size: size})
 			}
 			if ok && slices.Contains(checkpointKinds[:], n.Kind) && (n.Number != checkpoint || size == top.Bytes()) {
@@ -229,6 +258,11 @@ func (v *Volume) sweepOnce() (sum int64) {
 		for _, s := range top.Snapshots {
 			if copies[s.Checkpoint] < len(checkpointKinds) {
 				v.mendCheckpoint(s.Checkpoint)
+			}
+		}
+		for _, o := range left {
+			if again { // it does not count so far
+				v.stored.Add(o.Size)
 			}
 		}
 		v.free(checkpoint, left)

@@ -270,3 +270,66 @@ func TestStoreUnderRandomWrites(t *testing.T) {
 		kill(v)
 	})
 }
+
+// forgetful is a store with a second copy that misses deletions.
+type forgetful struct {
+	*memory
+	Copies
+	away  atomic.Bool
+	sweep func()
+}
+
+func (f *forgetful) Begin(_ context.Context, _ []format.ID, _ bool, _, sweep func()) error {
+	f.sweep = sweep
+	return nil
+}
+
+func (*forgetful) ToName() []format.ID { return []format.ID{{2}} }
+func (*forgetful) Named([]format.ID)   {}
+func (*forgetful) MustName() bool      { return false }
+
+func (f *forgetful) Delete(ctx context.Context, name string) error {
+	if f.away.Load() {
+		return nil
+	}
+	return f.memory.Delete(ctx, name)
+}
+
+// What this gateway has written and freed while a copy was away goes from that copy, too. What waits for a report stays, and what no head names yet.
+func TestSweepOfOwnObjects(t *testing.T) {
+	skipShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		const n = 16 << 20
+		copies := &forgetful{}
+		d, store := newSpace(t, n, func(o *Options) { o.Store, o.Reports = copies, true })
+		copies.memory = store
+		v := d.open()
+		defer kill(v)
+		rest := func(b byte, report bool) {
+			d.write(v, b, 0, n)
+			if time.Sleep(2 * time.Minute); report {
+				v.Reported(v.Stats().Checkpoint)
+			}
+			time.Sleep(time.Minute)
+		}
+		copies.away.Store(true)
+		rest(1, true)
+		rest(2, true)
+		copies.away.Store(false)
+		rest(3, false)
+		next := v.name(format.KindSegment, 99).String()
+		if err := store.Put(t.Context(), next, nil); err != nil {
+			t.Fatal(err)
+		}
+		copies.sweep()
+		if time.Sleep(time.Minute); store.size() < 2*n {
+			t.Errorf("before the report, the store has %d bytes", store.size())
+		}
+		v.Reported(v.Stats().Checkpoint)
+		time.Sleep(time.Minute)
+		if s := v.Stats(); store.size() > n*11/10 || !store.names()[next] || s.Freeing > 0 || s.Stored < n || s.Stored > n*11/10 {
+			t.Errorf("the store has %d bytes; %+v", store.size(), s)
+		}
+		d.want(v, 0, fill(3, n))
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -32,11 +33,11 @@ type health struct {
 func (h *health) note(err error, begun time.Time) (full bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.refused = time.Time{}
-	if errors.Is(err, objects.ErrFull) {
+	h.refused, full = time.Time{}, errors.Is(err, objects.ErrFull)
+	if full && !errors.Is(err, reserve.ErrMoving) {
 		h.refused = begun
 	}
-	return !h.refused.IsZero()
+	return full
 }
 
 // hasRoom records that something was deleted: whether the store is full, only the next write shows.
@@ -200,7 +201,7 @@ func (v *Volume) retry(ctx context.Context, what string, f func(context.Context)
 		}
 		t.Stop()
 		pause = min(2*pause, slowestRetry)
-		if errors.Is(err, objects.ErrFull) {
+		if errors.Is(err, objects.ErrFull) || errors.Is(err, errOlderFirst) {
 			pause = min(pause, fullRetry)
 		}
 	}

@@ -44,7 +44,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.running.Go(v.frees)
 	v.running.Go(v.askAgain)
 	v.finding(func() {
-		v.stored.Add(v.sweepOnce())
+		v.stored.Add(v.sweepOnce(false))
 		v.running.Go(v.sweepLater)
 	})
 	v.startMerge()

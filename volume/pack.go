@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -79,7 +80,7 @@ func (v *Volume) cutAll(all bool) int64 {
 // put stores segments until there are no more.
 func (v *Volume) put() {
 	for s := range v.toPut {
-		_ = v.putOne(s) // it fails only when the volume ends
+		_ = v.putOne(s) // it fails only when the volume ends, or is rolled back
 	}
 }
 
@@ -110,9 +111,12 @@ func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
 	}
 	return v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		v.mu.Lock()
-		err := v.layout.RefusedBefore(s)
+		abandoned, err := v.layout.IsAbandoned(), v.layout.RefusedBefore(s)
 		v.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
 		v.mu.Unlock()
+		if abandoned {
+			return true, ErrClosed
+		}
 		if err != nil {
 			return false, err
 		}
@@ -120,7 +124,7 @@ func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
 		older := v.layout.UnstoredBefore(s) // they need room first
 		v.mu.Unlock()
 		leave := room{halves: 2, more: older * v.opts.SegmentBlocks * block}
-		err = v.tryStore(len(object), leave, func() error { return v.storeSegment(ctx, s, object) })
+		err = v.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return v.storeSegment(ctx, s, object) })
 		v.mu.Lock()
 		v.layout.Refused(s, err)
 		v.mu.Unlock()
@@ -143,15 +147,18 @@ func (v *Volume) putObject(ctx context.Context, name format.Name, b []byte) erro
 
 // tryPut stores an object, unless the store would have less room then than has to be left.
 func (v *Volume) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
-	return v.tryStore(len(b), leave, func() error { return v.store.Put(ctx, name.String(), b) })
+	return v.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return v.store.Put(ctx, name.String(), b) })
 }
 
 // tryStore is tryPut for an object of n bytes, which put stores.
-func (v *Volume) tryStore(n int, leave room, put func() error) error {
+func (v *Volume) tryStore(ctx context.Context, n int, leave room, put func(context.Context) error) error {
 	begun := time.Now()
 	err := v.keepRoom(n, leave)
+	if errors.Is(err, errOlderFirst) { // it says nothing about the store
+		return err
+	}
 	if err == nil {
-		err = put()
+		err = put(reserve.Leaving(ctx, leave.halves))
 	}
 	if v.health.note(err, begun) {
 		v.mergeForRoom()

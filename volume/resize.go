@@ -47,6 +47,8 @@ func (v *Volume) Resize(ctx context.Context, size uint64) error {
 	v.mu.Lock()
 	v.closed = true
 	v.mu.Unlock()
+	ctx, stop := v.unlessFull(ctx)
+	defer stop()
 	if err := v.pack(ctx); err != nil {
 		return err
 	}

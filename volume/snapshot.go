@@ -38,7 +38,7 @@ type SnapshotInfo struct {
 	Name string
 	Time time.Time // when it was taken
 	Size uint64    // of the disk, in bytes
-	// Alone is how many bytes of the store only this snapshot needs: deleting it frees them.
+	// Alone is how many bytes of the store only this snapshot needs: deleting it frees them. Those that a clone may keep in place don't count.
 	Alone uint64
 }
 
@@ -167,7 +167,7 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 			v.order.Unlock()
 			return context.Cause(r)
 		}
-		wait, err := v.full(logformat.RecordSize(len(payload)), came)
+		wait, err := v.full(logformat.RecordSize(len(payload)), false, came)
 		if c.Delete && !errors.Is(err, ErrClosed) && v.hasHeadRoom() {
 			wait, err = nil, nil
 		}
@@ -198,19 +198,22 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 }
 
 // Rollback makes the disk what it was when a snapshot was taken. All snapshots stay. Nothing may use the disk meanwhile, and the volume takes no
-// writes afterwards: close it.
+// writes afterwards: close it. Writes that only the log has are not stored, unless a snapshot needs them. The error is ErrFull if the store has
+// no room for these, or for a checkpoint.
 func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	v.mu.Lock()
 	v.closed = true
 	v.mu.Unlock()
-	if err := v.pack(ctx); err != nil {
+	if err := v.settleAll(background(ctx)); err != nil {
 		return err
 	}
+	ctx, stop := v.unlessFull(ctx)
+	defer stop()
 	defer v.awaiting(layout.AnySnapshot)()
 	var s format.Snapshot
 	isIt := func(s *format.Snapshot) bool { return s.ID == id }
 	err := v.await(ctx, func() bool {
-		return !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return isIt(&s) && s.Checkpoint.Number == 0 })
+		return v.layout.Abandon() && !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return isIt(&s) && s.Checkpoint.Number == 0 })
 	})
 	if err == nil {
 		s, err = v.findSnapshot(isIt)

@@ -242,7 +242,7 @@ func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uin
 	if l := v.lockOn(first, first+blocks); l != nil && l != own {
 		return nil, l.released, nil
 	}
-	if wait, err := v.full(size, came); wait != nil || err != nil {
+	if wait, err := v.full(size, c.Op == format.OpZero, came); wait != nil || err != nil {
 		return nil, wait, err
 	}
 	t, err := v.submit(r, c, payload, layout.Change{Place: first, Blocks: blocks})
@@ -274,10 +274,14 @@ func (v *Volume) mayFree(came time.Time) bool {
 	return time.Since(came) < freeTime && (v.layout.Merging() && !v.noRoom.Load() || v.freer.some())
 }
 
+// isFullSince reports whether the store was asked since a request came, and was full, and nothing is being freed. An older answer may be out of date. v.mu is held.
+func (v *Volume) isFullSince(came time.Time) bool {
+	return v.health.fullSince(came.Add(fullTime)) && !v.mayFree(came)
+}
+
 // full returns a channel to wait for if the log has no space for a record of this size, or the memory for what the store
-// lacks is used up. What heads need is kept free. It returns ErrFull if the store was asked since the caller came, and was full, too:
-// an older answer may be out of date.
-func (v *Volume) full(size uint64, came time.Time) (<-chan struct{}, error) {
+// lacks is used up. It returns ErrFull if the store is full, too.
+func (v *Volume) full(size uint64, isTrim bool, came time.Time) (<-chan struct{}, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
@@ -286,16 +290,26 @@ func (v *Volume) full(size uint64, came time.Time) (<-chan struct{}, error) {
 	case v.hasSpace(size):
 		v.refusing = false
 		return nil, nil
-	case !came.IsZero() && v.health.fullSince(came.Add(fullTime)) && !v.mayFree(came):
+	case isTrim && v.leaves(size, headReserve*3/4): // more than hasHeadRoom asks for: checkpoints follow
+		return nil, nil
+	case !came.IsZero() && v.isFullSince(came):
 		v.refusing = true
 		return nil, ErrFull
 	}
 	return v.freed, nil
 }
 
-// hasSpace reports whether a record of this size can be appended. v.mu is held.
+// trimShare is the part of the log that only trims use: they are the way out of a full store.
+const trimShare = 64
+
+// hasSpace reports whether a write of this size can be appended. What heads and trims need is kept free. v.mu is held.
 func (v *Volume) hasSpace(size uint64) bool {
-	return v.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+headReserve+(v.opts.Ring-v.limits.log)
+	return v.leaves(size, headReserve+v.limits.log/trimShare)
+}
+
+// leaves reports whether a record of this size can be appended, and leaves so many bytes of the log. v.mu is held.
+func (v *Volume) leaves(size, kept uint64) bool {
+	return v.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+kept+(v.opts.Ring-v.limits.log)
 }
 
 // lockedRange is a range of blocks that only one writer may write to.

@@ -61,7 +61,8 @@ func newSnapshotLs(a *app) *cobra.Command {
 		Short: "List the snapshots of a volume, the oldest first",
 		Long: `List the snapshots of a volume, the oldest first. FREES is what the store keeps
 for a snapshot alone, so deleting it frees that. What two snapshots share is
-freed with the second.`,
+freed with the second. Objects that a clone needs stay whole, so before a
+snapshot with clones, FREES is what is freed at least.`,
 		Example: `  graven volume snapshot ls v1`,
 		Args:    exactly("VOLUME"),
 		RunE: func(cmd *cobra.Command, args []string) error {

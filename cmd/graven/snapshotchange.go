@@ -191,6 +191,8 @@ func (c *snapshots) explain(err error, name string) error {
 	switch {
 	case errors.Is(err, volume.ErrNoSnapshot):
 		return withHint(fmt.Errorf("volume %s has no snapshot %s", v, name), "`graven volume snapshot ls %s` lists them", v)
+	case errors.Is(err, volume.ErrFull):
+		return withHint(err, "delete snapshots (`graven volume snapshot ls %s`) or other volumes, or give the store more room; then repeat the command", v)
 	case errors.Is(err, volume.ErrSnapshotExists), openapi.IsProblem(err, openapi.ProblemNameTaken):
 		return withHint(fmt.Errorf("volume %s has a snapshot %s already", v, name), "choose another name, or delete that one with `graven volume snapshot rm %s@%s`", v, name)
 	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):

@@ -91,7 +91,8 @@ func (d *Disk) missed(c *volumeCopy, name format.Name) {
 }
 
 // Audit finds out which objects a copy lacks that its volume needs, and which are too short. [Disk.Copies] names them until they are put again. Audit reads
-// the checkpoint and the ends of newer segments, and no other content. After an error it can be repeated.
+// the checkpoint and the ends of newer segments, and no other content. After an error it can be repeated. From a whole copy of a deleted volume, it removes
+// what no clone needs: the deletion may have been cut off, or not have reached this disk.
 func (d *Disk) Audit(ctx context.Context, a Audit) (err error) {
 	c, err := d.find(a.Copy)
 	if err != nil {
@@ -143,6 +144,22 @@ func (d *Disk) auditOnce(ctx context.Context, c *volumeCopy, a *Audit) error {
 	for _, n := range damaged {
 		if _, ok := listed[n]; ok {
 			_ = d.verifyNow(c, n) // it notes the damage, unless the object was replaced meanwhile
+		}
+	}
+	if len(a.Clones) > 0 && len(missing)+len(damaged) == 0 {
+		return d.prune(c, listed, found.Set())
+	}
+	return nil
+}
+
+// prune removes the listed objects that are not worth keeping.
+func (d *Disk) prune(c *volumeCopy, listed map[format.Name]int64, needed *needs.Set) error {
+	for n := range listed {
+		if needed.Keeps(n) {
+			continue
+		}
+		if err := d.delete(c, n); err != nil && !errors.Is(err, ErrBusy) {
+			return err
 		}
 	}
 	return nil

@@ -136,3 +136,37 @@ func TestVerify(t *testing.T) {
 		t.Errorf("a missing object: %v", err)
 	}
 }
+
+// The deletion of a volume was cut off, or did not reach this disk. An audit removes what no clone needs, but only if it knows all that they need.
+func TestAuditPrunesADeletedVolume(t *testing.T) {
+	t.Parallel()
+	o := newOrigin(t)
+	left := func() (all []string) {
+		for what, name := range o.names {
+			if _, err := os.Stat(onDisk(o.disk, name)); err == nil {
+				all = append(all, what)
+			}
+		}
+		slices.Sort(all)
+		return all
+	}
+	a, whole := Audit{Checkpoint: path.Base(o.names["the newest checkpoint"]), Clones: []string{format.ID{'c'}.String(), format.ID{'x'}.String()}}, left()
+	if audited(t, o.disk, a); !slices.Equal(left(), whole) {
+		t.Errorf("no snapshot is kept for a clone, and these are left: %q", left())
+	}
+	a.Clones = a.Clones[:1]
+	pages := onDisk(o.disk, o.names["its pages"])
+	if err := os.Rename(pages, pages+"~"); err != nil {
+		t.Fatal(err)
+	}
+	if audited(t, o.disk, a); len(left()) != len(whole)-1 {
+		t.Errorf("a map can't be read, and these are left: %q", left())
+	}
+	if err := os.Rename(pages+"~", pages); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"its checkpoint", "its merged object", "its pages", "its segment", "the newest checkpoint", "the newest checkpoint's twin"}
+	if c := audited(t, o.disk, a); !slices.Equal(left(), want) || c.Objects != uint64(len(want)) {
+		t.Errorf("left: %q; %+v", left(), c)
+	}
+}

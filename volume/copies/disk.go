@@ -52,6 +52,8 @@ type Options struct {
 	Known Incarnation
 	// Log gives access to the daemon's replicas of logs. Nil: it has none.
 	Log Log
+
+	statfs func(*unix.Statfs_t) error // in the place of the file system's answer, for tests
 }
 
 // Disk is a folder with copies.
@@ -63,7 +65,8 @@ type Disk struct {
 	folder *objects.Folder // all copies' objects, by their paths below root
 	marker marker
 	place  objects.Place
-	size   uint64
+	size   uint64 // see Options
+	fs     func(*unix.Statfs_t) error
 	spare  func() uint64 // see Options
 	log    Log
 	built  atomic.Uint64 // see Status.FromLog
@@ -172,11 +175,12 @@ func (d *Disk) check(o *Options) error {
 	if d.place, err = objects.Describe(objects.Location{Dir: d.dir}); err != nil {
 		return err
 	}
+	d.fs = o.statfs
 	_, whole, err := d.statfs()
 	if err != nil {
 		return err
 	}
-	if d.size = cmp.Or(o.Size, whole); d.size > whole {
+	if d.size = o.Size; d.size > whole && !d.sizeVaries() {
 		return fmt.Errorf("%w: %d bytes, but the file system of %s has only %d; give a smaller size, or mount the disk's file system there", ErrSize, o.Size, d.dir, whole)
 	}
 	return nil
@@ -211,50 +215,13 @@ func (d *Disk) Probe() error {
 
 // Status returns how the disk is now.
 func (d *Disk) Status() Status {
-	free, _, err := d.statfs()
-	s := Status{Incarnation: d.marker.Incarnation, Place: d.place, Size: d.size, FromLog: d.built.Load(), Err: cmp.Or(d.isThere(), err)}
+	free, all, err := d.statfs()
+	s := Status{Incarnation: d.marker.Incarnation, Place: d.place, Size: d.sizeIn(all), FromLog: d.built.Load(), Err: cmp.Or(d.isThere(), err)}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s.SlowRate = d.speed.slow.Load()
-	s.Used, s.Free = d.used, d.left(free)
+	s.Used, s.Free = d.used, d.left(free, s.Size)
 	return s
-}
-
-// statfs returns how many bytes the file system has free for copies, and how many in all.
-func (d *Disk) statfs() (free, all uint64, err error) {
-	var s unix.Statfs_t
-	if err := unix.Fstatfs(int(d.lock.Fd()), &s); err != nil {
-		return 0, 0, fmt.Errorf("find the free space of %s: %w", d.dir, err)
-	}
-	free, all = s.Bavail*uint64(s.Bsize), s.Blocks*uint64(s.Bsize)
-	if d.spare != nil {
-		free -= min(free, d.spare())
-	}
-	return free, all, nil
-}
-
-// left returns how many bytes can still be stored, of those that the file system has free. The lock is held.
-func (d *Disk) left(free uint64) uint64 {
-	return min(free, d.size-min(d.size, d.used+d.reserved))
-}
-
-// reserve keeps room for an object that is being put, until the returned function is called.
-func (d *Disk) reserve(n uint64) (release func(), err error) {
-	free, _, err := d.statfs()
-	if err != nil {
-		return nil, err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if left := d.left(free); left < n {
-		return nil, fmt.Errorf("%w: %s has room for %d bytes, and the object has %d", objects.ErrFull, d.dir, left, n)
-	}
-	d.reserved += n
-	return func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.reserved -= n
-	}, nil
 }
 
 // Close closes the disk. Requests that still run fail.

@@ -202,7 +202,7 @@ func TestFullDisk(t *testing.T) {
 			if err := unix.Statfs(dir, &fs); err != nil {
 				t.Fatal(err)
 			}
-			return opened(t, dir, Options{Spare: func() uint64 { return fs.Bavail*uint64(fs.Bsize) - 10*mib }})
+			return opened(t, dir, Options{Spare: func() uint64 { return fs.Bavail*uint64(fs.Bsize) - 13*mib }})
 		},
 		"by its file system": func() *Disk { return opened(t, formatted(t, disk.Ext4(t, 14*mib)), Options{}) },
 	} {

@@ -33,7 +33,7 @@ func (d *Disk) put(c *volumeCopy, name format.Name, size int64, body io.Reader) 
 	if err := errors.Join(d.isThere(), c.isThere(d)); err != nil {
 		return err
 	}
-	release, err := d.reserve(uint64(size))
+	release, err := d.reserve(name.Kind, size)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package copyset
 
 import (
+	"iter"
 	"maps"
 
 	"github.com/gravenio/graven/volume/format"
@@ -88,6 +89,19 @@ func (s *Set) Lost(n format.Name, id format.ID) {
 		delete(p.has, id)
 	}
 }
+
+// Withdraw says that the PUT fails instead of having these copies called incomplete. The volume does not need the object yet, so a copy that is
+// complete on record does not lack it.
+func (s *Set) Withdraw(n format.Name, ids []format.ID) {
+	for _, id := range ids {
+		if m := s.copies[id]; m != nil && m.Complete {
+			delete(m.lacks, n)
+		}
+	}
+}
+
+// Unfinished returns the objects whose PUT has begun and not succeeded, although a copy may have them.
+func (s *Set) Unfinished() iter.Seq[format.Name] { return maps.Keys(s.puts) }
 
 // Retry has an object sent anew to the copies that lack it: the caller gives up for now, and comes back.
 func (s *Set) Retry(n format.Name) {

@@ -81,8 +81,7 @@ func (l *Layout) mustHold() bool {
 	return slices.ContainsFunc(l.holds, func(h hold) bool { return h.find(l.top) != nil })
 }
 
-// heldTrees is how many of the oldest trees are not newer than a snapshot that a clone needs. Objects that they need stay where they are: the
-// table of the clone names them.
+// heldTrees is how many of the oldest trees are not newer than a snapshot that a clone needs. Their objects may be pinned.
 func heldTrees(top *format.Checkpoint) (n int) {
 	for i := range top.Snapshots {
 		if len(top.Snapshots[i].Holders) > 0 {
@@ -124,4 +123,13 @@ func (o *Options) foreignEntries(top *format.Checkpoint) int {
 		n--
 	}
 	return n
+}
+
+// isOwn reports whether a block is the volume's own, and not one of its origin's.
+func (m *Merge) isOwn(ref format.Ref) bool {
+	if !m.old.Shares {
+		return true
+	}
+	e := findEntry(m.Top.Objects, ref)
+	return e != nil && !m.o.isForeign(m.Top, e)
 }

@@ -23,7 +23,10 @@ type summary struct {
 	used    uint64 // blocks of the disk that hold data
 	dead    uint64 // blocks that neither the disk nor a snapshot needs
 	sparse  uint64 // those of them that a collection would free
+	unsure  uint64 // those of sparse that a clone may pin
 	deleted uint64 // blocks that only deleted snapshots need
+
+	frees []uint64 // by snapshot: blocks that its deletion frees
 }
 
 // usedBlocks returns how many blocks of the disk hold data.
@@ -41,9 +44,10 @@ func usedBlocks(top *format.Checkpoint) (n uint64) {
 
 func summarize(top *format.Checkpoint, o *Options, version uint32, spared map[format.Ref]int64) (s summary) {
 	s.used = usedBlocks(top)
+	held, foreign := heldTrees(top), o.foreignEntries(top)
 	for i := range top.Snapshots {
-		if top.Snapshots[i].Deleted && !isBranch(top.Snapshots, i) {
-			s.deleted += top.Snapshots[i].Alone
+		if s.frees = append(s.frees, freedBy(top, i, held, foreign)); top.Snapshots[i].Deleted {
+			s.deleted += s.frees[i]
 		}
 	}
 	for i := range top.Objects {
@@ -52,7 +56,9 @@ func summarize(top *format.Checkpoint, o *Options, version uint32, spared map[fo
 		}
 	}
 	for _, g := range groups(top, o, version, sparseBelow, spared) {
-		s.sparse += uint64(g.blocks - g.alive)
+		if s.sparse += uint64(g.blocks - g.alive); g.Tree < held && g.alive > 0 {
+			s.unsure += uint64(g.blocks - g.alive)
+		}
 	}
 	return s
 }
@@ -64,7 +70,7 @@ type Group struct {
 	Tree          int      // the snapshot whose map says what is alive, as its index in the checkpoint; after the last one, the new map
 	at, n         int      // in the table
 	alive, blocks int      // as the table counts them
-	held          bool     // a clone needs what is alive
+	pins          int      // snapshots with clones of which it is not known whether they need what is alive
 }
 
 // Victim is an object that is collected.
@@ -73,6 +79,7 @@ type Victim struct {
 	Directory *Directory // the caller reads it; nil if it can't be read, which spares the object
 	first     format.Ref
 	spared    bool
+	pinned    bool // that is why
 }
 
 // Living is a block that the map leads to.
@@ -86,13 +93,14 @@ type Living struct {
 // groups returns what is worth merging: objects of which nothing is alive, or, without such, those that hold little. The release that wrote a
 // volume of version 1 knows no merged objects, and looks for the last segment. No group crosses a snapshot: in each, one map says what is alive.
 func groups(top *format.Checkpoint, o *Options, version uint32, below int, spared map[format.Ref]int64) (all []Group) {
-	visit := func(trees int, count func(entries []format.Object) int) {
+	visit := func(pinned bool, count func(entries []format.Object) int) {
 		i := o.foreignEntries(top)
-		if trees > 0 {
-			i = max(i, entriesUpto(top, trees-1))
-		}
-		for tree := trees; tree <= len(top.Snapshots); tree++ {
-			for end := entriesUpto(top, tree); i < end; {
+		for tree := range len(top.Snapshots) + 1 {
+			end := entriesUpto(top, tree)
+			if !pinned && tree < len(top.Snapshots) && len(top.Snapshots[tree].Holders) > 0 {
+				i = max(i, end)
+			}
+			for i < end {
 				g := Group{Tree: tree, at: i, n: count(top.Objects[i:min(end, i+mostVictims)])}
 				for _, e := range top.Objects[i : i+g.n] {
 					g.alive, g.blocks = g.alive+int(e.Alive), g.blocks+int(e.Blocks)
@@ -104,9 +112,9 @@ func groups(top *format.Checkpoint, o *Options, version uint32, below int, spare
 			}
 		}
 	}
-	visit(0, func(entries []format.Object) int {
+	visit(true, func(entries []format.Object) int {
 		n := slices.IndexFunc(entries, func(o format.Object) bool {
-			return o.Alive > 0 || version != format.Version2 && o.Number == top.LastSegment || spared[o.First] > 0
+			return o.Alive > 0 || version != format.Version2 && o.Number == top.LastSegment || spared[o.First] > 0 && spared[o.First] != whileHeld
 		})
 		if n < 0 {
 			return len(entries)
@@ -114,7 +122,7 @@ func groups(top *format.Checkpoint, o *Options, version uint32, below int, spare
 		return n
 	})
 	if len(all) == 0 && version == format.Version2 {
-		visit(heldTrees(top), func(entries []format.Object) int { return sparseAt(entries, o.SegmentBlocks, below, spared) })
+		visit(false, func(entries []format.Object) int { return sparseAt(entries, o.SegmentBlocks, below, spared) })
 	}
 	return all
 }
@@ -145,6 +153,12 @@ func (m *Merge) Sparse(budget int) []Group {
 	for i, g := range all {
 		if _, ok := rank[g.Tree]; !ok {
 			rank[g.Tree] = i
+		}
+	}
+	held := heldTrees(m.Top)
+	for tree := range rank {
+		if tree < held { // clones may pin all of it
+			rank[tree] += len(all)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Group) int { return cmp.Compare(rank[a.Tree], rank[b.Tree]) })
@@ -192,6 +206,18 @@ func (m *Merge) Find(all []Group, some int, pages func([]format.Ref) ([]*format.
 // FindIn finds out which blocks of the groups are alive: those to which the map leads that is the groups' Tree. Counts in the table are no reason
 // to delete. pages returns pages of the map, of which it is asked for some at a time.
 func (m *Merge) FindIn(all []Group, tree []format.Ref, some int, pages func([]format.Ref) ([]*format.Page, error)) error {
+	if err := findLiving(all, tree, some, pages); err != nil {
+		return err
+	}
+	for i := range all {
+		m.correct(&all[i])
+		slices.SortFunc(all[i].Living, func(a, b Living) int { return cmp.Compare(a.Ref, b.Ref) })
+	}
+	return nil
+}
+
+// findLiving adds the blocks to which a map leads to the groups.
+func findLiving(all []Group, tree []format.Ref, some int, pages Pages) error {
 	var looks []lookup
 	for i := range all {
 		g := &all[i]
@@ -233,16 +259,12 @@ func (m *Merge) FindIn(all []Group, tree []format.Ref, some int, pages func([]fo
 			looks = looks[1:]
 		}
 	}
-	for i := range all {
-		m.correct(&all[i])
-		slices.SortFunc(all[i].Living, func(a, b Living) int { return cmp.Compare(a.Ref, b.Ref) })
-	}
 	return nil
 }
 
 // correct has the table count what was found alive.
 func (m *Merge) correct(g *Group) {
-	g.held = len(g.Living) > 0 && g.Tree < heldTrees(m.Top)
+	g.pins = len(m.Pinning(g))
 	alive := make([]uint16, len(g.Victims))
 	for _, l := range g.Living {
 		alive[l.Victim]++
@@ -285,14 +307,17 @@ func (g *Group) Unknown() {
 
 // Movable reports whether a group may be merged. What damage may have hidden stays where it is, what a clone needs, and what the table counts wrongly.
 func (g *Group) Movable() bool {
-	return len(g.Living) <= format.MaxBlocks && !g.held && !slices.ContainsFunc(g.Victims, func(v Victim) bool { return v.spared })
+	return len(g.Living) <= format.MaxBlocks && (g.pins <= 0 || len(g.Living) == 0) && !slices.ContainsFunc(g.Victims, func(v Victim) bool { return v.spared })
 }
 
 // Spare leaves objects of a group alone for a while: those that can't be merged, or all if it is not known which.
 func (m *Merge) Spare(g *Group) {
-	all := g.Movable() // else the table counts right from now on
+	all := g.Movable() || g.pins > 0 && len(g.Living) > 0 // else the table counts right from now on
 	for _, v := range g.Victims {
-		if all || v.spared {
+		switch {
+		case v.pinned:
+			m.spared[v.first], m.pinned = whileHeld, true
+		case all || v.spared:
 			m.spared[v.first] = m.Top.Time
 		}
 	}

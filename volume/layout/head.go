@@ -18,10 +18,12 @@ func (l *Layout) NextHead() (format.Head, bool) {
 		}
 		h.Checkpoint, h.Size = m.name, m.top.Size
 		h.Writers = writersBehind(h.Writers, m.top.LastSegment, h.LastSegment)
-		top = m.top
+		if top = m.top; m.reverts && l.abandoned {
+			h.Upto = top.Upto
+		}
 	}
 	for _, s := range l.cuts {
-		if !s.stored || l.mustMerge(h.Writers) {
+		if !s.stored || l.abandoned || l.mustMerge(h.Writers) {
 			break
 		}
 		if h.Upto = s.End; s.snapshot != nil {
@@ -37,6 +39,7 @@ func (l *Layout) NextHead() (format.Head, bool) {
 			h.Records = append(h.Records, *r)
 		}
 	}
+	l.offered = h.Upto
 	return h, h.Upto != l.head.Upto || h.Checkpoint != l.head.Checkpoint
 }
 
@@ -77,6 +80,9 @@ func (l *Layout) HeadCommitted(h format.Head) (segments int) {
 		}
 		l.dropped, l.futile = append(l.dropped, m.dropped...), len(m.dropped) == 0 && !m.goesOn
 		l.putOff, l.noting = m.putOff, nil
+		if m.reverts && l.abandoned {
+			l.forgetAbandoned(h.Upto)
+		}
 		l.top, l.sum, l.layers, l.merging, l.merged = m.top, m.sum, l.layers[1:], false, nil
 		l.holds = slices.DeleteFunc(l.holds, func(h hold) bool { return h.isDone(m.top) })
 		l.records = slices.DeleteFunc(l.records, func(r *format.SnapshotRecord) bool { return r.End <= m.top.Upto })

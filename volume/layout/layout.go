@@ -34,6 +34,11 @@ type Layout struct {
 	filling  *Segment        // takes what is unpacked
 	cuts     []*Segment      // cut, and not yet in a head, in their order
 	head     format.Head     // the newest committed one
+	offered  uint64          // Upto of the last head that was begun
+
+	lastTrim  uint64 // the LSN after the newest committed trim
+	early     early  // see [Layout.TrimMerge]
+	abandoned bool   // see [Layout.Abandon]
 
 	layers      []*layer              // what is in segments behind the checkpoint, the oldest first; the last one takes new segments
 	merging     bool                  // the first layer is being merged into the map
@@ -71,6 +76,7 @@ type merged struct {
 	dropped []Dropped
 	goesOn  bool // the next one may free something, also if this one has not
 	putOff  bool // see [Merge.PutOff]
+	reverts bool
 }
 
 // Object is an object with blocks.
@@ -202,6 +208,9 @@ func (l *Layout) take(c *Change) {
 	} else {
 		l.index.set(c.Place, c.Blocks, c.At)
 	}
+	if c.At.Zero {
+		l.lastTrim = c.End
+	}
 	l.unpacked = append(l.unpacked, *c)
 }
 
@@ -241,7 +250,9 @@ func (l *Layout) Used() uint64 {
 }
 
 // Freeing is how many bytes of the store the next checkpoints free, as far as is known.
-func (l *Layout) Freeing() uint64 { return (l.sum.sparse + l.sum.deleted) * format.BlockSize }
+func (l *Layout) Freeing() uint64 {
+	return (l.sum.sparse - l.sum.unsure + l.sum.deleted) * format.BlockSize
+}
 
 // Unstored returns from which LSN on only the log has the changes, and since when the oldest of them has waited: 0 if it is in no
 // segment yet. It returns false if the store has all.

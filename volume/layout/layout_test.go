@@ -325,8 +325,18 @@ func (w *world) collect(m *Merge) {
 	if err := find(all, 1+w.rng.IntN(2), w.pages(m)); err != nil {
 		w.t.Fatal(err)
 	}
+	pinning := m.Pinning(&all[0])
+	for _, snapshot := range pinning {
+		if err := m.Pin(all, w.tree(m, snapshot), 1+w.rng.IntN(2), w.pages(m)); err != nil {
+			w.t.Fatal(err)
+		}
+	}
 	for i := range all {
 		g := &all[i]
+		if !g.Movable() && len(pinning) > 0 {
+			m.Spare(g)
+			continue
+		}
 		if !g.Movable() {
 			w.t.Fatal("a group is spared, and nothing is damaged")
 		}

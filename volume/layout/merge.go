@@ -30,6 +30,7 @@ type Merge struct {
 	revert   *revert                  // for a rollback
 	size     uint64                   // that the disk gets, in bytes; 0 if it stays as it is
 	spared   map[format.Ref]int64     // objects that were not merged, by their first reference: when that was, in milliseconds since 1970
+	pinned   bool                     // it has found objects that clones need
 	replaced []replacement
 	dropped  []Dropped
 	sum      summary // of the finished checkpoint
@@ -135,7 +136,7 @@ func (l *Layout) gain(known uint64) uint64 {
 
 // Merged takes a checkpoint that has been stored. The next head names it.
 func (l *Layout) Merged(name format.Number, m *Merge) {
-	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, goesOn: m.IsAwaited() || m.PutOff || m.letsGo(), putOff: m.PutOff}
+	l.merged = &merged{name: name, top: m.Top, sum: m.sum, dropped: m.dropped, goesOn: m.IsAwaited() || m.PutOff || m.pinned || m.letsGo(), putOff: m.PutOff, reverts: m.Reverts()}
 }
 
 // letsGo reports whether a snapshot or a clone has gone with this checkpoint. What they needed may have to be merged to be freed.
@@ -308,7 +309,7 @@ func (m *Merge) removed(ref format.Ref) {
 	switch newest := len(s) - 1; {
 	case newest < 0 || ref.Number() > s[newest].LastSegment:
 		m.count(ref, -1)
-	case newest == 0 || ref.Number() > s[newest-1].LastSegment:
+	case (newest == 0 || ref.Number() > s[newest-1].LastSegment) && m.isOwn(ref):
 		s[newest].Alone++
 	}
 }

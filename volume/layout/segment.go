@@ -73,6 +73,9 @@ const cutStep = 256
 // for it, or with all, when it has everything. A snapshot ends a segment. It returns true if there is more to be packed.
 // now is on any clock of the caller that runs forward from above 0.
 func (l *Layout) Cut(all bool, now int64) (*Segment, bool) {
+	if l.abandoned {
+		return nil, false
+	}
 	n := 0
 	for ; n < min(len(l.unpacked), cutStep); n++ {
 		if l.unpacked[n].Snapshot != nil || !l.filling.add(&l.unpacked[n], l.o.SegmentBlocks) {
@@ -147,8 +150,13 @@ func (l *Layout) segmentName(number uint64) format.Number {
 	return n
 }
 
-// FillingSince is when the segment that is being filled got its first change, or 0 if it has none.
-func (l *Layout) FillingSince() int64 { return l.filling.since }
+// FillingSince is when the segment that is being filled got its first change, or 0 if it has none to store.
+func (l *Layout) FillingSince() int64 {
+	if l.abandoned {
+		return 0
+	}
+	return l.filling.since
+}
 
 // Stored records that the store has a segment with these extents, in an object of that many bytes.
 func (l *Layout) Stored(s *Segment, es []format.Extent, size int64) {

@@ -89,7 +89,7 @@ func keepsCheckpoint(top *format.Checkpoint) func(format.Number) bool {
 	}
 }
 
-// Snapshots returns the snapshots, the oldest first. One that no checkpoint includes yet has none.
+// Snapshots returns the snapshots, the oldest first. One that no checkpoint includes yet has none. Alone is what the deletion of each one frees.
 func (l *Layout) Snapshots() []format.Snapshot {
 	all := slices.Clone(l.top.Snapshots)
 	for _, r := range l.records {
@@ -102,6 +102,8 @@ func (l *Layout) Snapshots() []format.Snapshot {
 	for i := range all {
 		if isBranch(all, i) {
 			all[i].Alone = 0
+		} else if i < len(l.sum.frees) {
+			all[i].Alone = l.sum.frees[i]
 		}
 	}
 	return slices.DeleteFunc(all, func(s format.Snapshot) bool { return s.Deleted })
@@ -168,7 +170,9 @@ func (m *Merge) startSnapshots() {
 		}
 	}
 	for _, h := range m.holds {
-		h.apply(m.Top)
+		if h.apply(m.Top); !h.needs {
+			m.unpin()
+		}
 	}
 }
 
@@ -221,7 +225,7 @@ func (m *Merge) Forget(i int, tree func(int) ([]format.Ref, error), pages Pages)
 		switch n := ref.Number(); {
 		case n > before:
 			gone[format.SegmentRef(n, 0)]++
-		case n > m.lastSegment(i-2):
+		case n > m.lastSegment(i-2) && m.isOwn(ref):
 			aloneBefore++
 		}
 	})
@@ -229,7 +233,7 @@ func (m *Merge) Forget(i int, tree func(int) ([]format.Ref, error), pages Pages)
 		var after []format.Ref
 		if after, err = tree(i + 2); err == nil {
 			err = Diff(next, after, pages, func(ref format.Ref) {
-				if n := ref.Number(); n > before && n <= last {
+				if n := ref.Number(); n > before && n <= last && m.isOwn(ref) {
 					aloneAfter++
 				}
 			})
@@ -291,34 +295,16 @@ func (m *Merge) dropCheckpoint(n format.Number) {
 	}
 }
 
-// revert is what a rollback returns to.
-type revert struct {
-	id   format.ID
-	tree *format.Checkpoint
-}
-
-// RollbackMerge returns a checkpoint that makes the disk what a snapshot has, or, if the store has more than the last checkpoint, one that is to
-// be made first. It returns nil while one is being made, or something is not stored. Nothing may be written meanwhile.
-func (l *Layout) RollbackMerge(id format.ID, tree *format.Checkpoint) *Merge {
-	m, last := l.lastMerge()
-	if last {
-		m.revert = &revert{id, tree}
-	}
-	return m
-}
-
 // lastMerge returns the next checkpoint while nothing is written, and whether it comes after one that includes everything. It returns nil while
 // one is being made, or something is not stored.
 func (l *Layout) lastMerge() (m *Merge, last bool) {
-	if l.merging || len(l.cuts) > 0 || len(l.unpacked) > 0 || l.filling.pieces.len() > 0 {
+	unstored := len(l.cuts) > 0 || len(l.unpacked) > 0 || l.filling.pieces.len() > 0
+	if l.merging || unstored && (!l.abandoned || l.head.Upto < l.offered) {
 		return nil, false
 	}
-	last = len(l.layers) == 1 && len(l.newSegments) == 0 && len(l.records) == 0
+	last = len(l.layers) == 1 && len(l.newSegments) == 0 && (len(l.records) == 0 || l.records[0].End > l.head.Upto)
 	return l.startMerge(), last
 }
-
-// Reverts reports whether the checkpoint is the one that rolls the disk back.
-func (m *Merge) Reverts() bool { return m.revert != nil }
 
 // GrowMerge returns a checkpoint that makes the disk larger, or one that is to be made first. It returns nil while one is being made. The disk keeps
 // what it has grown meanwhile.
@@ -348,38 +334,3 @@ func (m *Merge) IsAwaited() bool { return m.Reverts() || m.Resizes() }
 
 // Resizes reports whether the checkpoint gives the disk another size.
 func (m *Merge) Resizes() bool { return m.size > 0 }
-
-// Revert makes the new map that of a snapshot, if this is a rollback. No segment ever gets the number that it leaves out: those before belong to
-// another past.
-func (m *Merge) Revert() {
-	if m.revert == nil {
-		return
-	}
-	s := m.Top.Snapshots
-	newest := len(s) - 1
-	for at := entriesUpto(m.Top, newest); at < entriesUpto(m.Top, newest+1); at++ {
-		m.Top.Objects[at].Alive = 0
-	}
-	s[newest].Alone = 0
-	from := 0
-	if newest > 0 {
-		from = entriesUpto(m.Top, newest-1)
-	}
-	for i := range s {
-		if s[newest].At <= s[i].RolledBack { // nothing is left of what came after that rollback
-			s[i].RolledBack = 0
-		}
-		if s[i].ID != m.revert.id {
-			continue
-		}
-		s[i].RolledBack, s[i].Alone = s[newest].At, 0
-		if i < newest { // nothing leads from the newest snapshot to the disk any more
-			for at := from; at < entriesUpto(m.Top, newest); at++ {
-				s[newest].Alone += uint64(m.Top.Objects[at].Alive)
-			}
-		}
-	}
-	m.Top.Size, m.Top.Pages, m.used = m.revert.tree.Size, slices.Clone(m.revert.tree.Pages), usedBlocks(m.revert.tree)
-	m.Top.LastSegment++
-	m.Top.LastTerm = m.o.Term
-}

@@ -140,6 +140,11 @@ func (c *cluster) of(id format.ID) *Copy {
 	return &c.state.Copies[i]
 }
 
+// hasLeft reports whether a copy has left a small disk, which has no room for another.
+func (c *cluster) hasLeft(h *host) bool {
+	return h.options.Size > 0 && slices.Contains(c.log, h.name+" removed")
+}
+
 // Change implements Control.
 func (c *cluster) Change(_ context.Context, ch Change) (*State, error) {
 	c.mu.Lock()
@@ -180,7 +185,7 @@ func (c *cluster) Change(_ context.Context, ch Change) (*State, error) {
 	}
 	if ch.Add {
 		free := slices.IndexFunc(c.hosts, func(h *host) bool {
-			return h.server != nil && !slices.ContainsFunc(c.state.Copies, func(o Copy) bool { return c.places[o.ID] == h && o.Disk == h.id })
+			return h.server != nil && !h.draining && !c.hasLeft(h) && !slices.ContainsFunc(c.state.Copies, func(o Copy) bool { return c.places[o.ID] == h && o.Disk == h.id })
 		})
 		if free < 0 {
 			c.state.NoDisk = "no other host has a disk"

@@ -32,6 +32,9 @@ func (s *Store) compare(ctx context.Context, m *member, thorough bool) (wanted m
 	for n := range s.storing { // its PUT finds out whether the copy takes it; every other PUT of a listed object has ended
 		delete(wanted, n)
 	}
+	for n := range s.set.Unfinished() { // or failed, and the next one finds that out
+		delete(wanted, n)
+	}
 	s.mu.Unlock()
 	has, err := s.names(ctx, m)
 	if err != nil {

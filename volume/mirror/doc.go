@@ -10,6 +10,8 @@
 // its copy, when a read misses an object, and before another copy is removed. No copy is removed while the remaining ones lack a needed object. An object that no
 // copy has is given up after [Options.LostAfter], unless a copy that may have it is down.
 //
+// A segment leaves the reserve of package reserve on each disk. A copy whose disk has no more moves to another disk, and the PUT's error says so meanwhile.
+//
 // [Store.PutByRecipe] sends a hundredth of a segment's bytes to a host that has its blocks in a replica of the volume's log, and everything to others.
 //
 // An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that

@@ -80,18 +80,3 @@ func (s *Store) names(ctx context.Context, m *member) (map[format.Name]int64, er
 	})
 	return all, err
 }
-
-// Room implements [objects.Roomy]: the least that a complete copy has.
-func (s *Store) Room() (left, size uint64, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, id := range s.set.Complete() {
-		m := s.members[id]
-		m.mu.Lock()
-		if m.size > 0 && (size == 0 || m.free < left) {
-			left, size = m.free, m.size
-		}
-		m.mu.Unlock()
-	}
-	return left, size, nil
-}

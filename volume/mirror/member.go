@@ -20,6 +20,7 @@ type member struct {
 	folder           atomic.Pointer[local] // on this host; nil if the copy is elsewhere
 	opening, closed  atomic.Bool
 	doubted          atomic.Bool  // it may have lost something since it was compared
+	untidy           atomic.Bool  // it has missed a deletion
 	failed           atomic.Int64 // when it last could not get what it lacks, in nanoseconds since 1970; 0 if it could
 
 	mu      sync.Mutex
@@ -203,7 +204,7 @@ func (m *member) check(ctx context.Context) (damaged []string, err error) {
 			m.doubted.Store(true)
 		}
 		m.free, m.size, m.doubts = h.Free, h.Size, h.Doubts
-		m.full = m.full && h.Free < fullBelow
+		m.full = m.full && h.Free < min(fullBelow, h.Size/2)
 	}
 	return h.Damaged, err
 }
@@ -212,21 +213,6 @@ func (m *member) check(ctx context.Context) (damaged []string, err error) {
 func (m *member) answers() bool {
 	c := m.is().Condition
 	return (c == OK || c == Draining) && m.silence() == 0
-}
-
-// fullBelow is how much free space a disk that was full needs to count as one that is not.
-const fullBelow = 1 << 30
-
-func (m *member) isFull() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.full
-}
-
-func (m *member) setFull() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.full = true
 }
 
 // isGone reports whether an error says that the copy is no longer on its disk.

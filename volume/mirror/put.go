@@ -48,8 +48,9 @@ func (s *Store) PutByRecipe(ctx context.Context, text string, b, recipe []byte) 
 	p := &putting{s: s, name: n, b: b, recipe: recipe, failed: map[format.ID]error{}}
 	s.mu.Lock()
 	s.storing[n]++
+	number := s.set.Record().Number
 	s.mu.Unlock()
-	err = p.run(ctx)
+	err = s.makeRoom(ctx, number, p.run(ctx))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.storing[n]--; s.storing[n] == 0 {
@@ -136,7 +137,10 @@ func (p *putting) sendTo(ctx context.Context, m *member) error {
 				return err
 			}
 		}
-		err := m.do(ctx, p.give)
+		err := m.reserve(ctx, len(p.b))
+		if err == nil {
+			err = m.do(ctx, p.give)
+		}
 		if errors.Is(err, objects.ErrFull) {
 			m.setFull()
 		}
@@ -201,13 +205,14 @@ func (p *putting) mark(ctx context.Context, ids []format.ID) error {
 	}
 	p.mu.Unlock()
 	if full != nil && !p.s.hasOther(ids) {
-		if err := p.s.add(ctx); err != nil {
-			return join(full, err)
+		err := p.s.add(ctx)
+		if err == nil && p.s.hasOther(ids) {
+			return nil // it is sent to the new copy first
 		}
-		if !p.s.hasOther(ids) {
-			return full
-		}
-		return nil // it is sent to the new copy first
+		p.s.mu.Lock()
+		defer p.s.mu.Unlock()
+		p.s.set.Withdraw(p.name, ids)
+		return join(full, err)
 	}
 	err := p.s.change(ctx, func() (Change, bool) { return Change{Incomplete: ids}, true })
 	if errors.Is(err, ErrChanged) {
@@ -269,7 +274,7 @@ func (s *Store) add(ctx context.Context) error {
 	return nil
 }
 
-// Delete implements [objects.Store]. What a copy keeps that can't be reached, the sweep of a later gateway finds.
+// Delete implements [objects.Store]. A copy that can't be reached is swept when it answers again.
 func (s *Store) Delete(ctx context.Context, text string) error {
 	n, err := name(text)
 	if err != nil {
@@ -288,6 +293,7 @@ func (s *Store) Delete(ctx context.Context, text string) error {
 	for _, m := range from {
 		err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Delete(ctx, text) })
 		if done = done || err == nil; err != nil {
+			m.untidy.Store(true)
 			errs = append(errs, err)
 		}
 	}

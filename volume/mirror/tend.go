@@ -99,6 +99,9 @@ func (s *Store) refresh() {
 		seen := m.isSeen()
 		err := s.check(ctx, m)
 		m.look()
+		if err == nil && m.untidy.Swap(false) {
+			s.sweep()
+		}
 		if isGone(err) && (seen || m.is().Complete) { // else it may be created just now
 			s.gone(m)
 			if m.is().Complete {
@@ -257,6 +260,7 @@ func (s *Store) needless() (worst format.ID, found bool) {
 		m := s.members[id]
 		return s.isGood(m) && m.is().Condition == OK && m.silence() == 0
 	}
+	answers := func(id format.ID) bool { return s.members[id].answers() }
 	worth := 0
 	for _, id := range s.set.IDs() {
 		m := s.members[id]
@@ -266,7 +270,9 @@ func (s *Store) needless() (worst format.ID, found bool) {
 		}
 		// Only if its place is needed: until the new copy has read each object, this one may have the only intact instance.
 		hinders := s.wantsCopy() && !s.isGood(m) && s.set.IsHindrance(id, stays)
-		if !hinders && !s.set.IsSpare(id, stays) {
+		// Two copies that have to move leave one after the other, and the second counts until then.
+		makesWay := s.wantsCopy() && !s.isGood(m) && len(s.members) >= copyset.Most && s.set.IsSpare(id, answers)
+		if !hinders && !makesWay && !s.set.IsSpare(id, stays) {
 			continue
 		}
 		w := 1

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -94,6 +95,9 @@ func (s *Store) Room() (left, size uint64, err error) {
 	}
 	return 0, 0, nil
 }
+
+// KeepsReserve says whether the place that counts keeps the reserve itself.
+func (s *Store) KeepsReserve() bool { return reserve.IsKeptBy(s.Current().Store) }
 
 // Each implements volume.Copies.
 func (s *Store) Each(name string) []objects.Store {

@@ -17,6 +17,9 @@ func OfDeleted(ctx context.Context, read Reader, volume format.ID, at format.Num
 	if top == nil {
 		return &f.Found, err
 	}
+	f.Unheld = slices.ContainsFunc(clones, func(c format.ID) bool {
+		return !slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool { return slices.Contains(s.Holders, c) })
+	})
 	pages := map[layout.Object]map[format.Ref]bool{} // of the maps, by the object that has them
 	for i := range top.Snapshots {
 		s := &top.Snapshots[i]

@@ -19,6 +19,8 @@ type Found struct {
 	Sizes map[format.Name]int64
 	// Unusable has the needed objects that are missing or damaged, and without which it is not known what else is needed.
 	Unusable []format.Name
+	// Unheld says that a deleted volume's checkpoint keeps no snapshot for one of the clones.
+	Unheld bool
 }
 
 // Set returns what was found. A partial set keeps every object.
@@ -28,7 +30,7 @@ func (f *Found) Set() *Set {
 			n.Kind = format.KindCheckpoint
 		}
 		_, ok := f.Sizes[n]
-		return ok || len(f.Unusable) > 0
+		return ok || len(f.Unusable) > 0 || f.Unheld
 	}}
 }
 

@@ -1,0 +1,60 @@
+package copies
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// resized returns the answers of an empty file system of a type, whose size in MiB can change.
+func resized(magic int64, size *atomic.Uint64) func(*unix.Statfs_t) error {
+	return func(s *unix.Statfs_t) error {
+		*s = unix.Statfs_t{Type: magic, Bsize: 1 << 20, Blocks: size.Load(), Bavail: size.Load()}
+		return nil
+	}
+}
+
+// A ZFS dataset shrinks when others grow, and any file system may be grown while the agent runs.
+func TestSizeFollowsTheFileSystem(t *testing.T) {
+	t.Parallel()
+	var size atomic.Uint64
+	size.Store(100)
+	if err := Examine(formatted(t, t.TempDir()), Options{Size: 200 << 20, statfs: resized(unix.EXT4_SUPER_MAGIC, &size)}); !errors.Is(err, ErrSize) {
+		t.Errorf("ext4 that is too small: %v", err)
+	}
+	dataset := opened(t, formatted(t, t.TempDir()), Options{Size: 200 << 20, statfs: resized(zfsMagic, &size)})
+	whole := opened(t, formatted(t, t.TempDir()), Options{statfs: resized(unix.EXT4_SUPER_MAGIC, &size)})
+	for _, now := range []uint64{100, 500, 50} {
+		size.Store(now)
+		if s := dataset.Status(); s.Size != min(now, 200)<<20 || s.Free != s.Size {
+			t.Errorf("a dataset of %d MiB: %+v", now, s)
+		}
+		if s := whole.Status(); s.Size != now<<20 || s.Free != s.Size {
+			t.Errorf("a file system of %d MiB: %+v", now, s)
+		}
+	}
+}
+
+// Whatever gateways send, the last room of a disk is left to checkpoints.
+func TestLastRoomIsForCheckpoints(t *testing.T) {
+	t.Parallel()
+	d := opened(t, formatted(t, t.TempDir()), Options{Size: 4 << 20})
+	if err := d.Create(copyID, ownerID); err != nil {
+		t.Fatal(err)
+	}
+	c := serve(t, d, Handler(d))
+	var err error
+	for number := uint64(1); err == nil; number++ {
+		name, b := object(t, format.KindSegment, number, 20)
+		err = c.Put(t.Context(), name, b)
+	}
+	if !errors.Is(err, objects.ErrFull) {
+		t.Fatal(err)
+	}
+	put(t, c, format.KindPages, 1, 40)
+}
