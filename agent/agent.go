@@ -27,6 +27,7 @@ type Agent struct {
 	wanted     *newReplicas
 	api        *apiclient.Client
 	results    results
+	neighbours atomic.Pointer[neighbours] // of the store disk; nil before it is opened
 	recoveries *recoveries
 	trust      *trust
 	watermarks *watermarks

@@ -44,6 +44,7 @@ type storeDisk struct {
 	status   copies.Status // when the disk was last looked at
 	err      error         // why it can't be used
 	reported []openapi.StoredCopy
+	toldFree uint64          // in the last report
 	damaged  int             // objects
 	asked    time.Time       // since when the disk owes an answer; zero if it doesn't
 	unneeded map[string]bool // copies that the control plane wants to be removed
@@ -156,9 +157,9 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 	d.mu.Lock()
 	was, more := d.err, damaged > d.damaged
 	d.err, d.damaged = err, damaged
-	wasSlow := d.status.SlowRate > 0
+	wasSlow, filled := d.status.SlowRate > 0, false
 	if s != nil {
-		d.status = *s
+		d.status, filled = *s, isNews(d.toldFree, s.Free, s.Used)
 	}
 	d.mu.Unlock()
 	if s != nil && wasSlow != (s.SlowRate > 0) {
@@ -171,6 +172,7 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 		d.a.log.Info("the store disk can be used again", "dir", d.dir)
 	case more:
 		d.a.log.Error("objects on the store disk are damaged or missing; the gateways of their volumes replace them", "dir", d.dir, "objects", damaged)
+	case filled:
 	default:
 		return
 	}
@@ -189,6 +191,7 @@ func (d *storeDisk) tellSpeed(rate uint64) {
 
 // open opens the disk and starts to serve and to scrub it.
 func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
+	d.a.findNeighbours()
 	disk, err := copies.Open(d.dir, d.options)
 	if err != nil {
 		return nil, err

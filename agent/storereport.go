@@ -88,6 +88,7 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	err, disk := d.failure(), d.now()
 	d.mu.Lock()
 	s := d.status
+	d.toldFree = s.Free
 	d.mu.Unlock()
 	out := openapi.ReportStoreRequest{
 		Incarnation: int64(d.a.Incarnation()), Address: d.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
@@ -100,6 +101,9 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	out.Copies, out.Unreachable = d.copies(disk), d.tests.unreachable()
 	return out
 }
+
+// isNews reports whether the free space has changed by a 20th of the copies' room since the last report. Copies are placed and moved by that figure.
+func isNews(told, free, used uint64) bool { return max(told, free)-min(told, free) > (free+used)/20 }
 
 // copies returns the copies on the disk, or those that it had when it was open last.
 func (d *storeDisk) copies(disk *copies.Disk) []openapi.StoredCopy {
