@@ -3473,6 +3473,10 @@ components:
           type: array
           description: For a deleted volume, the clones for which it is kept. The copy must have only what they need.
           items: {$ref: '#/components/schemas/UUID'}
+        prune:
+          type: boolean
+          description: The deleted volume has no other clones, so the daemon removes the objects that these don't need.
+          x-go-type-skip-optional-pointer: true
     UnlistedCopy:
       type: object
       description: A copy on a daemon's disk that no volume lists.
@@ -4159,7 +4163,7 @@ components:
     VolumeCopyState:
       type: string
       description: |
-        `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
+        `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved, since the daemon is drained or its disk is nearly full. `down`: the daemon has no lease. `failed`:
         its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
       enum: [ok, draining, down, failed, lost]
       x-enum-varnames: [CopyOK, CopyDraining, CopyDown, CopyFailed, CopyLost]
@@ -4457,7 +4461,7 @@ components:
         alone_bytes: &alone
           type: integer
           format: int64
-          description: What the store keeps for this snapshot alone; deleting it frees that.
+          description: What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
           minimum: 0
     SnapshotList:
       type: object

@@ -1199,6 +1199,9 @@ type CopyAudit struct {
 	// LastSegment The volume's newest registered segment; absent if its gateway is of an older release.
 	LastSegment string `json:"last_segment,omitempty,omitzero"`
 
+	// Prune The deleted volume has no other clones, so the daemon removes the objects that these don't need.
+	Prune bool `json:"prune,omitempty,omitzero"`
+
 	// Round What the daemon reports as `audited` when the audit has ended.
 	Round int64 `json:"round"`
 }
@@ -3046,7 +3049,7 @@ type ReportedSnapshot struct {
 	// AgeSeconds How long ago it was taken. Of a snapshot that is on record already, the server keeps the time.
 	AgeSeconds int64 `json:"age_seconds"`
 
-	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that.
+	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
 	AloneBytes int64 `json:"alone_bytes"`
 
 	// Name Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
@@ -3108,7 +3111,7 @@ type Severity string
 
 // Snapshot What a volume's disk was at one moment.
 type Snapshot struct {
-	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that.
+	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
 	AloneBytes int64     `json:"alone_bytes"`
 	CreatedAt  time.Time `json:"created_at"`
 
@@ -3602,7 +3605,7 @@ type VolumeCopy struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
-// VolumeCopyState `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
+// VolumeCopyState `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved, since the daemon is drained or its disk is nearly full. `down`: the daemon has no lease. `failed`:
 // its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
 type VolumeCopyState string
 

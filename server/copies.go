@@ -37,7 +37,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	}
 	audit := make([]openapi.CopyAudit, len(got.Audit))
 	for i, a := range got.Audit {
-		audit[i] = openapi.CopyAudit{CopyID: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, LastSegment: a.LastSegment, Clones: a.Clones}
+		audit[i] = openapi.CopyAudit{CopyID: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, LastSegment: a.LastSegment, Clones: a.Clones, Prune: a.Prune}
 	}
 	return openapi.ReportStore200JSONResponse{
 		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),

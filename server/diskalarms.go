@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -96,8 +98,8 @@ func copyText(c *store.VolumeCopy) string {
 // failedDisk is the place of the alarms about disks that can't be used at all.
 const failedDisk = "failed"
 
-// nearlyFull is the part of a disk that is free when an alarm is due, as a divisor.
-const nearlyFull = 20
+// crowded is the part of a disk that is free when an alarm is due however little the copies take, as a divisor.
+const crowded = 20
 
 // diskAlarms returns the alarms about the disk that a daemon offers for volumes.
 func diskAlarms(d *store.Daemon) []alarm {
@@ -113,8 +115,12 @@ func diskAlarms(d *store.Daemon) []alarm {
 	case d.Disk.Error != "":
 		add("can't be used: %s; volumes get other copies if that lasts and other disks have room", d.Disk.Error)
 		out[0].place, out[0].reason = failedDisk, d.Disk.Error
-	case free < d.Disk.SizeBytes/nearlyFull:
-		add("is nearly full: %d of %d bytes are free; raise --store-size if its file system has room, start agents with other disks, or delete snapshots and volumes", free, d.Disk.SizeBytes)
+	case d.Disk.NearlyFull || free < d.Disk.SizeBytes/crowded:
+		remedy := "raise --store-size if its file system has room, start agents with other disks, or delete snapshots and volumes"
+		if d.Disk.Leaving > 0 {
+			remedy = "copies are moving to other disks"
+		}
+		add("is nearly full: %s of %s are free, and copies take %d%% of their room; %s", humanize.IBytes(uint64(free)), humanize.IBytes(uint64(d.Disk.SizeBytes)), d.Disk.Percent(), remedy)
 	}
 	if d.Disk.Unreachable != "" {
 		add("can't be reached by all hosts: %s; open the port between the hosts, or correct --store-advertise", d.Disk.Unreachable)

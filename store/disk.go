@@ -48,6 +48,9 @@ type DaemonDisk struct {
 	Copies, Damaged int
 	// Volumes counts those that have a copy there on record.
 	Volumes int
+	// NearlyFull says that copies take more of it than [Options.FullPercent], and Leaving counts those that are moving to other disks for that reason.
+	NearlyFull bool
+	Leaving    int
 	// Unreachable says which other daemons can't connect to it, and why; "" if they can.
 	Unreachable string
 	// Unlisted has the copies that no volume lists. They stay until an operator has them removed.
@@ -72,6 +75,8 @@ type diskRecord struct {
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	// AuditRound is not 0 while the daemon is being given up: the other copies of its volumes are audited in this round or later.
 	AuditRound int64 `json:"audit_round,omitempty"`
+	// Leaving has the IDs of the copies that have to leave the disk because it is nearly full.
+	Leaving []string `json:"leaving,omitempty"`
 }
 
 // MaxStoredCopies is the maximum number of copies on a disk.

@@ -15,6 +15,8 @@ type CopyAudit struct {
 	Checkpoint, LastSegment string
 	// Clones are those for which a deleted volume is kept; nil for another volume.
 	Clones []string
+	// Prune says that these are all its clones: the daemon removes what they don't need.
+	Prune bool
 }
 
 // toAudit returns the audits that are due on a daemon's disk.
@@ -32,7 +34,7 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 		c := set.find(stored.CopyID)
 		a, known := t.auditOf(stored.VolumeID)
 		// A copy that lacks something is audited again and again, also if it is incomplete by now: the volume may no longer need these objects.
-		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.askedRound(&set))) {
+		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.askedRound(&set), t.pruneRound(stored.VolumeID, daemonID))) {
 			a.CopyID, a.Round = stored.CopyID, round
 			all = append(all, a)
 		}
@@ -43,7 +45,7 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 // auditOf returns what a complete copy of a volume must have, or false if that is not known or is nothing.
 func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 	if left := t.keptFor(volumeID); left != nil {
-		return CopyAudit{Checkpoint: left.Checkpoint, Clones: left.Clones}, len(left.Clones) > 0
+		return CopyAudit{Checkpoint: left.Checkpoint, Clones: left.Clones, Prune: t.retired[volumeID].AllClones}, len(left.Clones) > 0
 	}
 	v := t.volumes[volumeID]
 	if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.Stores[0].URL != ClusterStore { // it is only on its way there
@@ -66,13 +68,32 @@ func (t *tables) askedRound(set *copySetRecord) int64 {
 	return round
 }
 
+// pruneAfter is how long the command that deletes a volume before its clones has to remove objects, before agents remove what is left.
+const pruneAfter = 30 * time.Second
+
+// pruneRound returns the round in which a daemon has to audit its copy of a deleted volume, which removes what no clone needs; 0 for another volume. The
+// deletion may have been cut off, and the daemon may have been away when a clone was deleted.
+func (t *tables) pruneRound(volumeID, daemonID string) int64 {
+	left, d := t.retired[volumeID], t.daemons[daemonID]
+	if left == nil || !left.AllClones || d == nil || d.rec == nil {
+		return 0
+	}
+	var round int64
+	for _, at := range []time.Time{left.DeletedAt.Add(pruneAfter), d.rec.RegisteredAt} {
+		if time.Since(at) > 0 {
+			round = max(round, at.UnixMilli())
+		}
+	}
+	return round
+}
+
 // answers says whether an audit in a round counts for the round that was asked for, which is 0 if there is none.
 func answers(round, asked int64) bool {
 	return asked > 0 && round >= asked && time.Since(time.UnixMilli(asked)) < auditsLast
 }
 
 // KeptFor returns the last checkpoint of a deleted volume and the clones that still need its objects, or nil for another volume. A clone that is being
-// deleted needs nothing.
+// deleted needs nothing, unless it has clones.
 func (v *View) KeptFor(volumeID string) *RetiredVolume {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -86,7 +107,7 @@ func (t *tables) keptFor(volumeID string) *RetiredVolume {
 	}
 	return &RetiredVolume{Checkpoint: left.Checkpoint, Clones: slices.DeleteFunc(slices.Clone(left.Clones), func(id string) bool {
 		v := t.volumes[id]
-		return v != nil && v.rec != nil && !v.rec.DeletingSince.IsZero()
+		return v != nil && v.rec != nil && !v.rec.DeletingSince.IsZero() && len(v.clones) == 0
 	})}
 }
 

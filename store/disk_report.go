@@ -78,6 +78,7 @@ func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, 
 	}
 	gone, unsure := s.view.removedCopies(r, es[0].mod)
 	next := r.record(&before)
+	next.Leaving = s.view.leaving(r, before.Leaving)
 	if next.equal(&before) && !unsure && len(gone) == 0 {
 		return true, nil
 	}
@@ -102,7 +103,8 @@ func (r *ReportDiskRequest) record(before *diskRecord) diskRecord {
 
 // equal says whether both reports say the same.
 func (d *diskRecord) equal(o *diskRecord) bool {
-	return d.Disk == o.Disk && d.AuditRound == o.AuditRound && d.Incarnation == o.Incarnation && slices.Equal(d.Copies, o.Copies) && slices.Equal(d.Unreachable, o.Unreachable)
+	return d.Disk == o.Disk && d.AuditRound == o.AuditRound && d.Incarnation == o.Incarnation && slices.Equal(d.Copies, o.Copies) && slices.Equal(d.Unreachable, o.Unreachable) &&
+		slices.Equal(d.Leaving, o.Leaving)
 }
 
 // removedCopies returns the copies that were no longer needed when the daemon's last report was recorded, with this revision, and that the

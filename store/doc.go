@@ -80,6 +80,7 @@
 //	                                       copies of volumes (diskRecord)
 //	/graven/copies/<volume_id>             the copies of its objects on the       as the volume, or its retired
 //	                                       daemons' disks (copySetRecord)         record
+//	/graven/placed                         its revision orders large placements  for ever
 //	/graven/unneeded/<daemon>/<copy>       a copy to be removed (unneededRecord)  until the daemon no longer
 //	                                                                              reports it
 //	/graven/condemned/<daemon>/<replica>   bytes still reserved (condemnedRecord) until the daemon confirms

@@ -32,6 +32,7 @@ const (
 	tableStores        = "stores"
 	tableCopies        = "copies"
 	tableUnneeded      = "unneeded"
+	tablePlaced        = "placed"
 	tableCondemned     = "condemned"
 	tableIdem          = "idem"
 	tableEvents        = "events"
@@ -82,6 +83,7 @@ const (
 	prefixStopped       = prefix + tableStopped + "/"
 	prefixOutages       = prefix + tableOutages + "/"
 	prefixActivity      = prefix + tableActivity + "/"
+	keyPlaced           = prefix + tablePlaced
 	keyPlanner          = prefix + tablePlanner
 	prefixServers       = prefix + tableServers + "/"
 	keyElection         = prefix + tableElection // the election library appends a slash and the lease

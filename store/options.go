@@ -82,6 +82,9 @@ type Options struct {
 	// SubscriberBuffer is how many changes are kept for a slow subscriber before its subscription
 	// ends with ErrSlow; 256 if zero.
 	SubscriberBuffer int
+	// FullPercent is how much of a store disk copies may take before it is nearly full: it has an alarm then, and copies move to other disks. 1 to 100;
+	// [DefaultFullPercent] if zero.
+	FullPercent int
 	// AllowDowngrade keeps etcd readable for servers of the previous release, so that one of them can start when no server of this release runs.
 	// Servers of still older releases, which destroy clones, are then not refused either.
 	AllowDowngrade bool
@@ -149,6 +152,9 @@ func (o Options) validate() error {
 	}
 	if o.JournalEntries < 1 {
 		return invalid("JournalEntries", "must be positive")
+	}
+	if o.FullPercent < 0 || o.FullPercent > 100 {
+		return invalid("FullPercent", "must be 1 to 100, not %d", o.FullPercent)
 	}
 	if o.SubscriberBuffer < 1 {
 		return invalid("SubscriberBuffer", "must be positive")

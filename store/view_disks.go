@@ -15,7 +15,11 @@ type diskTables struct {
 	onDisk     map[string]map[string]bool  // the IDs of the volumes whose sets have a copy on a disk, by disk ID
 	unneeded   map[string]map[string]int64 // by daemon ID and copy ID, since which revision
 	auditRound int64                       // the highest one that a record has had
-	room       *placement.Index            // the daemons, with the space on their disks
+	arriving   map[string]map[string]bool  // like onDisk, for the copies that a disk has not reported as complete ones
+	room       *placement.Index            // the daemons, with the space on their disks that copies can take
+	ample      *placement.Index            // and can take before the disks are nearly full
+
+	fullPercent int // see Options
 }
 
 type diskRow struct {
@@ -28,6 +32,7 @@ func newDiskTables() diskTables {
 	return diskTables{
 		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*copySetRecord),
 		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]int64), room: placement.NewIndex(),
+		arriving: make(map[string]map[string]bool), ample: placement.NewIndex(),
 	}
 }
 
@@ -71,10 +76,13 @@ func (t *tables) setCopies(volumeID string, rec *copySetRecord, mod int64) {
 		c := &rec.Copies[i]
 		c.mod = mod
 		if t.onDisk[c.DiskID] == nil {
-			t.onDisk[c.DiskID] = make(map[string]bool)
+			t.onDisk[c.DiskID], t.arriving[c.DiskID] = make(map[string]bool), make(map[string]bool)
 		}
-		t.onDisk[c.DiskID][volumeID] = true
+		t.onDisk[c.DiskID][volumeID], t.arriving[c.DiskID][volumeID] = true, true
 		t.daemonChanged(t.diskOwners[c.DiskID])
+	}
+	for _, c := range rec.Copies {
+		t.placeDisk(t.diskOwners[c.DiskID])
 	}
 }
 
@@ -82,6 +90,8 @@ func (t *tables) removeCopies(volumeID string) {
 	if rec := t.sets[volumeID]; rec != nil {
 		for _, c := range rec.Copies {
 			delete(t.onDisk[c.DiskID], volumeID)
+			delete(t.arriving[c.DiskID], volumeID)
+			t.placeDisk(t.diskOwners[c.DiskID])
 			t.daemonChanged(t.diskOwners[c.DiskID])
 		}
 		delete(t.sets, volumeID)
@@ -111,26 +121,6 @@ func (t *tables) offers(daemonID string) bool {
 	return d != nil && d.live != nil && row != nil && row.rec.Incarnation == d.live.rec.Incarnation
 }
 
-// placeDisk updates the index of the disks after a change of a daemon or its disk.
-func (t *tables) placeDisk(daemonID string) {
-	d, row := t.daemons[daemonID], t.disks[daemonID]
-	if d == nil || d.rec == nil || row == nil {
-		t.room.Delete(daemonID)
-		return
-	}
-	media := mediaLasting
-	if row.rec.Volatile {
-		media = placement.MediaVolatile
-	}
-	t.room.Put(placement.Daemon{
-		ID: daemonID, Labels: d.rec.Labels, Media: media, FreeBytes: row.rec.FreeBytes, CapacityBytes: row.rec.SizeBytes,
-		Up: t.offers(daemonID) && d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining, ReadOnly: row.rec.Error != "",
-	})
-}
-
-// mediaLasting is what the index of the disks calls all that survive a restart of the host.
-const mediaLasting = "disk"
-
 // disk returns the public form of a daemon's disk, or nil.
 func (t *tables) disk(daemonID string) *DaemonDisk {
 	row := t.disks[daemonID]
@@ -138,6 +128,7 @@ func (t *tables) disk(daemonID string) *DaemonDisk {
 		return nil
 	}
 	out := DaemonDisk{Disk: row.rec.Disk, Copies: len(row.rec.Copies), Offered: t.offers(daemonID), Unreachable: t.unreachableText(daemonID), Unlisted: t.unlisted(daemonID), ReportedAt: row.rec.ReportedAt}
+	out.NearlyFull, out.Leaving = t.isNearlyFull(&row.rec.Disk), len(row.rec.Leaving)
 	for _, c := range row.rec.Copies {
 		out.Damaged += c.Damaged
 	}

@@ -47,6 +47,7 @@ func (s *Store) feedView(ctx context.Context) error {
 // fillView reads all keys at one revision and replaces the view's tables.
 func (s *Store) fillView(ctx context.Context, ended <-chan struct{}) (int64, error) {
 	t, now := newTables(), time.Now()
+	t.fullPercent = s.opts.FullPercent
 	start, end := prefix, clientv3.GetPrefixRangeEnd(prefix)
 	var rev int64
 	for more := true; more; {

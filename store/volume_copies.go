@@ -126,7 +126,7 @@ func (t *tables) copyState(c *copyRecord) (CopyState, string) {
 		return CopyDown, holder
 	case !t.offers(holder) || row.rec.Error != "", c.isMissing(row):
 		return CopyFailed, holder
-	case d.rec.Draining:
+	case d.rec.Draining, slices.Contains(row.rec.Leaving, c.CopyID):
 		return CopyDraining, holder
 	}
 	return CopyOK, holder

@@ -52,6 +52,7 @@ type copyChange struct {
 	removed, added []copyRecord
 	told           []string // what the journal says about it
 	noDisk         string
+	guard          placeGuard
 }
 
 // apply makes all changes except for the new copy. adopted has the copies that were found.
@@ -126,6 +127,7 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 		return nil, err
 	}
 	cmps, ops = append(append(cmps, ifs...), l.log.unchanged(), l.extra[0].unchanged()), append(ops, put(prefixCopies+v.id, next))
+	cmps, ops = c.guard.add(cmps, ops)
 	if len(c.told) > 0 {
 		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: clipDetail(strings.Join(c.told, "; "))})
 		if err != nil {
@@ -152,7 +154,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	for i := range replicas {
 		replicas[i] = l.rec.Replicas[i].DaemonID
 	}
-	added, err := v.placeCopies(c.set, 1, wishes{prefer: replicas})
+	added, guard, err := v.placeCopies(c.set, 1, wishes{prefer: replicas})
 	if e, ok := errors.AsType[*NoDiskError](err); ok {
 		c.noDisk = e.Error()
 		return nil
@@ -160,7 +162,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	if err != nil {
 		return err
 	}
-	c.added, c.told = added, append(c.told, "added: "+describeCopies(added))
+	c.added, c.guard, c.told = added, guard, append(c.told, "added: "+describeCopies(added))
 	return nil
 }
 

@@ -56,40 +56,62 @@ type wishes struct {
 }
 
 // placeCopies adds n incomplete copies to a set, on disks in failure domains in which it has none yet. The error is a NoDiskError if there
-// are too few.
-func (v *View) placeCopies(set *copySetRecord, n int, w wishes) ([]copyRecord, error) {
+// are too few. guard is for the transaction that records the set.
+func (v *View) placeCopies(set *copySetRecord, n int, w wishes) (added []copyRecord, guard placeGuard, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	ids, err := v.t.place(set, n, w)
 	if err != nil {
-		return nil, err
+		return nil, guard, err
 	}
-	added := make([]copyRecord, n)
-	for i, id := range ids {
-		added[i] = copyRecord{CopyID: uuid.NewString(), DaemonID: id, DiskID: v.t.disks[id].rec.DiskID}
+	for _, id := range ids {
+		disk := v.t.disks[id].rec
+		added = append(added, copyRecord{CopyID: uuid.NewString(), DaemonID: id, DiskID: disk.DiskID})
+		if v.t.largest(set) > disk.FreeBytes/smallCopies {
+			guard.seen = v.revision
+		}
 	}
 	set.Copies = append(set.Copies, added...)
-	return added, nil
+	return added, guard, nil
 }
 
-// place returns daemons whose disks can take n more copies. The error is a NoDiskError if there are too few.
+// smallCopies is how many copies of a size must fit on a disk for them to be placed without regard to each other.
+const smallCopies = 64
+
+// placeGuard keeps two large copies from being promised the same room: a placement fails if another one was made that the view has not seen.
+type placeGuard struct {
+	seen int64 // the view's revision; 0 if there is nothing to guard
+}
+
+func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp, []clientv3.Op) {
+	if g.seen == 0 {
+		return cmps, ops
+	}
+	return append(cmps, clientv3.Compare(clientv3.ModRevision(keyPlaced), "<", g.seen+1)), append(ops, put(keyPlaced, current()))
+}
+
+// place returns daemons whose disks can take n more copies, if possible without becoming nearly full. The error is a NoDiskError if there are too few.
 func (t *tables) place(set *copySetRecord, n int, w wishes) ([]string, error) {
-	r, cutOff := t.roomFor(set, n), t.cutOff()
-	r.Exclude, r.Prefer = slices.Concat(w.exclude, cutOff), w.prefer[:min(len(w.prefer), placement.MaxReplicas)]
-	ids, err := t.room.Place(r, rand.Uint64())
+	r := t.roomFor(set, n, w)
+	ids, err := t.ample.Place(r, rand.Uint64())
+	if err != nil {
+		ids, err = t.room.Place(r, rand.Uint64())
+	}
 	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
-		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disks)), CutOff: cutOff, Err: e}
+		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disks)), CutOff: t.cutOff(), Err: e}
 	}
 	return ids, err
 }
 
 // roomFor returns the request for n more copies. Each needs as much room as the largest one that there is.
-func (t *tables) roomFor(set *copySetRecord, n int) placement.Request {
-	r := placement.Request{Replicas: n, FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels}
-	for _, c := range t.shownCopies("", set) {
-		if c.State != CopyLost {
-			r.Beside = append(r.Beside, c.DaemonID)
-			r.ReplicaBytes = max(r.ReplicaBytes, c.Bytes)
+func (t *tables) roomFor(set *copySetRecord, n int, w wishes) placement.Request {
+	r := placement.Request{
+		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
+		Exclude: slices.Concat(w.exclude, t.cutOff()), Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],
+	}
+	for i := range set.Copies {
+		if state, daemonID := t.copyState(&set.Copies[i]); state != CopyLost {
+			r.Beside = append(r.Beside, daemonID)
 		}
 	}
 	return r
@@ -133,7 +155,7 @@ func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, life uint64)
 	if v.rec.Origin != nil && v.copies.MinCopies == 0 {
 		set.MinCopies = s.view.minCopies(v.rec.Origin.VolumeID)
 	}
-	added, err := s.view.placeCopies(&set, newCopies, v.wishes)
+	added, _, err := s.view.placeCopies(&set, newCopies, v.wishes) // they are empty
 	if err != nil {
 		return nil, clientv3.Op{}, err
 	}

@@ -26,6 +26,8 @@ type retiredRecord struct {
 	Name      string        `json:"name"`
 	Origin    *VolumeOrigin `json:"cloned_from,omitempty"` // it keeps its snapshot until the record goes
 	DeletedAt time.Time     `json:"deleted_at"`
+	// AllClones says that Clones has never lacked one. The clones of an adopted volume arrive one after the other.
+	AllClones bool `json:"all_clones,omitempty"`
 }
 
 // RetireVolume deletes a volume that has clones, with its log and its name. What the clones need stays in the store: see [Store.DropOrigin]. It may be
@@ -93,7 +95,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredReco
 		return nil, err
 	}
 	clones, seen := s.view.Clones(v.id)
-	rec := &retiredRecord{version: current(), Name: v.rec.Name, Origin: v.rec.Origin, DeletedAt: time.Now().UTC()}
+	rec := &retiredRecord{version: current(), Name: v.rec.Name, Origin: v.rec.Origin, DeletedAt: time.Now().UTC(), AllClones: true}
 	for _, c := range clones {
 		switch {
 		case c.Held:

@@ -35,6 +35,7 @@ type devFlags struct {
 	pool                         size
 	tls, sized                   bool // sized: --pool-size is set
 	downgrade                    bool
+	full                         percent
 	origins                      []string
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
@@ -76,6 +77,7 @@ with the command printed for it.`,
 	tcpSpinFlag(f, &fl.spin)
 	originsFlag(f, &fl.origins)
 	f.BoolVar(&fl.tls, "tls", false, "use TLS and certificates everywhere: API, daemons and etcd")
+	fullFlag(f, &fl.full)
 	downgradeFlag(f, &fl.downgrade)
 	asSettings(f, "api")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -203,7 +205,7 @@ func (d *dev) run(ctx context.Context) error {
 	}
 	defer d.etcd.Close()
 	d.say(d.out, "etcd    pid %-7d %s", os.Getpid(), d.etcd.Endpoint())
-	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, AllowDowngrade: d.downgrade, Lease: d.etcd.Lease}); err != nil {
+	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, FullPercent: int(d.full), AllowDowngrade: d.downgrade, Lease: d.etcd.Lease}); err != nil {
 		return err
 	}
 	volumes, err := d.volumeStore(ctx)

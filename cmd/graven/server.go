@@ -26,6 +26,7 @@ type serverFlags struct {
 	listen, level, audit, volumes string
 	ttl                           time.Duration
 	downgrade                     bool
+	full                          percent
 	who                           identityFlags
 }
 
@@ -38,8 +39,14 @@ func (fl *serverFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&fl.audit, "audit-log", "", "append audit records, as JSON lines, to this `FILE` (default the server's log)")
 	f.StringVar(&fl.volumes, "volume-store", "", "`FOLDER`, S3 URL or cluster:// where clients create volumes unless they name another store")
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
+	fullFlag(f, &fl.full)
 	downgradeFlag(f, &fl.downgrade)
 	asSettings(f)
+}
+
+func fullFlag(f *pflag.FlagSet, full *percent) {
+	*full = store.DefaultFullPercent
+	f.Var(full, "store-full", "raise an alarm for a store disk, and move copies off it, when it is more than `PERCENT` full")
 }
 
 func downgradeFlag(f *pflag.FlagSet, allow *bool) {
@@ -87,7 +94,7 @@ only, unless --insecure is set. docs/security.md describes roles and rights.`,
 			return err
 		}
 		defer watchExpiry(cmd.Context(), a.loaded, fl.who.etcdLoaded)()
-		return serveExternal(cmd.Context(), fl.endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, AllowDowngrade: fl.downgrade}, o)
+		return serveExternal(cmd.Context(), fl.endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, FullPercent: int(fl.full), AllowDowngrade: fl.downgrade}, o)
 	}
 	return cmd
 }

@@ -38,7 +38,7 @@ func newCopiesLoad(t *testing.T, agents, disks int, create ...string) *copiesLoa
 	return h
 }
 
-func (h *copiesLoad) addAgent(disk bool) *fleet.Agent {
+func (h *copiesLoad) addAgent(disk bool, more ...string) *fleet.Agent {
 	h.t.Helper()
 	n := len(h.Agents())
 	id := fmt.Sprint("d", n+1)
@@ -49,7 +49,7 @@ func (h *copiesLoad) addAgent(disk bool) *fleet.Agent {
 		flags = append(flags, "--store-dir", h.disk(id), "--store-listen", net.JoinHostPort(at.Hostname(), fmt.Sprint(7200+n)),
 			"--metrics-listen", net.JoinHostPort(at.Hostname(), fmt.Sprint(7300+n)))
 	}
-	a, err := h.AddAgent(id, 256<<20, true, flags...)
+	a, err := h.AddAgent(id, 256<<20, true, append(flags, more...)...)
 	h.ok(err)
 	h.ok(a.Start())
 	return a

@@ -17,6 +17,8 @@ const (
 	// tendGrace is for how long a copy may be away that a volume without a gateway has: the control plane has waited long enough before it asks.
 	tendGrace = 10 * time.Second
 	tendPoll  = time.Second
+	// tendTidy is for how long an agent frees space. A deletion of the volume waits for it.
+	tendTidy = 30 * time.Second
 	// tendStall is after how long without progress an agent turns to other volumes.
 	tendStall = 5 * time.Minute
 )
@@ -63,7 +65,8 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 			own := g.own()
 			return own == nil || own.Settled() && g.origins.isSettled()
 		}
-		for ok, last := true, int64(0); ok && !isSettled(); {
+		ok := true
+		for last := int64(0); ok && !isSettled(); {
 			if left := g.own().Progress().Bytes + g.origins.uncopied(); left != last {
 				last = left
 				stalled.Reset(tendStall)
@@ -78,7 +81,18 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 				ok = false
 			}
 		}
-		stopReports()
+		if stopReports(); ok && len(g.record.Stores) == 1 { // a move waits for the agent
+			g.tidy(ctx)
+		}
 		return errors.Join(g.close(context.WithoutCancel(ctx)), context.Cause(ctx))
 	})
+}
+
+// tidy removes what the volume no longer needs from its copies: a host that was away has missed deletions.
+func (g *gateway) tidy(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, tendTidy)
+	defer cancel()
+	if err := g.vol.Tidy(ctx, g.report.Record); err != nil {
+		g.log.Debug("not all space is freed; the next command or gateway goes on", "err", err)
+	}
 }

@@ -37,6 +37,8 @@ type Audit struct {
 	Checkpoint, Segment string
 	// Clones are those of a deleted volume, which keeps only what they need; none for another volume.
 	Clones []string
+	// Prune says that the deleted volume has no other clones.
+	Prune bool
 }
 
 // audit is what is known about the completeness of a copy. It is not stored: a disk that is opened has to be audited anew.
@@ -91,7 +93,7 @@ func (d *Disk) missed(c *volumeCopy, name format.Name) {
 }
 
 // Audit finds out which objects a copy lacks that its volume needs, and which are too short. [Disk.Copies] names them until they are put again. Audit reads
-// the checkpoint and the ends of newer segments, and no other content. After an error it can be repeated. From a whole copy of a deleted volume, it removes
+// the checkpoint and the ends of newer segments, and no other content. After an error it can be repeated. With [Audit.Prune], it removes from a whole copy
 // what no clone needs: the deletion may have been cut off, or not have reached this disk.
 func (d *Disk) Audit(ctx context.Context, a Audit) (err error) {
 	c, err := d.find(a.Copy)
@@ -146,7 +148,7 @@ func (d *Disk) auditOnce(ctx context.Context, c *volumeCopy, a *Audit) error {
 			_ = d.verifyNow(c, n) // it notes the damage, unless the object was replaced meanwhile
 		}
 	}
-	if len(a.Clones) > 0 && len(missing)+len(damaged) == 0 {
+	if a.Prune && len(a.Clones) > 0 && len(missing)+len(damaged) == 0 {
 		return d.prune(c, listed, found.Set())
 	}
 	return nil

@@ -150,11 +150,15 @@ func TestAuditPrunesADeletedVolume(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
-	a, whole := Audit{Checkpoint: path.Base(o.names["the newest checkpoint"]), Clones: []string{format.ID{'c'}.String(), format.ID{'x'}.String()}}, left()
+	a, whole := Audit{Checkpoint: path.Base(o.names["the newest checkpoint"]), Clones: []string{format.ID{'c'}.String(), format.ID{'x'}.String()}, Prune: true}, left()
 	if audited(t, o.disk, a); !slices.Equal(left(), whole) {
 		t.Errorf("no snapshot is kept for a clone, and these are left: %q", left())
 	}
-	a.Clones = a.Clones[:1]
+	a.Clones, a.Prune = a.Clones[:1], false
+	if audited(t, o.disk, a); !slices.Equal(left(), whole) {
+		t.Errorf("there may be other clones, and these are left: %q", left())
+	}
+	a.Prune = true
 	pages := onDisk(o.disk, o.names["its pages"])
 	if err := os.Rename(pages, pages+"~"); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/format"
 )
 
 const (
@@ -87,7 +89,7 @@ func (d *Disk) WatchSpeed(ctx context.Context) { d.speed.watch(ctx, d.testSpeed)
 
 // testSpeed writes a file and reads it from the medium, and returns the longer of the two times.
 func (d *Disk) testSpeed() (took time.Duration, err error) {
-	release, err := d.reserve(testBytes)
+	release, err := d.reserve(format.KindSegment, testBytes)
 	if err != nil {
 		return 0, err
 	}

@@ -2269,6 +2269,8 @@ export interface components {
             last_segment?: string;
             /** @description For a deleted volume, the clones for which it is kept. The copy must have only what they need. */
             clones?: components["schemas"]["UUID"][];
+            /** @description The deleted volume has no other clones, so the daemon removes the objects that these don't need. */
+            prune?: boolean;
         };
         /** @description A copy on a daemon's disk that no volume lists. */
         UnlistedCopy: {
@@ -2771,7 +2773,7 @@ export interface components {
             name: components["schemas"]["ID"];
         };
         /**
-         * @description `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved. `down`: the daemon has no lease. `failed`:
+         * @description `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved, since the daemon is drained or its disk is nearly full. `down`: the daemon has no lease. `failed`:
          *     its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
          * @enum {string}
          */
@@ -3052,7 +3054,7 @@ export interface components {
             size_bytes: components["schemas"]["VolumeSize"];
             /**
              * Format: int64
-             * @description What the store keeps for this snapshot alone; deleting it frees that.
+             * @description What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
              */
             alone_bytes: number;
         };
@@ -3074,7 +3076,7 @@ export interface components {
             size_bytes: components["schemas"]["VolumeSize"];
             /**
              * Format: int64
-             * @description What the store keeps for this snapshot alone; deleting it frees that.
+             * @description What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
              */
             alone_bytes: number;
         };

@@ -1,0 +1,90 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+)
+
+// maxLeaving is how many copies leave a nearly full disk at a time.
+const maxLeaving = 4
+
+// leaving returns the IDs of the copies that have to leave a disk because it is nearly full. They count as draining, so the volumes' gateways, of any
+// release, or agents move them. before are those of the last report: a copy goes on leaving while its successor is filled.
+func (v *View) leaving(r *ReportDiskRequest, before []string) (ids []string) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	t := v.t
+	if len(before) == 0 && !t.isNearlyFull(&r.Disk) {
+		return nil
+	}
+	lacking := t.margin(&r.Disk)*5/4 - r.FreeBytes // so that the next write does not make the disk nearly full again
+	var others []StoredCopy
+	for _, c := range r.Copies {
+		set := t.sets[c.VolumeID]
+		switch {
+		case set == nil || set.find(c.CopyID) == nil:
+			if _, removed := t.unneeded[r.DaemonID][c.CopyID]; removed {
+				lacking -= c.Bytes
+			}
+		case slices.Contains(before, c.CopyID) && len(set.Copies) > newCopies && !t.yields(set, c.CopyID):
+			ids, lacking = append(ids, c.CopyID), lacking-c.Bytes
+		case c.Bytes > 0:
+			others = append(others, c)
+		}
+	}
+	if !t.isNearlyFull(&r.Disk) || r.Error != "" || t.planner.Paused {
+		return ids
+	}
+	for _, c := range inOrderOfLeaving(others, lacking) {
+		if lacking <= 0 || len(ids) == maxLeaving {
+			break
+		}
+		if t.canLeave(c) {
+			ids, lacking = append(ids, c.CopyID), lacking-c.Bytes
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// inOrderOfLeaving sorts copies: first those that free enough, the smallest first, and then the others, the largest first.
+func inOrderOfLeaving(all []StoredCopy, lacking int64) []StoredCopy {
+	slices.SortStableFunc(all, func(a, b StoredCopy) int {
+		if a.Bytes >= lacking && b.Bytes >= lacking {
+			return cmp.Compare(a.Bytes, b.Bytes)
+		}
+		return cmp.Compare(b.Bytes, a.Bytes)
+	})
+	return all
+}
+
+// yields says whether another copy of the volume is to leave first. Two disks may have chosen the same volume at the same moment.
+func (t *tables) yields(set *copySetRecord, copyID string) bool {
+	return slices.ContainsFunc(set.Copies, func(o copyRecord) bool {
+		return o.CopyID < copyID && t.isLeaving(&o)
+	})
+}
+
+func (t *tables) isLeaving(c *copyRecord) bool {
+	row := t.disks[t.diskOwners[c.DiskID]]
+	return row != nil && slices.Contains(row.rec.Leaving, c.CopyID)
+}
+
+// canLeave says whether nothing else is to be done about a volume's copies, and a disk can take this one without becoming nearly full.
+func (t *tables) canLeave(stored StoredCopy) bool {
+	if v := t.volumes[stored.VolumeID]; v != nil && v.rec != nil && (v.rec.isMoving() || !v.rec.DeletingSince.IsZero()) {
+		return false
+	}
+	set := t.sets[stored.VolumeID].in(t.life)
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		state, _ := t.copyState(c)
+		if !c.Complete || state != CopyOK && (state != CopyDraining || c.CopyID != stored.CopyID) {
+			return false
+		}
+	}
+	r := t.roomFor(&set, 1, wishes{})
+	r.ReplicaBytes = max(r.ReplicaBytes, stored.Bytes)
+	_, err := t.ample.Place(r, 0)
+	return len(set.Copies) == newCopies && err == nil
+}

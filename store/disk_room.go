@@ -1,0 +1,79 @@
+package store
+
+import (
+	"cmp"
+
+	"github.com/gravenio/graven/placement"
+)
+
+// DefaultFullPercent is the default of [Options.FullPercent].
+const DefaultFullPercent = 80
+
+// reserve is how many bytes gateways leave free on the disk, because they need them to free space.
+func (d *Disk) reserve() int64 { return min(48<<20, d.SizeBytes/4) }
+
+// Percent returns how much copies take of the room that they have, rounded down. What others take of a shared file system is not such room.
+func (d *Disk) Percent() int {
+	if d.UsedBytes+d.FreeBytes == 0 {
+		return 100
+	}
+	return int(100 * d.UsedBytes / (d.UsedBytes + d.FreeBytes))
+}
+
+// margin is the free space below which a disk is nearly full. On a small disk, writes fail before the percentage is reached.
+func (t *tables) margin(d *Disk) int64 {
+	return max((d.UsedBytes+d.FreeBytes)*int64(100-cmp.Or(t.fullPercent, DefaultFullPercent))/100, d.reserve()*3/2)
+}
+
+func (t *tables) isNearlyFull(d *Disk) bool { return d.FreeBytes < t.margin(d) }
+
+// placeDisk updates the indexes of the disks after a change of a daemon, its disk, or the copies that are on their way there.
+func (t *tables) placeDisk(daemonID string) {
+	d, row := t.daemons[daemonID], t.disks[daemonID]
+	if d == nil || d.rec == nil || row == nil {
+		t.room.Delete(daemonID)
+		t.ample.Delete(daemonID)
+		return
+	}
+	disk := placement.Daemon{
+		ID: daemonID, Labels: d.rec.Labels, Media: mediaLasting, CapacityBytes: row.rec.SizeBytes,
+		Up: t.offers(daemonID) && d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining, ReadOnly: row.rec.Error != "",
+	}
+	if row.rec.Volatile {
+		disk.Media = placement.MediaVolatile
+	}
+	free := row.rec.FreeBytes - t.incoming(row)
+	disk.FreeBytes = max(min(1, row.rec.FreeBytes), free-row.rec.reserve()) // an empty copy fits as long as anything is free
+	t.room.Put(disk)
+	disk.FreeBytes = max(0, free-t.margin(&row.rec.Disk))
+	t.ample.Put(disk)
+}
+
+// mediaLasting is what the index of the disks calls all that survive a restart of the host.
+const mediaLasting = "disk"
+
+// incoming returns how many bytes are on their way to a disk that its last report does not count.
+func (t *tables) incoming(row *diskRow) (sum int64) {
+	arriving := t.arriving[row.rec.DiskID]
+	for volumeID := range arriving {
+		set := t.sets[volumeID]
+		for i := range set.Copies {
+			switch c := &set.Copies[i]; {
+			case c.DiskID != row.rec.DiskID:
+			case c.Complete && row.mod > c.mod:
+				delete(arriving, volumeID)
+			default:
+				sum += t.largest(set) - t.reported(c).Bytes
+			}
+		}
+	}
+	return sum
+}
+
+// largest returns how many bytes the largest copy of a volume takes.
+func (t *tables) largest(set *copySetRecord) (most int64) {
+	for i := range set.Copies {
+		most = max(most, t.reported(&set.Copies[i]).Bytes)
+	}
+	return most
+}
