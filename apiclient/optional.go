@@ -16,7 +16,8 @@ type optionalKey struct{}
 // Optional says which members of the request's body may be left out, for calls with the returned context. A server of an older release
 // refuses members that it does not know; it gets the request again without them.
 func Optional(ctx context.Context, members ...string) context.Context {
-	return context.WithValue(ctx, optionalKey{}, members)
+	before, _ := ctx.Value(optionalKey{}).([]string)
+	return context.WithValue(ctx, optionalKey{}, slices.Concat(before, members))
 }
 
 // unknownRules is what servers say of a member that they don't know, by release: commit 22aa354, and later ones. Read-only.

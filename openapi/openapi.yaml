@@ -3822,6 +3822,17 @@ components:
             the default, goes on with an alarm; 2 lets writes wait.
           minimum: 1
           maximum: 2
+        for_import:
+          type: boolean
+          description: The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.
+    UnfinishedImport:
+      type: object
+      x-go-type-skip-optional-pointer: false
+      description: An import that runs, or was cut off. The disk has only a part of it, and no gateway serves the volume.
+      properties:
+        rollback_to:
+          type: string
+          description: The snapshot to which a rollback undoes the import; absent if there is none.
     ReplaceVolumeLogRequest:
       type: object
       description: What is absent is as in the old log.
@@ -4015,6 +4026,7 @@ components:
           format: int32
           description: How many snapshots the volume has; absent if it has none, and from servers of older releases.
           minimum: 0
+        unfinished_import: {$ref: '#/components/schemas/UnfinishedImport'}
         cloned_from: {$ref: '#/components/schemas/ClonedFrom'}
         clone_count:
           type: integer

@@ -1279,6 +1279,9 @@ type CreateVolumeRequest struct {
 	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
+	// ForImport The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.
+	ForImport bool `json:"for_import,omitempty,omitzero"`
+
 	// From A snapshot of a volume, each by its ID or name.
 	From *SnapshotOf `json:"from,omitempty"`
 
@@ -3415,6 +3418,12 @@ type Transport string
 // Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 type UUID = string
 
+// UnfinishedImport An import that runs, or was cut off. The disk has only a part of it, and no gateway serves the volume.
+type UnfinishedImport struct {
+	// RollbackTo The snapshot to which a rollback undoes the import; absent if there is none.
+	RollbackTo string `json:"rollback_to,omitempty,omitzero"`
+}
+
 // UnlistedCopy A copy on a daemon's disk that no volume lists.
 type UnlistedCopy struct {
 	// Bytes What its objects take.
@@ -3524,6 +3533,9 @@ type Volume struct {
 
 	// Stores One store; two while the volume is being moved from the first to the second.
 	Stores []VolumeStore `json:"stores"`
+
+	// UnfinishedImport An import that runs, or was cut off. The disk has only a part of it, and no gateway serves the volume.
+	UnfinishedImport *UnfinishedImport `json:"unfinished_import,omitempty"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
 	//

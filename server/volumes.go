@@ -80,6 +80,7 @@ func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequest
 				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
 				BlockSize: int(b.BlockSizeBytes),
 				Adopt:     adoption(b.Adopt),
+				ForImport: b.ForImport,
 			})
 		})
 	}
@@ -198,6 +199,9 @@ func volume(v *store.Volume) openapi.Volume {
 	out := openapi.Volume{
 		VolumeID: v.VolumeID, Name: v.Name, State: openapi.VolumeState(v.State), SizeBytes: v.SizeBytes, Log: log(&v.Log),
 		Stores: make([]openapi.VolumeStore, len(v.Stores)), CreatedAt: v.CreatedAt.UTC(), InitialFormat: int32(v.InitialFormat), SnapshotCount: int32(v.Snapshots), CloneCount: int32(v.Clones),
+	}
+	if u := v.Import; u != nil {
+		out.UnfinishedImport = &openapi.UnfinishedImport{RollbackTo: u.RollbackTo}
 	}
 	if c := v.ClonedFrom; c != nil {
 		out.ClonedFrom = &openapi.ClonedFrom{

@@ -177,6 +177,9 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if err := s.spareTarget(ctx, o, owner); err != nil {
 		return nil, err
 	}
+	if err := s.spareImport(ctx, o, l, owner); err != nil {
+		return nil, err
+	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
 		return nil, again(err)
 	}

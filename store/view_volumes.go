@@ -83,6 +83,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out.LostGateway = t.lostGateway(id, v)
 	out.Origins = t.origins(id)
 	out.Adopting = v.rec.Adopted && v.report == nil
+	out.Import = v.unfinishedImport()
 	if v.report != nil {
 		r := *v.report
 		out.Report = &r

@@ -61,6 +61,8 @@ type Volume struct {
 	Snapshots  int         // how many it has
 	ClonedFrom *ClonedFrom // nil unless it is a clone
 	Clones     int         // how many it has
+	// Import is nil unless the disk has only a part of an import.
+	Import *UnfinishedImport
 	// Copies are on the cluster's own disks; nil if the volume's store is elsewhere.
 	Copies []VolumeCopy
 	// Origins are the volumes whose copies it reads, too.
@@ -120,6 +122,8 @@ type volumeRecord struct {
 	CreatedAt time.Time     `json:"created_at"`
 	// InitialFormat is missing for volumes that the release before has created, whose gateways may go on serving them.
 	InitialFormat int `json:"initial_format,omitempty"`
+	// ForImport stands for the mark of an unfinished import until the volume's first writer has made that.
+	ForImport bool `json:"for_import,omitempty"`
 	// Origin is nil unless the volume is a clone.
 	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
 	// Adopted says that its objects are older than this record.

@@ -20,6 +20,8 @@ type CreateVolumeRequest struct {
 	BlockSize int
 	// MinCopies is how many copies on the cluster's own disks must have a write before the log forgets it; 0 is 1, or what the origin has.
 	MinCopies int
+	// ForImport gives the volume an unfinished import from the start.
+	ForImport bool
 	// Exclude has the daemons that get no copy at first.
 	Exclude []string
 	// Adopt is nil unless the volume's objects are in its store already.
@@ -41,7 +43,7 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	}
 	v := volumeCreation{id: uuid.NewString(), from: r.From, blockSize: r.BlockSize, rec: volumeRecord{
 		version: current(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
-		InitialFormat: NewVolumeFormat,
+		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
 	}, copies: copySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, wishes: wishes{exclude: r.Exclude}}
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {

@@ -15,6 +15,8 @@ type Snapshot struct {
 	info format.Snapshot
 	tree *format.Checkpoint
 
+	alone bool // v exists only for this snapshot, and ends with it
+
 	mu     sync.Mutex
 	older  map[string]*Snapshot // with which it was compared
 	closed bool
@@ -69,6 +71,10 @@ func (s *Snapshot) Close() {
 		o.Close()
 	}
 	s.v.endReading(s.info.ID)
+	if s.alone {
+		s.v.cancel()
+		s.v.running.Wait()
+	}
 }
 
 func (v *Volume) endReading(id format.ID) {

@@ -28,3 +28,34 @@ func (r interruptible) Read(p []byte) (int, error) {
 		}
 	}
 }
+
+// unlessInterrupted returns what f returns, or an error when a context ends first. Then f runs on until the process ends.
+func unlessInterrupted[T any](ctx context.Context, f func() (T, error)) (none T, _ error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = f()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
+	}
+}
+
+// interruptibleWriter writes to a pipe until a context ends, also if nobody reads.
+type interruptibleWriter struct {
+	ctx  context.Context //nolint:containedctx // that of the command
+	file *os.File
+}
+
+// Write implements io.Writer.
+func (w interruptibleWriter) Write(p []byte) (int, error) {
+	if w.ctx.Err() != nil {
+		return 0, context.Cause(w.ctx)
+	}
+	return unlessInterrupted(w.ctx, func() (int, error) { return w.file.Write(p) })
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
@@ -36,6 +37,9 @@ func (a *app) snapshotsOf(ctx context.Context, fl serveFlags, name string) (*sna
 		return nil, err
 	}
 	v, err := findVolume(ctx, api, name)
+	if wasKilledHere(&v) { // to open the volume takes it over
+		v.State, v.Log.Writer = openapi.VolumeIdle, nil
+	}
 	return &snapshots{app: a, fl: fl, api: api, volume: v}, err
 }
 
@@ -54,6 +58,9 @@ func (c *snapshots) create(ctx context.Context, name string) (openapi.Snapshot, 
 	var made volume.SnapshotInfo
 	c.upgrades = true
 	err := c.open(ctx, "", func(v *volume.Volume) (err error) {
+		if u := unfinishedImport(v); u != nil {
+			return refuseUnfinished(c.volume.Name, u)
+		}
 		made, err = v.TakeSnapshot(ctx, format.ID(uuid.New()), name)
 		return err
 	})
@@ -110,16 +117,24 @@ func (c *snapshots) mayRollBack() error {
 		return nil
 	}
 	w := c.volume.Log.Writer
+	if w.Name == commandName {
+		return inCommand(&c.volume)
+	}
 	return withHint(fmt.Errorf("volume %s is served by %s since %s, and can't be rolled back meanwhile", c.volume.Name, writerText(w), stamp(w.Since)),
 		"stop the guest, then that gateway; after the rollback, start the gateway and the guest again")
 }
 
 func (c *snapshots) rollBack(ctx context.Context, to *openapi.Snapshot) error {
 	c.rewrites = true
+	marked := false
 	err := c.open(ctx, to.Name, func(v *volume.Volume) error {
 		id, _ := format.ParseID(to.SnapshotID)
+		marked = slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return imported.IsMark(s.ID) })
 		return v.Rollback(ctx, id)
 	})
+	if err == nil && marked { // the disk is whole again
+		err = c.openGateway(ctx, "", func(g *gateway) error { return unmark(ctx, g, nil) })
+	}
 	return c.explain(err, to.Name)
 }
 

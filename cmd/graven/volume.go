@@ -18,10 +18,10 @@ import (
 )
 
 func newVolume(a *app) *cobra.Command {
-	return group("volume", "Create block volumes and serve them as disks", "",
+	return adviseOnSignals(group("volume", "Create block volumes and serve them as disks", "",
 		newVolumeCreate(a), newVolumeServe(a), newVolumeAttach(a), newVolumeDetach(a), newVolumeLs(a), newVolumeShow(a), newVolumeTakeover(a), newVolumeJoin(a), newVolumeRelease(a),
 		newVolumeSet(a), newVolumeRename(a), newVolumeMove(a), newVolumeResize(a), newVolumeUpgrade(a), newSnapshot(a),
-		newVolumeExport(a), newVolumeImport(a), newVolumeCheck(a), newVolumeRecover(a), newVolumeAdopt(a), newVolumeRm(a))
+		newVolumeExport(a), newVolumeImport(a), newVolumeCheck(a), newVolumeRecover(a), newVolumeAdopt(a), newVolumeRm(a)))
 }
 
 func newVolumeCreate(a *app) *cobra.Command {
@@ -30,6 +30,7 @@ func newVolumeCreate(a *app) *cobra.Command {
 	var store, from string
 	var bytes size
 	var block blockSize
+	var source imageFlags
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	replicas := int32(3)
 	capacity := size(256 << 20)
@@ -55,7 +56,10 @@ This host must reach the store.
 --from also takes a disk image, or - for one on the standard input, and copies
 it to the new disk. Raw images, and what ` + "`graven volume export`" + ` has written, are
 read directly, others by qemu-img. The disk is as large as the image, unless
---size makes it larger.`,
+--size makes it larger. The command says which format it has found, and refuses
+what ` + "`graven volume import`" + ` refuses. Name the format with --format if a guest
+could have written the beginning of the file. If the copy fails, the volume is
+deleted; if the command is killed, repeat it.`,
 		Example: `  graven volume create v1 --size 10GiB
   graven volume create v1 --size 1TiB --store s3://volumes
   graven volume create v1 --size 1TiB --store /mnt/nfs/volumes
@@ -68,6 +72,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 	f := cmd.Flags()
 	f.Var(&bytes, "size", "size of the disk, a multiple of 4KiB up to "+largestDisk())
 	f.StringVar(&from, "from", "", "begin the disk as `VOLUME@SNAPSHOT`, or as an image file; - for the standard input")
+	source.register(f)
 	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
 	f.Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096 (default 512, or that of a clone's origin)")
 	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: how many copies must have a write while no other host has room for one; 2 lets writes wait")
@@ -91,6 +96,8 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 			return usagef("--size is missing, such as --size 10GiB")
 		case from != "" && !isImage(from) && store != "":
 			return usagef("--store can't be combined with --from: a clone is in the store of the other volume")
+		case source != imageFlags{} && !isImage(from):
+			return usagef("--format and --no-space-check are for an image: name one with --from FILE")
 		case replicas < 1:
 			return usagef("--replicas is %d: must be 1 to 7", replicas)
 		case capacity < minVolumeRing:
@@ -112,7 +119,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 		var im *image
 		var place objects.Place
 		if isImage(from) {
-			if im, err = a.openImage(cmd.Context(), from, false, "graven volume create "+args[0]+" --from -"); err != nil {
+			if im, err = a.openImage(cmd.Context(), from, source.format, "graven volume create "+args[0]+" --from -"); err != nil {
 				return err
 			}
 			defer func() { _ = im.close() }() // it was only read
@@ -135,12 +142,11 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 		if minCopies > 1 {
 			req.MinCopies = minCopies
 		}
-		key := uuid.NewString()
-		rsp, err := checked(api.CreateVolumeWithResponse(block.optional(cmd.Context()), &openapi.CreateVolumeParams{IdempotencyKey: &key}, req))
+		req.ForImport = im != nil
+		body, err := a.createVolume(block.optional(cmd.Context()), api, fl, &req)
 		if err != nil {
-			return r.explain(nameHint(volumeHint(err), args[0]))
+			return r.explain(err)
 		}
-		body := rsp.Body
 		v, err := decoded[openapi.Volume](body)
 		switch {
 		case err != nil:
@@ -149,7 +155,7 @@ read directly, others by qemu-img. The disk is as large as the image, unless
 		case clone != nil:
 			body, err = clone.finish(cmd.Context(), &v)
 		case im != nil:
-			body, err = a.finishImage(cmd.Context(), api, fl.way, &v, im)
+			body, err = a.finishImage(cmd.Context(), api, fl, &v, im, source)
 		}
 		if err != nil {
 			return err
@@ -306,6 +312,8 @@ func volumeRows(t *table, volumes []openapi.Volume, now time.Time) {
 		switch {
 		case v.Log.Writer != nil:
 			gateway = writerText(v.Log.Writer) + writesText(v)
+		case v.UnfinishedImport != nil:
+			gateway = "none: unfinished import"
 		case v.LostGateway != nil:
 			gateway = "lost on " + v.LostGateway.Host
 		case len(v.Hosts) > 0:
@@ -404,6 +412,9 @@ func volumeDetails(t *table, v *openapi.Volume) {
 	if g := v.LostGateway; g != nil {
 		t.row("lost gateway", fmt.Sprintf("on %s; start it again there, or run `graven volume release %s` there", g.Host, v.Name))
 	}
+	if v.UnfinishedImport != nil {
+		t.row("import", importText(v))
+	}
 	if v.SnapshotCount > 0 {
 		t.row("snapshots", v.SnapshotCount)
 	}
@@ -482,6 +493,8 @@ func volumeHint(err error) error {
 		return withHint(err, "`graven volume ls` lists the volumes")
 	case isAgentsLog(err):
 		return withHint(err, "an agent repairs the volume: repeat the command when it has ended")
+	case isCommandsLog(err):
+		return withHint(err, awaitCommand)
 	case openapi.IsProblem(err, openapi.ProblemLogInUse):
 		return withHint(err, "stop its gateway first")
 	}

@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
-	"os/signal"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -27,6 +27,8 @@ type exporter struct {
 	*snapshots
 	from, to    string // names of snapshots; from is "" for all that the disk holds
 	out, format string
+	checked     bool
+	ids         rbddiff.Check // of the snapshots
 	copied      atomic.Uint64
 }
 
@@ -43,19 +45,26 @@ reads the file, on another cluster, too.
 The format is that of ` + "`rbd export-diff`" + `, which tools for Ceph read. With
 --format raw, it is a disk image.
 
-The snapshot is read from the volume's gateway if that runs on this host. A
+With --checked, the file ends with a checksum and the identity of its snapshots,
+so that an import refuses it if it is damaged, or the increment of another
+volume. Use it unless the importer is of a release without this flag, which
+refuses such a file. ` + "`rbd import-diff`" + ` reads it, and checks nothing.
+
+The snapshot is read from the volume's gateway if that runs on this host, and
+from the store if that gateway ends or the volume is migrated meanwhile. A
 volume that no gateway serves is opened for this, so its store must be reachable
 from this host.`,
-		Example: `  graven volume export v1@monday --out monday.diff
-  graven volume export v1@tuesday --from monday --out tuesday.diff
-  graven volume export v1@tuesday --from monday | ssh h2 graven volume import v1
-  graven volume export v1@monday --format raw --out disk.raw`,
+		Example: `  graven volume export v1@mon --checked --out mon.diff
+  graven volume export v1@tue --checked --from mon --out tue.diff
+  graven volume export v1@tue --checked --from mon | graven volume import v2
+  graven volume export v1@mon --format raw --out disk.raw`,
 		Args: exactly("VOLUME@SNAPSHOT"),
 	}
 	f := cmd.Flags()
 	f.StringVar(&e.from, "from", "", "write only what has changed since this older `SNAPSHOT`")
 	f.StringVar(&e.out, "out", "", "write to this new `FILE` instead")
 	f.StringVar(&e.format, "format", e.format, "`FORMAT` of the file: diff or raw")
+	f.BoolVar(&e.checked, "checked", false, "add a checksum and the snapshots' identity, which the import checks")
 	f.StringVar(&fl.socket, "socket", "", "`PATH` of the gateway's unix socket (default where `graven volume serve` makes it)")
 	fl.way.register(f, verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -70,7 +79,6 @@ from this host.`,
 			return err
 		}
 		e.reads = true
-		signal.Ignore(syscall.SIGPIPE) // a reader that has gone is an error, after which the volume is closed
 		return e.run(cmd.Context(), n.snapshot)
 	}
 	return cmd
@@ -89,24 +97,35 @@ func (e *exporter) check(a *app, n snapshotName) error {
 		return usagef("--from is the snapshot itself: name an older one")
 	case e.from != "" && e.format == formatRaw:
 		return usagef("a raw image has the whole disk: leave out --from, or --format raw")
+	case e.checked && e.format == formatRaw:
+		return usagef("a raw image has no place for a checksum: leave out --checked, or --format raw")
 	case e.out == "" && isTerminal(a.out):
 		return usagef("the standard output is a terminal: write to a file with --out FILE, or pipe it to a program")
 	}
 	return oneOf("format", e.format, formatDiff, formatRaw)
 }
 
-func (e *exporter) run(ctx context.Context, name string) error {
-	to, err := e.find(ctx, name)
-	if err != nil {
-		return err
-	}
-	e.to = to.Name
-	if e.from != "" {
-		older, err := e.find(ctx, e.from)
+// lookUp returns the IDs of the snapshots. The user may have named them so.
+func (e *exporter) lookUp(ctx context.Context) (ids rbddiff.Check, err error) {
+	find := func(name *string) (format.ID, error) {
+		s, err := e.find(ctx, *name)
 		if err != nil {
-			return err
+			return format.ID{}, err
 		}
-		e.from = older.Name
+		*name = s.Name
+		id, _ := format.ParseID(s.SnapshotID)
+		return id, nil
+	}
+	if ids.To, err = find(&e.to); err == nil && e.from != "" {
+		ids.From, err = find(&e.from)
+	}
+	return ids, err
+}
+
+func (e *exporter) run(ctx context.Context, name string) (err error) {
+	e.to = name
+	if e.ids, err = e.lookUp(ctx); err != nil {
+		return err
 	}
 	if e.out != "" { // before it takes long
 		if err := wantNoFile(e.out); err != nil {
@@ -131,10 +150,18 @@ func (e *exporter) run(ctx context.Context, name string) error {
 func (e *exporter) write(ctx context.Context, s past) error {
 	stop := e.showCopying(func() string { return humanSize(e.copied.Load()) + " exported" })
 	defer stop()
-	if e.out == "" {
-		return e.writeTo(ctx, s, e.app.out)
+	if e.out != "" {
+		return writeWhole(e.out, func(f *os.File) error { return e.writeTo(ctx, s, f) })
 	}
-	return writeWhole(e.out, func(f *os.File) error { return e.writeTo(ctx, s, f) })
+	out := e.app.out
+	if f, ok := out.(*os.File); ok && withHoles(f) == nil {
+		out = interruptibleWriter{ctx, f}
+	}
+	err := e.writeTo(ctx, s, out)
+	if errors.Is(err, syscall.EPIPE) {
+		return withHint(err, "the program that reads the export has ended before it: see that one's error, and repeat both")
+	}
+	return err
 }
 
 func (e *exporter) writeTo(ctx context.Context, s past, out io.Writer) error {
@@ -145,8 +172,20 @@ func (e *exporter) writeTo(ctx context.Context, s past, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if e.checked {
+		return copyParts(ctx, s, e.from, checkedWriter{w, e.ids}, &e.copied)
+	}
 	return copyParts(ctx, s, e.from, w, &e.copied)
 }
+
+// checkedWriter writes a checked export.
+type checkedWriter struct {
+	*rbddiff.Writer
+	ids rbddiff.Check
+}
+
+// End implements partWriter.
+func (w checkedWriter) End() error { return w.EndChecked(w.ids) }
 
 // showCopying is showWhile for what can take hours: it shows nothing in the log of a script.
 func (a *app) showCopying(text func() string) (stop func()) {

@@ -2,9 +2,7 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -14,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/rdmaio/verbs"
 )
 
 // changeAtRandom writes, trims and zeroes parts of a disk.
@@ -90,10 +87,7 @@ func TestVolumeExportImport(t *testing.T) {
 	if _, said, status := graven(t, bytes.NewReader(whole[:len(whole)/2]), "volume", "import", "imported", "--api", c.api); status != 1 || !strings.Contains(said, fmt.Sprintf("damaged at byte %d", len(whole)/2)) {
 		t.Errorf("cut off: %d, %s", status, said)
 	}
-	if said, status := graven1("import", "imported", file("monday")); status != 1 || !strings.Contains(said, "add --yes") {
-		t.Errorf("over data: %d, %s", status, said)
-	}
-	mustVolume("import", "imported", file("monday"), "--yes")
+	mustVolume("import", "imported", file("monday"))
 	mustVolume("import", "imported", file("tuesday"))
 	for _, day := range days[:2] { // again
 		if said, status := graven1("import", "imported", file(day)); status != 0 || !strings.Contains(said, "Nothing was changed") {
@@ -193,11 +187,8 @@ func TestVolumeImages(t *testing.T) {
 		t.Errorf("a pipe that ends early: %d, %s", status, errs)
 	}
 
-	mustVolume("create", "created", "--size", "4KiB", "--capacity", "64MiB")
-	a := &app{streams: streams{in: bytes.NewReader(data), out: io.Discard, err: io.Discard}, endpoints: c.api}
-	im, err := a.openImage(t.Context(), "-", false, "graven volume create created --from -")
-	if err := errors.Join(err, im.checkSize(4096), a.fillVolume(t.Context(), way{via: string(verbs.Auto)}, "created", im)); err != nil {
-		t.Errorf("a new volume: %v", err)
+	if _, errs, status := graven(t, bytes.NewReader(data), "volume", "create", "created", "--from", "-", "--size", "4KiB", "--capacity", "64MiB", "--api", c.api); status != 0 || !strings.Contains(errs, "whole sectors") {
+		t.Errorf("a new volume: %d, %s", status, errs)
 	}
 	s := c.serveVolume(t, "created")
 	if out, err := exec.Command("qemu-img", "compare", "-f", "raw", "-F", "raw", s.uri, raw).CombinedOutput(); err != nil {
@@ -206,6 +197,9 @@ func TestVolumeImages(t *testing.T) {
 	s.stop()
 
 	mustVolume("import", "images", raw, "--yes")
+	if _, errs, status := graven(t, nil, "volume", "import", "images", raw, "--api", c.api); status != 1 || !strings.Contains(errs, "add --yes") {
+		t.Errorf("over data: %d, %s", status, errs)
+	}
 	mustVolume("snapshot", "create", "images@a")
 	fifo := filepath.Join(dir, "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {

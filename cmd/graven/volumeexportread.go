@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/rbddiff"
 )
 
 // errNoGateway means that no gateway runs on this host, or no longer.
@@ -24,8 +25,7 @@ func (e *exporter) read(ctx context.Context, f func(ctx context.Context, s past)
 	if e.volume.State == openapi.VolumeServed {
 		c, err := e.connect(ctx)
 		if err == nil {
-			defer c.Close()
-			return f(ctx, c)
+			return e.readServed(ctx, c, f)
 		}
 		if !errors.Is(err, errNoGateway) {
 			return err
@@ -40,8 +40,23 @@ func (e *exporter) read(ctx context.Context, f func(ctx context.Context, s past)
 		if e.from != "" && !slices.Contains(s.Older(), e.from) {
 			return e.notOlder()
 		}
+		e.ids = rbddiff.Check{From: snapshotNamed(v, e.from).ID, To: snapshotNamed(v, e.to).ID}
 		return f(ctx, s)
 	})
+}
+
+// readServed calls f with a snapshot that a gateway serves, which knows snapshots by their names.
+func (e *exporter) readServed(ctx context.Context, c *nbd.Client, f func(ctx context.Context, s past) error) error {
+	s := &lasting{now: &pastReader{past: c, close: c.Close}, open: e.openStored}
+	defer s.close()
+	ids, err := e.lookUp(ctx)
+	if err != nil {
+		return err
+	}
+	if ids != e.ids {
+		return withHint(fmt.Errorf("a snapshot of volume %s was deleted and taken again while the export began", e.volume.Name), "repeat the command")
+	}
+	return f(ctx, s)
 }
 
 // notOlder explains why there are no changes since the other snapshot.
@@ -94,6 +109,9 @@ func (e *exporter) dial(ctx context.Context, paths []string) (net.Conn, error) {
 		return conn, nil
 	}
 	if w := e.volume.Log.Writer; w != nil && !crashed {
+		if w.Name == commandName {
+			return nil, inCommand(&e.volume)
+		}
 		err := fmt.Errorf("volume %s is served by %s, and has no socket at %s", e.volume.Name, writerText(w), paths[0])
 		return nil, withHint(err, "run the command on that host, and name the gateway's socket with --socket if it has another one")
 	}

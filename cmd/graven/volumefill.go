@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"sync/atomic"
 
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/nbd"
 )
 
 // checkSize says what is wrong if a disk of the given size is to have the image. A diff needs its exact size, else the next one would not fit.
@@ -27,41 +29,33 @@ func spellSize(n uint64) string {
 	return s.String()
 }
 
-// fillVolume copies an image to a volume that has just been created, and that no gateway serves. A disk that is too small grows.
-func (a *app) fillVolume(ctx context.Context, by way, name string, im *image) error {
-	c, err := a.snapshotsOf(ctx, serveFlags{replaceAfter: defaultReplaceAfter, way: by}, name)
-	if err == nil {
-		err = c.open(ctx, "", func(v *volume.Volume) error {
-			var copied atomic.Uint64
-			return c.fill(ctx, v, im, &copied)
-		})
-	}
-	if err != nil {
-		return withHint(fmt.Errorf("volume %s was created, but does not have all of %s: %w", name, im.name, err),
-			"delete it with `graven volume rm %s`, and repeat the command", name)
-	}
-	return nil
+// target is a disk that is filled with an image.
+type target interface {
+	nbd.Disk
+	Resize(ctx context.Context, size uint64) error
 }
 
-// fill copies an image to an empty disk, or applies a diff to the disk, and takes the snapshot that the diff names.
-func (c *snapshots) fill(ctx context.Context, v *volume.Volume, im *image, copied *atomic.Uint64) error {
-	if needs := im.diskSize(); needs > v.Size() {
-		if err := v.Resize(ctx, needs); err != nil {
+// copyTo copies an image to an empty disk, or applies an export to the disk. A disk that is too small grows, perhaps by more than it needs.
+func (im *image) copyTo(ctx context.Context, to target, copied *atomic.Uint64) error {
+	if needs := im.diskSize(); needs > to.Size() {
+		if err := to.Resize(ctx, needs); err != nil {
 			return err
 		}
 	}
-	stop := c.showCopying(func() string { return im.progress(copied.Load(), v) })
-	defer stop()
 	switch im.format {
 	case formatDiff:
-		if err := applyDiff(ctx, v, im.diff, copied); err != nil {
-			return fmt.Errorf("import %s: %w", im.name, err)
-		}
-		return c.takeNamed(ctx, v, im.diff.Header().To)
+		err := applyDiff(ctx, to, im.diff, copied)
+		im.check = im.diff.Check()
+		return err
 	case formatRaw:
-		return im.fillRaw(ctx, v, copied)
+		n, err := copyRaw(ctx, to, im.in, copied)
+		if err == nil && n < uint64(im.size) {
+			return fmt.Errorf("it has become shorter while it was read: %w", io.ErrUnexpectedEOF)
+		}
+		im.size = size(n)
+		return err
 	}
-	return im.convert(ctx, v)
+	return im.convert(ctx, to)
 }
 
 func (im *image) progress(copied uint64, v *volume.Volume) string {
@@ -74,15 +68,4 @@ func (im *image) progress(copied uint64, v *volume.Volume) string {
 		return fmt.Sprintf("%s of %s imported", humanSize(copied), humanSize(im.size))
 	}
 	return humanSize(copied) + " imported"
-}
-
-// fillRaw copies a raw image. If the disk has grown with one whose size was not known, it gets that size at the end.
-func (im *image) fillRaw(ctx context.Context, v *volume.Volume, copied *atomic.Uint64) error {
-	before := v.Size()
-	n, err := copyRaw(ctx, v, im.in, copied)
-	if err != nil {
-		return fmt.Errorf("import %s: %w", im.name, err)
-	}
-	im.size = size(n)
-	return v.Resize(ctx, max(before, roundUp(n)))
 }

@@ -1,12 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
 
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 )
@@ -41,10 +47,67 @@ func (im *image) newSize(wanted size) (size, error) {
 	return wanted, im.checkSize(uint64(wanted))
 }
 
-// finishImage copies an image to a new volume, and returns what the API says about that.
-func (a *app) finishImage(ctx context.Context, api *openapi.ClientWithResponses, by way, made *openapi.Volume, im *image) ([]byte, error) {
-	if err := a.fillVolume(ctx, by, made.Name, im); err != nil {
-		return nil, err
+// createVolume creates a volume, or returns the one that the same command has left unfinished. If that was to get an image, it is created anew.
+func (a *app) createVolume(ctx context.Context, api *openapi.ClientWithResponses, fl serveFlags, req *openapi.CreateVolumeRequest) ([]byte, error) {
+	create := func() ([]byte, error) {
+		key := uuid.NewString()
+		rsp, err := checked(api.CreateVolumeWithResponse(apiclient.Optional(ctx, "for_import"), &openapi.CreateVolumeParams{IdempotencyKey: &key}, *req))
+		if err != nil {
+			return nil, nameHint(volumeHint(err), req.Name)
+		}
+		return rsp.Body, nil
+	}
+	body, taken := create()
+	if !openapi.IsProblem(taken, openapi.ProblemNameTaken) {
+		return body, taken
+	}
+	c, err := a.snapshotsOf(ctx, fl, req.Name)
+	if err != nil {
+		return nil, taken
+	}
+	switch v := &c.volume; {
+	case v.State == openapi.VolumeDeleting:
+		return nil, withHint(taken, "its deletion has not ended: `graven volume rm %s` completes it", v.Name)
+	case req.From != nil && v.ClonedFrom != nil && v.ClonedFrom.VolumeID == req.From.Volume && v.ClonedFrom.SnapshotID == req.From.Snapshot:
+		if v.Report != nil || v.State != openapi.VolumeIdle {
+			return nil, withHint(taken, "it is a clone of that snapshot, of %s, and ready for use; for another one, choose another name", humanSize(v.SizeBytes))
+		}
+		return json.Marshal(v)
+	case req.ForImport && v.State == openapi.VolumeIdle && v.SnapshotCount <= 1:
+		if left, err := c.wasLeftUnfilled(ctx); err != nil || !left {
+			return nil, taken
+		}
+		note(a.err, "Volume %s is what an interrupted command has left, without a whole image. It is deleted and created anew.", v.Name)
+		if err := a.deleteVolume(ctx, api, v, false); err != nil {
+			return nil, volumeHint(err)
+		}
+		return create()
+	}
+	return nil, taken
+}
+
+// wasLeftUnfilled reports whether the volume was created for an import that has not ended. Only the volume itself says that for certain.
+func (c *snapshots) wasLeftUnfilled(ctx context.Context) (left bool, err error) {
+	if _, err := c.find(ctx, markName); err != nil && c.volume.UnfinishedImport == nil { // servers of older releases only list the mark
+		return false, nil //nolint:nilerr // nothing says so
+	}
+	err = c.open(ctx, "", func(v *volume.Volume) error {
+		u := unfinishedImport(v)
+		left = u != nil && u.Kind == imported.Creates && len(v.Snapshots()) == 1
+		return nil
+	})
+	return left, err
+}
+
+// finishImage copies an image to a new volume, and returns what the API says about that. If the copy fails, it deletes the volume.
+func (a *app) finishImage(ctx context.Context, api *openapi.ClientWithResponses, fl serveFlags, made *openapi.Volume, im *image, source imageFlags) ([]byte, error) {
+	i := importer{snapshots: &snapshots{app: a, fl: fl, api: api, volume: *made}, image: im, created: true, noRoomCheck: source.noRoomCheck}
+	if err := i.steps(ctx); err != nil {
+		if derr := a.deleteVolume(context.WithoutCancel(ctx), api, made, false); derr != nil {
+			return nil, withHint(fmt.Errorf("volume %s was created, but does not have all of %s: %w; it was not deleted: %w", made.Name, im.name, err, derr),
+				"delete it with `graven volume rm %s`, and repeat the command", made.Name)
+		}
+		return nil, withHint(fmt.Errorf("volume %s was not created: %w", made.Name, err), "%s", cmp.Or(hintFor("", err), "repeat the command, with the whole image"))
 	}
 	rsp, err := checked(api.GetVolumeWithResponse(ctx, made.VolumeID))
 	if err != nil {
@@ -98,8 +161,12 @@ func (c *cloning) finish(ctx context.Context, made *openapi.Volume) ([]byte, err
 		return nil, errors.Join(err, c.deleteVolume(context.WithoutCancel(ctx), c.api, made, false))
 	}
 	if err != nil {
+		next := "serve " + made.Name
+		if int64(c.size) > c.from.SizeBytes {
+			next = "resize " + made.Name + " " + c.size.String()
+		}
 		return nil, withHint(fmt.Errorf("volume %s was created, and its disk is not complete yet: %w", made.Name, err),
-			"`graven volume serve %s` goes on, and `graven volume rm %s` deletes it", made.Name, made.Name)
+			"`graven volume %s` goes on, and `graven volume rm %s` deletes it", next, made.Name)
 	}
 	rsp, err := checked(c.api.GetVolumeWithResponse(ctx, made.VolumeID))
 	if err != nil {

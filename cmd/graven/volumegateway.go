@@ -143,6 +143,9 @@ func (g *gateway) open(ctx context.Context) (closeRest func() error, err error) 
 	if err = g.openLog(ctx); err == nil {
 		err = g.openVolume(ctx)
 	}
+	if err == nil {
+		err = g.checkImport(ctx)
+	}
 	if err != nil {
 		return nil, errors.Join(err, closeAll())
 	}

@@ -90,7 +90,7 @@ func TestCopyDevice(t *testing.T) {
 	if err := os.WriteFile(device, want, 0); err != nil {
 		t.Fatal(err)
 	}
-	im, err := (&app{}).openImage(t.Context(), device, false, "")
+	im, err := (&app{streams: streams{err: io.Discard}}).openImage(t.Context(), device, "", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,8 +119,8 @@ func TestOpenImage(t *testing.T) {
 		return path
 	}
 	open := func(path, stdin string, raw bool) (*image, error) {
-		a := &app{streams: streams{in: strings.NewReader(stdin)}}
-		im, err := a.openImage(t.Context(), path, raw, "graven volume import v1")
+		a := &app{streams: streams{in: strings.NewReader(stdin), err: io.Discard}}
+		im, err := a.openImage(t.Context(), path, map[bool]string{true: formatRaw}[raw], "graven volume import v1")
 		if err == nil {
 			err = im.close()
 		}
@@ -147,7 +147,7 @@ func TestOpenImage(t *testing.T) {
 		{file("encrypted", "LUKS\xba\xbe\x00\x01"+strings.Repeat("x", 5000)), "", false, "raw", 5008, 8192},
 		{file("diff", diff), "", false, "diff", 4096, 4096},
 		{"-", diff, false, "diff", 4096, 4096},
-		{"-", "anything", false, "raw", 0, 0},
+		{"-", strings.Repeat("anything", 64), false, "raw", 0, 0},
 		{"-", "QFI\xfb", true, "raw", 0, 0},
 	} {
 		if im, err := open(c.path, c.stdin, c.raw); err != nil || im.format != c.format || im.size != c.size && c.path != whole || im.diskSize() != c.disk && c.path != whole {
@@ -162,7 +162,7 @@ func TestOpenImage(t *testing.T) {
 		{file("xz", "\xfd7zXZ\x00..."), "", "is compressed by xz", "xz -dc FILE | graven volume import v1"},
 		{"-", "\x1f\x8b\x08", "the standard input is compressed by gzip", "gzip -dc"},
 		{"-", "QFI\xfb", "the standard input is a qcow2 image", "name the file itself"},
-		{"-", "rbd diff v2\n", `can't be read: "rbd diff v2"`, "rbd export-diff"},
+		{"-", "rbd diff v2\n", "format 2 of rbd", "rbd export-diff"},
 		{"-", "rbd diff v1\n", "byte 12", ""},
 		{"-", "", "read the standard input: it is empty", ""},
 		{file("empty", ""), "", "it is empty", ""},

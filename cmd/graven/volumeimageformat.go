@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,110 +12,85 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/internal/diskimage"
+	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/nbd"
 )
 
-// beginSize is how many bytes tell what a file is.
-const beginSize = 16
+// imageFormats are the values of --format; read-only.
+var imageFormats = []string{formatRaw, formatDiff, "qcow2", "vmdk", "vhdx", "vpc", "vdi", "qcow", "qed", "parallels", "dmg", "bochs", "cloop"}
 
-// packed are programs that compress files, by how these begin; read-only.
-var packed = []struct{ begin, program string }{
-	{"\x1f\x8b", "gzip"},
-	{"\xfd7zXZ\x00", "xz"},
-	{"\x28\xb5\x2f\xfd", "zstd"},
-	{"BZh", "bzip2"},
-	{"\x04\x22\x4d\x18", "lz4"},
+const orRaw = "if it is a whole raw disk all the same, add --format raw"
+
+// recognize finds out the format of an image that is no export, unless the user has named that.
+func (im *image) recognize(ctx context.Context, begin []byte, named string) error {
+	kind := diskimage.Identify(begin, int64(im.size))
+	if kind.Format == formatRaw && im.file != nil {
+		kind = diskimage.IdentifyEnd(im.file, int64(im.size))
+	}
+	_, missing := exec.LookPath("qemu-img")
+	switch im.format = cmp.Or(named, kind.Format); {
+	case kind.Format == "":
+		return im.noDisk(kind)
+	case im.format == formatRaw:
+		im.begin = slices.Clone(begin)
+		return im.wantWhole()
+	case im.format != kind.Format && im.format != "vpc": // which may be a raw disk with a footer
+		return fmt.Errorf("--format is %s, and %s is %s", named, im.name, kind.What)
+	case im.path == "" || im.file == nil:
+		return withHint(fmt.Errorf("%s is %s", im.name, kind.What), "only raw images and exports can be piped: name the file itself; %s", orRaw)
+	case missing != nil:
+		return withHint(fmt.Errorf("%s is %s, which needs qemu-img", im.name, kind.What), "install qemu-img, such as with `apt-get install qemu-utils`")
+	}
+	return im.probe(ctx, named != "")
 }
 
-// formats are kinds of disk images that need qemu-img, by how they begin; read-only.
-var formats = []struct{ begin, what string }{
-	{"QFI\xfb", "qcow2 image"},
-	{"KDMV", "VMDK image"},
-	{"# Disk Descripto", "VMDK image"},
-	{"vhdxfile", "VHDX image"},
-	{"conectix", "VHD image"},
-	{"<<< ", "VDI image"},
+// noDisk returns the error for a file that is no disk image.
+func (im *image) noDisk(kind diskimage.Kind) error {
+	if kind.Filter != "" { // a pipe does not tell whether the file was cut off
+		return withHint(fmt.Errorf("%s is %s", im.name, kind.What), "%[1]s -t FILE && %[1]s -dc FILE | %s", kind.Filter, im.pipe)
+	}
+	return withHint(fmt.Errorf("%s is %s, and no disk image", im.name, kind.What), "%s", strings.TrimPrefix(kind.Remedy+"; "+orRaw, "; "))
 }
 
-// recognize finds out the format of an image that is no diff.
-func (im *image) recognize(ctx context.Context, begin []byte) error {
-	for _, p := range packed {
-		if bytes.HasPrefix(begin, []byte(p.begin)) {
-			return withHint(fmt.Errorf("%s is compressed by %s", im.name, p.program), "%s -dc FILE | %s", p.program, im.pipe)
-		}
+// wantWhole returns an error if a raw image, now that its size is known, is a text, or shorter than it says itself.
+func (im *image) wantWhole() error {
+	if im.begin == nil || im.size == 0 {
+		return nil
 	}
-	if bytes.HasPrefix(begin, []byte("rbd diff ")) || bytes.HasPrefix(begin, []byte("rbd image ")) {
-		return withHint(fmt.Errorf("%s has a format of rbd that can't be read: %q", im.name, bytes.TrimSpace(begin[:min(len(begin), 12)])),
-			"write it with `rbd export-diff`, or with `rbd export` and without --export-format")
+	if kind := diskimage.Identify(im.begin, int64(im.size)); kind.Format == "" {
+		return im.noDisk(kind)
 	}
-	if bytes.HasPrefix(begin, []byte("LUKS\xba\xbe")) {
-		return nil // a disk that its guest encrypts is copied as it is; qemu-img would ask for the key
-	}
-	program, missing := exec.LookPath("qemu-img")
-	if missing == nil && im.path != "" && im.file != nil {
-		return im.askQemuImg(ctx, program)
-	}
-	for _, f := range formats {
-		switch {
-		case !bytes.HasPrefix(begin, []byte(f.begin)):
-		case im.path == "" || im.file == nil:
-			return withHint(fmt.Errorf("%s is a %s", im.name, f.what), "only raw images can be piped: name the file itself")
-		default:
-			return withHint(fmt.Errorf("%s is a %s, which needs qemu-img", im.name, f.what), "install qemu-img, such as with `apt-get install qemu-utils`")
-		}
+	if claim, by := diskimage.Claim(im.begin); claim > uint64(im.size) {
+		return withHint(fmt.Errorf("%s was cut off, or is the first of several parts: it has %s, and its %s needs %s", im.name, humanSize(im.size), by, humanSize(claim)),
+			"get the whole image, or join the parts with cat; %s", orRaw)
 	}
 	return nil
 }
 
-// qemuInfo is what qemu-img says of an image.
-type qemuInfo struct {
-	Format   string `json:"format"`
-	Size     int64  `json:"virtual-size"`
-	Backing  string `json:"backing-filename"`
-	Specific struct {
-		Data struct {
-			DataFile string `json:"data-file"`
-			Extents  []struct {
-				File string `json:"filename"`
-			} `json:"extents"`
-		} `json:"data"`
-	} `json:"format-specific"`
-}
-
-// other returns another file that the image needs, or "".
-func (i *qemuInfo) other(path string) string {
-	for _, e := range i.Specific.Data.Extents {
-		if e.File != path {
-			return e.File
-		}
+// probe takes the size from qemu-img, and has it check the image.
+func (im *image) probe(ctx context.Context, named bool) error {
+	facts, err := diskimage.Probe(ctx, im.path, im.format, int64(im.size))
+	if other, ok := errors.AsType[*diskimage.NeedsError](err); ok {
+		return im.needs(other.File)
 	}
-	return i.Backing + i.Specific.Data.DataFile
-}
-
-// askQemuImg takes the format and the size from qemu-img. An image that refers to other files is refused: whoever has made it could name any
-// file of this host.
-func (im *image) askQemuImg(ctx context.Context, program string) error {
-	cmd := exec.CommandContext(ctx, program, "info", "--output=json", "--force-share", im.path)
-	var errs bytes.Buffer
-	cmd.Stderr = &errs
-	out, err := cmd.Output()
-	if err != nil {
-		return fmt.Errorf("%s is no disk image that qemu-img can read: %s", im.name, bytes.TrimSpace(errs.Bytes()))
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case errors.Is(err, diskimage.ErrDamaged):
+		return withHint(fmt.Errorf("%s is damaged, or was cut off", im.name), "`qemu-img check %s` says where; %s", shellWord(im.name), orRaw)
+	case err != nil:
+		return withHint(fmt.Errorf("%s begins as a %s image, and %w", im.name, im.format, err), "%s", orRaw)
+	case facts.Size > format.MaxSize:
+		return fmt.Errorf("%s is of a disk of %d bytes, and volumes have up to %s", im.name, facts.Size, largestDisk())
+	case facts.Surplus && !named:
+		return withHint(fmt.Errorf("%s has %s, and begins with a %s image that needs less, of a disk of %s", im.name, humanSize(im.size), im.format, humanSize(facts.Size)),
+			"add --format raw to take the whole file as the disk, or --format %s to take that image", im.format)
 	}
-	var info qemuInfo
-	if err := json.Unmarshal(out, &info); err != nil {
-		return fmt.Errorf("%s: qemu-img says %.200q: %w", im.name, out, err)
-	}
-	if other := info.other(im.path); other != "" {
-		return im.needs(other)
-	}
-	if info.Format != formatRaw {
-		im.format, im.size = info.Format, size(info.Size)
-		return im.checkWhole(ctx, program)
-	}
+	im.size, im.data = size(facts.Size), uint64(facts.Data)
 	return nil
 }
 
@@ -134,19 +108,8 @@ func (im *image) needs(other string) error {
 	return withHint(errors.New(text), "%s", hint)
 }
 
-// checkWhole returns an error for an image that was cut off: qemu-img convert would read what is missing as zeroes.
-func (im *image) checkWhole(ctx context.Context, program string) error {
-	err := exec.CommandContext(ctx, program, "check", "--force-share", "-f", im.format, im.path).Run()
-	exit := (*exec.ExitError)(nil)
-	if errors.As(err, &exit) && (exit.ExitCode() == 1 || exit.ExitCode() == 2) { // 3: it only has unused space; 63: the format has no check
-		err = withHint(fmt.Errorf("%s is damaged, or was cut off", im.name), "`qemu-img check %s` says where", shellWord(im.name))
-		return cmp.Or(context.Cause(ctx), err)
-	}
-	return context.Cause(ctx)
-}
-
 // convert copies an image to an empty disk by qemu-img, which gets a socket of its own.
-func (im *image) convert(ctx context.Context, to *volume.Volume) error {
+func (im *image) convert(ctx context.Context, to nbd.Disk) error {
 	dir, err := os.MkdirTemp("", "graven-import-") // only this user can open it
 	if err != nil {
 		return err

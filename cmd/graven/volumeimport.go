@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,18 +9,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/rbddiff"
 )
 
 func newVolumeImport(a *app) *cobra.Command {
 	i := importer{}
-	var format string
+	var source imageFlags
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "import NAME [FILE]",
@@ -31,16 +32,23 @@ disk image: raw, or with qemu-img installed also qcow2, VMDK and others.
 An export with all that a disk holds, and an image, replace the volume's data.
 One made with --from is applied to the snapshot that it begins with. If the disk
 has changed since, the command refuses it; with --rollback, it first rolls the
-disk back to that snapshot. That snapshot has to be an imported one, as another
-of its name can have other data; --own-base accepts any.
+disk back to that snapshot. That snapshot has to be an imported one, or with
+--own-base one that was taken here. Only an export made with --checked shows
+whether it is the right one, and whether the export is intact.
 
-The last step takes the snapshot that was exported. If the command was cut off
-before, repeat it, with --rollback or --yes. If it was complete, to repeat it
-changes nothing.
+The command refuses archives, compressed files, texts, images that were cut off,
+that a guest writes to or that don't fit in the store. It checks a file before
+it changes the disk. If a pipe turns out to be wrong, it undoes the changes.
 
-The disk grows if the file is of a larger one. In the end, the command frees the
-space that the volume no longer needs, also that of deleted snapshots: for up to
-a minute more than the import took.`,
+Until the import has ended, the snapshot unfinished-import keeps the disk as it
+was, and no gateway serves the volume. If the command was cut off, repeat it, or
+roll the volume back. The last step takes the snapshot that was exported; from
+then on, to repeat the command changes nothing.
+
+The disk grows if the file is of a larger one, and shrinks with an increment, or
+with an export and --yes. In the end, the command frees the space that the
+volume no longer needs, also that of deleted snapshots: for up to a minute more
+than the import took.`,
 		Example: `  graven volume import v1 monday.diff
   graven volume import v1 tuesday.diff --rollback
   graven volume import v1 debian.qcow2 --yes  # replace what the disk has
@@ -51,12 +59,10 @@ a minute more than the import took.`,
 	f.BoolVar(&i.rollback, "rollback", false, "lose what was written since the snapshot that the export begins with")
 	f.BoolVar(&i.ownBase, "own-base", false, "apply the export to a snapshot that was taken here, not imported")
 	f.BoolVar(&i.yes, "yes", false, "replace the disk's data without a question")
-	f.StringVar(&format, "format", "", "`FORMAT` of the file: raw if it only looks like another (default what it looks like)")
+	source.register(f)
 	fl.way.register(f, verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if err := oneOf("format", format, formatRaw); err != nil {
-			return err
-		}
+		i.noRoomCheck = source.noRoomCheck
 		if i.snapshots, err = a.snapshotsOf(cmd.Context(), fl, args[0]); err != nil {
 			return err
 		}
@@ -64,7 +70,7 @@ a minute more than the import took.`,
 		if err := mayRewrite(&i.volume, ""); err != nil {
 			return err
 		}
-		if i.image, err = a.openImage(cmd.Context(), append(args, "-")[1], format == formatRaw, "graven volume import "+args[0]); err != nil {
+		if i.image, err = a.openImage(cmd.Context(), append(args, "-")[1], source.format, "graven volume import "+args[0]); err != nil {
 			return err
 		}
 		return errors.Join(i.run(cmd.Context()), i.image.close())
@@ -72,196 +78,164 @@ a minute more than the import took.`,
 	return cmd
 }
 
-// importer reads a file into a volume.
+// imageFlags are the flags of commands that read an image.
+type imageFlags struct {
+	format      string
+	noRoomCheck bool
+}
+
+func (s *imageFlags) register(f *pflag.FlagSet) {
+	f.StringVar(&s.format, "format", "", "`FORMAT` of the image: raw, diff for an export, or qcow2, vmdk and others as qemu-img calls them (default what it looks like)")
+	f.BoolVar(&s.noRoomCheck, "no-space-check", false, "copy the image even if the store seems to have no room for it")
+}
+
+// importer reads a file into a volume. A volume takes no writes after a rollback or after it has shrunk, so that can take several steps, each of which
+// opens the volume.
 type importer struct {
 	*snapshots
 	image         *image
 	rollback, yes bool
 	ownBase       bool // the snapshot that the export begins with need not be an imported one
-	copied        atomic.Uint64
-	known         bool // the volume had the snapshot already
+	noRoomCheck   bool
+	created       bool // the volume was created for the image, and may be larger
+
+	copied atomic.Uint64
+	known  bool                 // the volume had the snapshot already
+	base   volume.SnapshotInfo  // to which an increment is applied
+	mark   *imported.Unfinished // once the disk may have been changed
+	next   func(context.Context, *gateway) error
 }
 
-var errChanged = errors.New("has changed since")
-
 func (i *importer) run(ctx context.Context) error {
-	var h rbddiff.Header
-	if i.image.diff != nil {
-		h = i.image.diff.Header()
-		if h.To != "" {
-			if _, err := newSnapshotName(i.volume.Name + "@" + h.To); err != nil {
-				return fmt.Errorf("%s is of a snapshot that a volume can't have: %w", i.image.name, err)
-			}
+	if err := i.steps(ctx); err != nil {
+		return i.failed(ctx, err)
+	}
+	return i.result(i.image.header())
+}
+
+func (i *importer) steps(ctx context.Context) error {
+	if to := i.image.header().To; to != "" {
+		if _, err := newSnapshotName(i.volume.Name + "@" + to); err != nil {
+			return fmt.Errorf("%s is of a snapshot that a volume can't have: %w", i.image.name, err)
 		}
 	}
 	begun := time.Now()
-	into := func(v *volume.Volume) error {
-		err := i.into(ctx, v, h)
-		if err == nil {
-			i.frees = time.Minute + time.Since(begun) // so that freeing keeps up with imports of any size
+	for i.next = i.begin; i.next != nil; {
+		step := i.next
+		i.next = nil
+		err := i.openGateway(ctx, "", func(g *gateway) error {
+			err := step(ctx, g)
+			if err == nil && i.next == nil {
+				i.frees = time.Minute + time.Since(begun) // so that freeing keeps up with imports of any size
+			}
+			return err
+		})
+		if err != nil {
+			return i.explain(err, i.image.header().To)
 		}
-		return err
 	}
-	err := i.open(ctx, "", into)
-	if errors.Is(err, errChanged) && i.rollback {
-		if err = i.rollBackTo(ctx, h.From); err == nil {
-			err = i.open(ctx, "", into)
-		}
-	}
-	if err != nil {
-		return i.explain(err, h.To)
-	}
-	return i.result(h)
+	return nil
 }
 
-func (i *importer) rollBackTo(ctx context.Context, name string) error {
-	to, err := i.find(ctx, name)
-	if err != nil {
+// begin reads the file into the open volume, if that is what the file needs.
+func (i *importer) begin(ctx context.Context, g *gateway) error {
+	v, h, before := g.vol, i.image.header(), g.vol.Size()
+	left := unfinishedImport(v)
+	if left != nil {
+		before = left.Size
+	} else if err := unmark(ctx, g, nil); err != nil {
 		return err
 	}
-	return i.rollBack(ctx, to)
-}
-
-// into reads the file into the open volume, if that is what the file needs.
-func (i *importer) into(ctx context.Context, v *volume.Volume, h rbddiff.Header) error {
 	if slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return s.Name == h.To }) {
 		return i.compare(ctx, v, h)
 	}
-	err := i.mayFill(v, h)
+	current, err := true, i.mayFill(v, h, before)
 	switch {
 	case err != nil:
-		return err
 	case h.From != "":
-		err = i.wantCurrent(ctx, v, h.From)
-	default:
-		err = i.clear(ctx, v)
+		current, err = i.findBase(ctx, v, h.From, left)
+	case left == nil:
+		err = i.mayReplace(ctx, v)
 	}
 	if err != nil {
 		return err
 	}
-	before := v.Size()
-	if err := i.fill(ctx, v, i.image, &i.copied); err != nil {
-		again := "--yes"
-		if h.From != "" {
-			again = "--rollback"
-		}
-		return withHint(err, "the disk has only a part of it: repeat the command with the whole file and %s", again)
-	}
-	if i.image.diskSize() < before { // it came through a pipe
-		return withHint(fmt.Errorf("%s has ended after %s, and volume %s has %s: the rest of the disk is empty", i.image.name, exactSize(int64(i.image.size)), i.volume.Name, exactSize(int64(before))),
-			"if the image was not cut off, the disk is complete")
-	}
-	return nil
-}
-
-// mayFill returns an error if the volume can't have the disk of the file, or its snapshot.
-func (i *importer) mayFill(v *volume.Volume, h rbddiff.Header) error {
-	needs, snapshots, name := i.image.diskSize(), len(v.Snapshots()), i.volume.Name
-	switch {
-	case needs > 0 && needs < v.Size():
-		return withHint(fmt.Errorf("%s is of a disk of %s, and volume %s has %s", i.image.name, exactSize(int64(i.image.size)), name, exactSize(int64(v.Size()))),
-			"import it into a new volume: graven volume create NAME --size %s", spellSize(needs))
-	case h.To != "" && v.Stats().Version < newestFormat:
-		return withHint(fmt.Errorf("volume %s has the format of an older release, which has no snapshots", name), "run `graven volume upgrade %s`", name)
-	case h.To != "" && snapshots >= volume.MaxSnapshots:
-		return withHint(fmt.Errorf("volume %s has %d snapshots, which is the maximum", name, snapshots), "delete some with `graven volume snapshot rm`")
-	}
-	return nil
-}
-
-// wantCurrent returns errChanged unless the disk is what a snapshot has.
-func (i *importer) wantCurrent(ctx context.Context, v *volume.Volume, name string) error {
-	s, err := v.OpenSnapshot(ctx, name)
-	if errors.Is(err, volume.ErrNoSnapshot) {
-		return withHint(fmt.Errorf("%s begins with snapshot %s, which volume %s does not have", i.image.name, name, i.volume.Name),
-			"import the export of %s first", name)
-	}
+	to, err := i.withinRoom(ctx, g)
 	if err != nil {
 		return err
 	}
-	defer s.Close()
-	if !i.ownBase && !isImported(v, name) {
-		return withHint(fmt.Errorf("%s begins with snapshot %s, and the one of volume %s was not imported: it can have other data", i.image.name, name, i.volume.Name),
-			"if the export was made from this volume, or from one with the same data at that snapshot, add --own-base")
+	if err := i.setMark(ctx, g, left); err != nil {
+		return err
 	}
-	is, err := s.IsCurrent(ctx)
-	if err == nil && !is {
-		err = withHint(fmt.Errorf("%s begins with snapshot %s, and the disk of volume %s %w", i.image.name, name, i.volume.Name, errChanged),
-			"to lose what was written since, add --rollback")
+	if !current {
+		i.next = i.begin
+		return i.rollBackHere(ctx, g, i.base)
 	}
-	return err
+	return i.fill(ctx, g, to, before)
 }
 
-// clear empties the disk, if it may.
-func (i *importer) clear(ctx context.Context, v *volume.Volume) error {
-	used := v.Stats().Used
-	if used == 0 {
-		return nil
-	}
-	if !i.yes {
-		if i.image.path == "" || !isTerminal(i.in) {
-			return withHint(fmt.Errorf("volume %s holds %s of data, which %s would replace", i.volume.Name, humanSize(used), i.image.name),
-				"to replace them, add --yes; snapshots stay")
-		}
-		note(i.err, "This replaces the data of the disk %s, %s. Its snapshots stay.", i.volume.Name, humanSize(used))
-		if err := i.confirmTo(ctx, "replace them", "changed", "volume's name", i.volume.Name); err != nil {
+// fill copies the file. before is the size that the disk had before the import.
+func (i *importer) fill(ctx context.Context, g *gateway, to *boundedDisk, before uint64) error {
+	v, im := g.vol, i.image
+	if im.header().From == "" && v.Stats().Used > 0 {
+		if err := v.Discard(ctx, 0, v.Size()); err != nil {
 			return err
 		}
 	}
-	return v.Discard(ctx, 0, v.Size())
-}
-
-// compare returns nil if the volume's snapshot is what the file has: then it was imported before.
-func (i *importer) compare(ctx context.Context, v *volume.Volume, h rbddiff.Header) error {
-	s, err := v.OpenSnapshot(ctx, h.To)
-	if err != nil {
+	stop := i.showCopying(func() string { return im.progress(i.copied.Load(), v) })
+	err := im.copyTo(ctx, to, &i.copied)
+	if stop(); err != nil {
+		return i.copyFailed(ctx, cmp.Or(to.failure(), err))
+	}
+	if err := i.checkRead(before); err != nil {
 		return err
 	}
-	defer s.Close()
-	stop := i.showCopying(func() string { return humanSize(i.copied.Load()) + " compared" })
-	defer stop()
-	i.known = true
-	if h.From != "" && !slices.Contains(s.Older(), h.From) {
-		err = errDiffers
-	} else {
-		err = compareDiff(ctx, s, i.image.diff, &i.copied)
+	size := max(before, im.diskSize())
+	if im.diff != nil {
+		size = im.diskSize()
 	}
-	if errors.Is(err, errDiffers) {
-		return withHint(fmt.Errorf("volume %s has another snapshot %s already", i.volume.Name, h.To),
-			"delete it with `graven volume snapshot rm %s@%s`, or give snapshots names that don't come again, such as dates", i.volume.Name, h.To)
+	if size == v.Size() {
+		return i.finish(ctx, g)
+	}
+	if size < before {
+		note(i.err, "The disk shrinks from %s to %s, as its source has.", humanSize(before), humanSize(size))
+	}
+	i.next = i.finish
+	return v.Resize(ctx, size)
+}
+
+// finish takes the snapshot that an export names, and removes the mark.
+func (i *importer) finish(ctx context.Context, g *gateway) error {
+	if now := unfinishedImport(g.vol); i.mark != nil && (now == nil || now.Mark.ID != i.mark.Mark.ID) {
+		i.mark = nil
+		return withHint(fmt.Errorf("another command has changed volume %s during the import", i.volume.Name), "repeat the command")
+	}
+	if name := i.image.header().To; name != "" {
+		id := imported.Unchecked()
+		if c := i.image.check; c != nil {
+			id = imported.CopyOf(c.To)
+		}
+		if len(g.vol.Snapshots()) >= volume.MaxSnapshots {
+			if err := unmark(ctx, g, nil); err != nil {
+				return err
+			}
+		}
+		if _, err := g.vol.TakeSnapshot(ctx, id, name); err != nil {
+			return err
+		}
+	}
+	err := unmark(ctx, g, nil)
+	if err == nil {
+		i.mark = nil
 	}
 	return err
-}
-
-// takeNamed takes the snapshot that a diff names, if it names one.
-func (c *snapshots) takeNamed(ctx context.Context, v *volume.Volume, name string) error {
-	if name == "" {
-		return nil
-	}
-	_, err := v.TakeSnapshot(ctx, importedID(), name)
-	return err
-}
-
-// importedVersion is the UUID version, one for private use, of snapshots that an import has taken. Another one of the same name can have other contents.
-const importedVersion = 8
-
-func importedID() format.ID {
-	id := uuid.New()
-	id[6] = id[6]&0x0f | importedVersion<<4
-	return format.ID(id)
-}
-
-func isImported(v *volume.Volume, name string) bool {
-	return slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool {
-		return s.Name == name && uuid.UUID(s.ID).Version() == importedVersion
-	})
 }
 
 func (i *importer) result(h rbddiff.Header) error {
 	if i.known {
 		note(i.err, "Volume %s had the same snapshot %s already. Nothing was changed.", i.volume.Name, h.To)
 	}
-	return i.showValue(map[string]any{"volume": i.volume.Name, "snapshot": h.To, "size_bytes": i.image.diskSize(), "changed": !i.known}, func(t *table) {
+	return i.showValue(map[string]any{"volume": i.volume.Name, "snapshot": h.To, "size_bytes": i.image.diskSize(), "changed": !i.known, "format": i.image.format}, func(t *table) {
 		t.row("volume", i.volume.Name)
 		t.row("size", humanSize(i.image.diskSize()))
 		if h.To != "" {

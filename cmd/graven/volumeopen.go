@@ -45,7 +45,7 @@ func (g *gateway) openLog(ctx context.Context) error {
 	case g.tending != "":
 		who, r.Recovering = g.tending, true // any gateway takes the log over
 	case g.brief:
-		who, r.KeepsClones, r.Rewrites = "volume command", true, g.rewrites
+		who, r.KeepsClones, r.Rewrites = commandName, true, g.rewrites
 	default:
 		r.Socket = g.lock.socket
 	}
@@ -92,6 +92,9 @@ func (c recordedOpen) Open(ctx context.Context, r replog.OpenRequest) (replog.Gr
 // inUse says who has the volume.
 func (g *gateway) inUse(ctx context.Context, err error) error {
 	if v, ferr := findVolume(ctx, g.api, g.record.VolumeID); ferr == nil && v.Log.Writer != nil {
+		if v.Log.Writer.Name == commandName && g.brief {
+			return inCommand(&v)
+		}
 		err = fmt.Errorf("volume %s is served by %s since %s", v.Name, writerText(v.Log.Writer), stamp(v.Log.Writer.Since))
 	}
 	if g.brief {

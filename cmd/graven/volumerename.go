@@ -20,7 +20,7 @@ first, whose socket and export have the name.`,
 			if err != nil {
 				return err
 			}
-			v, err := findVolume(ctx, api, args[0])
+			v, err := a.findAfterKilled(ctx, api, args[0])
 			if err != nil {
 				return err
 			}

@@ -102,6 +102,8 @@ func (c *snapshots) mayResize(to size, shrink bool) error {
 	case to < now && !shrink:
 		return withHint(fmt.Errorf("volume %s has %s, and %s is smaller", v.Name, humanSize(now), humanSize(to)),
 			"name the new size of the whole disk; to make it smaller and lose what lies beyond, add --shrink")
+	case to < now && v.Log.Writer != nil && v.Log.Writer.Name == commandName:
+		return inCommand(v)
 	case to < now && v.State == openapi.VolumeServed && v.Log.Writer != nil:
 		return withHint(fmt.Errorf("volume %s is served by %s since %s, and can't shrink meanwhile", v.Name, writerText(v.Log.Writer), stamp(v.Log.Writer.Since)),
 			"shrink the file system in the guest, stop the guest, then that gateway")

@@ -38,9 +38,12 @@ rest of them goes with the last clone.`,
 		if err != nil {
 			return err
 		}
-		v, err := findVolume(ctx, api, args[0])
+		v, err := a.findAfterKilled(ctx, api, args[0])
 		if err != nil {
 			return err
+		}
+		if v.UnfinishedImport != nil && v.SnapshotCount > 0 { // its mark
+			v.SnapshotCount--
 		}
 		if n := uint64(v.SnapshotCount); n > 0 && !snapshots && v.State != openapi.VolumeDeleting {
 			return withHint(fmt.Errorf("volume %s has %s, which would be deleted with it", v.Name, count(n, "snapshot")),

@@ -1,16 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"golang.org/x/sys/unix"
 )
 
 // writeWhole creates a file that has its name only when it is complete.
 func writeWhole(path string, fill func(*os.File) error) error {
 	if err := wantNoFile(path); err != nil {
 		return err
+	}
+	if f, err := createUnnamed(path); err == nil {
+		return errors.Join(fillUnnamed(f, path, fill), f.Close())
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".part-")
 	if err != nil {
@@ -28,6 +34,27 @@ func writeWhole(path string, fill func(*os.File) error) error {
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return nil
+}
+
+// createUnnamed creates a file beside a path that a process which is killed does not leave behind. Not all file systems have these.
+func createUnnamed(path string) (*os.File, error) {
+	if _, err := os.Stat("/proc/self/fd"); err != nil { // by which it gets its name
+		return nil, err
+	}
+	return os.OpenFile(filepath.Dir(path), os.O_RDWR|unix.O_TMPFILE, 0o600)
+}
+
+func fillUnnamed(f *os.File, path string, fill func(*os.File) error) error {
+	if err := fill(f); err != nil {
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	if err := unix.Linkat(unix.AT_FDCWD, fmt.Sprintf("/proc/self/fd/%d", f.Fd()), unix.AT_FDCWD, path, unix.AT_SYMLINK_FOLLOW); err != nil {
+		return cmp.Or(wantNoFile(path), fmt.Errorf("create %s: %w", path, err))
 	}
 	return nil
 }

@@ -71,7 +71,7 @@ func Table() []Package {
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
 		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
 		{Path: "server", Imports: []string{"openapi", "store", "history", "hostlist", "placement", "identity", "web", "textfile", "httplog", "internal/description"}, Tests: []string{"grant"}},
-		{Path: "store", Imports: []string{"history", "hostlist", "placement", "planner", "grant", "identity"}},
+		{Path: "store", Imports: []string{"history", "hostlist", "internal/imported", "placement", "planner", "grant", "identity"}},
 		{Path: "internal/description", Imports: []string{"openapi"}},
 		{Path: "history"},
 		{Path: "hostlist", Pure: true},
@@ -109,6 +109,8 @@ func Table() []Package {
 		{Path: "internal/faultproxy", Harness: true},
 		{Path: "internal/golden", Harness: true},
 		{Path: "internal/demand"},
+		{Path: "internal/diskimage"},
+		{Path: "internal/imported"},
 		{Path: "internal/browser", Harness: true},
 		{Path: "internal/unchanged", Harness: true},
 	}

@@ -28,5 +28,12 @@
 //	z  u64 offset, u64 length    reads as zeroes
 //	e
 //
+// A checked file goes on behind the end mark, where rbd stops reading:
+//
+//	"graven check v1\n"
+//	16 bytes  ID of the older snapshot, or zeroes
+//	16 bytes  ID of the snapshot
+//	u32       CRC32C of all bytes before it
+//
 // See doc/dev/rbd-diff.rst in the ceph/ceph repository.
 package rbddiff

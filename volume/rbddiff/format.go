@@ -1,6 +1,10 @@
 package rbddiff
 
-import "fmt"
+import (
+	"fmt"
+	"io"
+	"strings"
+)
 
 // Magic is how a file begins.
 const Magic = "rbd diff v1\n"
@@ -38,3 +42,10 @@ type Error struct {
 
 // Error implements error.
 func (e *Error) Error() string { return fmt.Sprintf("damaged at byte %d: %s", e.At, e.What) }
+
+const endsWhere = "the file ends where "
+
+// Is makes the error of a file that was cut off an [io.ErrUnexpectedEOF].
+func (e *Error) Is(target error) bool {
+	return target == io.ErrUnexpectedEOF && strings.HasPrefix(e.What, endsWhere)
+}

@@ -16,6 +16,9 @@ type Reader struct {
 	h    Header
 	end  uint64 // of the last part
 	left uint64 // bytes of its data that were not read
+
+	sum   checksum // of what was read
+	check *Check
 }
 
 // NewReader reads the beginning of a file.
@@ -94,7 +97,7 @@ func (r *Reader) Next() (Part, error) {
 	}
 	switch b[0] {
 	case tagEnd:
-		return Part{}, r.wantNothing()
+		return Part{}, r.readCheck()
 	case tagData, tagZero:
 	default:
 		return Part{}, &Error{at, fmt.Sprintf("a part begins with %q, must be w, z or e", b[0])}
@@ -116,11 +119,15 @@ func (r *Reader) Next() (Part, error) {
 	return p, nil
 }
 
-// wantNothing returns io.EOF if nothing follows the end mark.
+func errSurplus(at uint64) error {
+	return &Error{at, "something follows the end mark, such as another file: read one after the other"}
+}
+
+// wantNothing returns io.EOF if nothing follows.
 func (r *Reader) wantNothing() error {
 	_, err := r.in.ReadByte()
 	if err == nil {
-		return &Error{r.at, "something follows the end mark, such as another file: read one after the other"}
+		return errSurplus(r.at)
 	}
 	return err
 }
@@ -132,6 +139,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 	}
 	n, err := r.in.Read(p[:min(uint64(len(p)), r.left)])
 	r.at, r.left = r.at+uint64(n), r.left-uint64(n)
+	r.sum.add(p[:n])
 	if err != nil {
 		err = r.cut(err, "the data of a part")
 	}
@@ -142,6 +150,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 func (r *Reader) fill(p []byte, what string) error {
 	n, err := io.ReadFull(r.in, p)
 	r.at += uint64(n)
+	r.sum.add(p[:n])
 	if err != nil {
 		return r.cut(err, what)
 	}
@@ -151,7 +160,7 @@ func (r *Reader) fill(p []byte, what string) error {
 // cut returns the error for a read that has failed.
 func (r *Reader) cut(err error, what string) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return &Error{r.at, "the file ends where " + what + " should be complete"}
+		return &Error{r.at, endsWhere + what + " should be complete"}
 	}
 	return err
 }

@@ -7,7 +7,10 @@ import (
 )
 
 // Writer writes a file. The caller gives it the parts in ascending order.
-type Writer struct{ out *bufio.Writer }
+type Writer struct {
+	out *bufio.Writer
+	sum checksum // of what out has passed on
+}
 
 // NewWriter begins a file.
 func NewWriter(out io.Writer, h Header) (*Writer, error) {
@@ -22,7 +25,8 @@ func NewWriter(out io.Writer, h Header) (*Writer, error) {
 		}
 	}
 	b = binary.LittleEndian.AppendUint64(append(b, tagSize), h.Size)
-	w := &Writer{bufio.NewWriterSize(out, 256<<10)}
+	w := &Writer{}
+	w.out = bufio.NewWriterSize(io.MultiWriter(out, &w.sum), 256<<10)
 	_, err := w.out.Write(b)
 	return w, err
 }

@@ -2532,6 +2532,13 @@ export interface components {
              *     the default, goes on with an alarm; 2 lets writes wait.
              */
             min_copies?: number;
+            /** @description The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended. */
+            for_import?: boolean;
+        };
+        /** @description An import that runs, or was cut off. The disk has only a part of it, and no gateway serves the volume. */
+        UnfinishedImport: {
+            /** @description The snapshot to which a rollback undoes the import; absent if there is none. */
+            rollback_to?: string;
         };
         /** @description What is absent is as in the old log. */
         ReplaceVolumeLogRequest: {
@@ -2655,6 +2662,7 @@ export interface components {
              * @description How many snapshots the volume has; absent if it has none, and from servers of older releases.
              */
             snapshot_count?: number;
+            unfinished_import?: components["schemas"]["UnfinishedImport"];
             cloned_from?: components["schemas"]["ClonedFrom"];
             /**
              * Format: int32

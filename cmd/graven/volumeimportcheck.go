@@ -1,0 +1,163 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/gravenio/graven/internal/diskimage"
+	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/rbddiff"
+)
+
+// mayFill returns an error if the volume, whose disk has this size, can't have the disk of the file, or its snapshot.
+func (i *importer) mayFill(v *volume.Volume, h rbddiff.Header, disk uint64) error {
+	needs, name := i.image.diskSize(), i.volume.Name
+	snapshots := len(slices.DeleteFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return imported.IsMark(s.ID) }))
+	switch {
+	case needs > 0 && needs < disk && h.From == "" && !i.created && (i.image.diff == nil || !i.yes):
+		hint := "import it into a new volume: graven volume create NAME --size " + spellSize(needs)
+		if i.image.diff != nil {
+			hint = "to shrink the volume, add --yes; or " + hint
+		}
+		return withHint(fmt.Errorf("%s is of a disk of %s, and volume %s has %s", i.image.name, exactSize(int64(i.image.size)), name, exactSize(int64(disk))), "%s", hint)
+	case h.To != "" && v.Stats().Version < newestFormat:
+		return withHint(fmt.Errorf("volume %s has the format of an older release, which has no snapshots", name), "run `graven volume upgrade %s`", name)
+	case h.To != "" && snapshots >= volume.MaxSnapshots:
+		return withHint(fmt.Errorf("volume %s has %d snapshots, which is the maximum", name, snapshots), "delete some with `graven volume snapshot rm`")
+	}
+	return nil
+}
+
+// findBase finds the snapshot to which an increment is applied, and reports whether the disk is what that has. If not, it may be rolled back.
+func (i *importer) findBase(ctx context.Context, v *volume.Volume, name string, left *imported.Unfinished) (current bool, err error) {
+	s, err := v.OpenSnapshot(ctx, name)
+	if errors.Is(err, volume.ErrNoSnapshot) {
+		return false, withHint(fmt.Errorf("%s begins with snapshot %s, which volume %s does not have", i.image.name, name, i.volume.Name),
+			"import the export of %s first", name)
+	}
+	if err != nil {
+		return false, err
+	}
+	defer s.Close()
+	again := i.base.Name != ""
+	i.base = snapshotNamed(v, name)
+	if !i.ownBase && !imported.Is(i.base.ID) {
+		return false, withHint(fmt.Errorf("%s begins with snapshot %s, and the one of volume %s was not imported: it can have other data", i.image.name, name, i.volume.Name),
+			"if the export was made from this volume, or from one with the same data at that snapshot, add --own-base")
+	}
+	if err := i.wantSameBase(); err != nil {
+		return false, err
+	}
+	current, err = s.IsCurrent(ctx)
+	if mayRollBack := i.rollback || left != nil && left.RollbackTo == name; err == nil && !current && (again || !mayRollBack) {
+		err = withHint(fmt.Errorf("%s begins with snapshot %s, and the disk of volume %s has changed since", i.image.name, name, i.volume.Name),
+			"to lose what was written since, add --rollback")
+	}
+	return current, err
+}
+
+// snapshotNamed returns the zero value if the volume has no such snapshot.
+func snapshotNamed(v *volume.Volume, name string) volume.SnapshotInfo {
+	for _, s := range v.Snapshots() {
+		if s.Name == name {
+			return s
+		}
+	}
+	return volume.SnapshotInfo{}
+}
+
+// wantSameBase returns an error if an increment is known to be of another snapshot than the one to which it is applied.
+func (i *importer) wantSameBase() error {
+	if c := i.image.check; c != nil && i.base.Name != "" {
+		if same, known := imported.Same(c.From, i.base.ID); known && !same {
+			return withHint(fmt.Errorf("%s has the changes since another snapshot %s than the one of volume %s", i.image.name, i.base.Name, i.volume.Name),
+				"check from which volume it was exported, or begin anew with an export without --from; if both snapshots have the same data, export without --checked")
+		}
+	}
+	return nil
+}
+
+// mayReplace returns an error unless the disk is empty, or the user gives up its data.
+func (i *importer) mayReplace(ctx context.Context, v *volume.Volume) error {
+	used := v.Stats().Used
+	if used == 0 || i.yes {
+		return nil
+	}
+	if i.image.path == "" || !isTerminal(i.in) {
+		return withHint(fmt.Errorf("volume %s holds %s of data, which %s would replace", i.volume.Name, humanSize(used), i.image.name),
+			"to replace them, add --yes; snapshots stay")
+	}
+	note(i.err, "This replaces the data of the disk %s, %s. Its snapshots stay.", i.volume.Name, humanSize(used))
+	return i.confirmTo(ctx, "replace them", "changed", "volume's name", i.volume.Name)
+}
+
+// refusal is an error for which the import is undone, since to repeat it would not help.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
+// copyFailed returns the error for a file that was not copied to its end.
+func (i *importer) copyFailed(ctx context.Context, err error) error {
+	_, damaged := errors.AsType[*rbddiff.Error](err)
+	if err = fmt.Errorf("import %s: %w", i.image.name, err); ctx.Err() == nil && (damaged && !errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errNoRoom)) {
+		return refusal{err}
+	}
+	return err
+}
+
+// checkRead checks what is known of a pipe only at its end. before is the size that the disk had.
+func (i *importer) checkRead(before uint64) error {
+	im := i.image
+	if err := errors.Join(im.wantWhole(), i.wantSameBase()); err != nil {
+		return refusal{err}
+	}
+	if im.diff == nil && im.diskSize() < before && !i.created {
+		err := fmt.Errorf("%s has ended after %s, and volume %s has %s: the rest of the disk is empty", im.name, exactSize(int64(im.size)), i.volume.Name, exactSize(int64(before)))
+		if i.mark == nil {
+			return withHint(err, "if the image was not cut off, the disk is complete")
+		}
+		return withHint(err, "if the image was not cut off, `graven volume snapshot rm %s@%s` accepts the disk", i.volume.Name, i.mark.Mark.Name)
+	}
+	switch {
+	case im.begin != nil && im.size%diskimage.Sector != 0:
+		note(i.err, "warning: %s has %d bytes, and disks have whole sectors of 512: it may have been cut off, or be no disk image", im.name, int64(im.size))
+	case i.base.Name == "":
+	case im.check == nil:
+		note(i.err, "warning: the increment can't be checked: it may be damaged, or of another volume with a snapshot %s. Export with --checked.", i.base.Name)
+	default:
+		if _, known := imported.Same(im.check.From, i.base.ID); !known {
+			note(i.err, "warning: the increment may be of another volume: snapshot %s was imported without --checked, here or at its source. The next increment can be checked.", i.base.Name)
+		}
+	}
+	return nil
+}
+
+// compare returns nil if the volume's snapshot is what the file has: then it was imported before.
+func (i *importer) compare(ctx context.Context, v *volume.Volume, h rbddiff.Header) error {
+	s, err := v.OpenSnapshot(ctx, h.To)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	stop := i.showCopying(func() string { return humanSize(i.copied.Load()) + " compared" })
+	defer stop()
+	i.known = true
+	if h.From != "" && !slices.Contains(s.Older(), h.From) {
+		err = errDiffers
+	} else {
+		err = compareDiff(ctx, s, i.image.diff, &i.copied)
+	}
+	if err == nil { // two volumes can have the same changes, such as none
+		i.base, i.image.check = snapshotNamed(v, h.From), i.image.diff.Check()
+		err = i.wantSameBase()
+	}
+	if errors.Is(err, errDiffers) {
+		return withHint(fmt.Errorf("volume %s has another snapshot %s already", i.volume.Name, h.To),
+			"delete it with `graven volume snapshot rm %s@%s`, or give snapshots names that don't come again, such as dates", i.volume.Name, h.To)
+	}
+	return err
+}

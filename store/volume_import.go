@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/imported"
+)
+
+// UnfinishedImport is an import that runs, or was cut off.
+type UnfinishedImport struct {
+	RollbackTo string // the snapshot that undoes it, or ""
+}
+
+// unfinishedImport looks for the mark in the reported snapshots.
+func (v *volumeRow) unfinishedImport() *UnfinishedImport {
+	if v.rec.ForImport && v.report == nil && len(v.snapshots) == 0 {
+		return &UnfinishedImport{}
+	}
+	const versionAt = 14 // in the text of a UUID. Lists of volumes must not parse all IDs.
+	if !slices.ContainsFunc(v.snapshots, func(s Snapshot) bool {
+		return len(s.SnapshotID) > versionAt && s.SnapshotID[versionAt] == '8' && imported.IsMark(snapshotID(&s))
+	}) {
+		return nil
+	}
+	all := make([]imported.Snapshot, len(v.snapshots))
+	for i := range v.snapshots {
+		all[i] = imported.Snapshot{ID: snapshotID(&v.snapshots[i]), Name: v.snapshots[i].Name}
+	}
+	if u := imported.Find(all); u != nil {
+		return &UnfinishedImport{RollbackTo: u.RollbackTo}
+	}
+	return nil
+}
+
+func snapshotID(s *Snapshot) imported.ID {
+	id, _ := uuid.Parse(s.SnapshotID) // it was checked when it was reported
+	return id
+}
+
+// spareImport refuses a gateway of a release that would serve a part of an import. Later ones, which name their socket, look for the mark in the
+// volume itself, since the list on record may be out of date.
+func (s *Store) spareImport(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
+	if v == nil || o.req.Name != gatewayName || o.req.Recovering || o.req.Socket != "" {
+		return nil
+	}
+	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil {
+		return err
+	}
+	now, _ := s.view.Volume(v.id)
+	if now.Import == nil {
+		return nil
+	}
+	remedy := "repeat it"
+	if to := now.Import.RollbackTo; to != "" {
+		remedy = fmt.Sprintf("repeat it, or run `graven volume snapshot rollback %s@%s`", now.Name, to)
+	}
+	return &worded{ErrConflict, fmt.Sprintf("volume %s has an unfinished import: with the newer release of graven, %s", now.Name, remedy)}
+}
