@@ -91,10 +91,11 @@ func (c *Client) Do(r *http.Request) (*http.Response, error) {
 	var answer *http.Response // of a failed server; returned if no other server answers
 	for i, n := range order {
 		a := c.attempt(r, n, len(order)-i)
-		if a.err == nil {
-			if again := withoutUnknown(r, a.response); again != nil {
-				a = c.attempt(again, n, len(order)-i)
+		for again := r; a.err == nil; { // a server may name only the first member that it does not know
+			if again = withoutUnknown(again, a.response); again == nil {
+				break
 			}
+			a = c.attempt(again, n, len(order)-i)
 		}
 		if a.err != nil && errors.Is(r.Context().Err(), context.Canceled) {
 			return nil, fmt.Errorf("send a request to the API server at %s: %w", c.servers.url(n), context.Cause(r.Context()))

@@ -45,7 +45,7 @@ func withoutUnknown(r *http.Request, answer *http.Response) *http.Request {
 		return nil
 	}
 	for _, f := range p.Fields {
-		if !slices.Contains(optional, f.Name) || !slices.Contains(unknownRules, f.Rule) {
+		if _, sent := members[f.Name]; !sent || !slices.Contains(optional, f.Name) || !slices.Contains(unknownRules, f.Rule) {
 			return nil
 		}
 		delete(members, f.Name)

@@ -275,3 +275,25 @@ func (l *lateSegment) Put(ctx context.Context, name string, b []byte) error {
 	}
 	return l.memory.Put(ctx, name, b)
 }
+
+// The last writes of a command need the room of objects that may go only after a report.
+func TestTidyInAFullStore(t *testing.T) {
+	skipShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		d, store := inSmallStore(t)
+		edit := d.edit
+		d.edit = func(o *Options) { edit(o); o.Reports = true }
+		v := d.open()
+		defer kill(v)
+		for round := range byte(3) {
+			d.write(v, round+1, 0, 32<<20)
+		}
+		err := v.Tidy(within(t, time.Minute), func(context.Context) error {
+			v.Reported(v.Stats().Checkpoint)
+			return nil
+		})
+		if err != nil || store.size() > 33<<20 {
+			t.Errorf("%v; the store has %d bytes", err, store.size())
+		}
+	})
+}

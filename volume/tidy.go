@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/volume/layout"
@@ -19,7 +20,7 @@ func (v *Volume) StoreSnapshots(ctx context.Context) error {
 // Tidy frees now what a volume frees in time while it stays open, until that is done or ctx ends. record puts the newest checkpoint on record, and
 // calls [Volume.Reported]. Nothing may be written meanwhile.
 func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) error {
-	if err := v.pack(ctx); err != nil {
+	if err := v.packRecording(ctx, record); err != nil {
 		return err
 	}
 	for done := false; !done; {
@@ -59,6 +60,24 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 		}
 	}
 	return nil
+}
+
+// packRecording is pack for a store that may be full: the room for the last segments comes from what newer checkpoints free, once they are on record.
+func (v *Volume) packRecording(ctx context.Context, record func(context.Context) error) error {
+	recording, stop := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for v.await(recording, func() bool { return v.health.fullSince(time.Time{}) && v.freer.some() }) == nil && record(recording) == nil {
+			select {
+			case <-time.After(fullRetry):
+			case <-recording.Done():
+				return
+			}
+		}
+	})
+	defer wg.Wait()
+	defer stop()
+	return v.pack(ctx)
 }
 
 // turnWithin returns for how long a checkpoint may move blocks, if it is to be complete before ctx ends: else it frees nothing.
