@@ -169,6 +169,9 @@ deleted; if the command is killed, repeat it.`,
 		case clone == nil:
 			note(a.err, "\nThe store is %s.", storeText(place))
 		}
+		if from == "" {
+			a.warnThin(cmd.Context(), api, &v)
+		}
 		a.warnVolatile(cmd.Context(), api, r.media, v.Log.Replicas)
 		return nil
 	}
