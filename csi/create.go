@@ -62,7 +62,7 @@ func flagsOf(r *spec.CreateVolumeRequest) (flags []string, err error) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.GetParameters())) {
 		switch {
-		case strings.HasPrefix(key, "csi.storage.k8s.io/"), key == "store" && r.GetVolumeContentSource() != nil: // a clone is in its origin's store
+		case strings.HasPrefix(key, "csi.storage.k8s.io/"), (key == "store" || key == "block-size") && r.GetVolumeContentSource() != nil: // a clone has its origin's
 		case slices.Contains(strings.Fields(parameters), key):
 			flags = append(flags, "--"+key+"="+strings.TrimSpace(r.GetParameters()[key]))
 		default:
@@ -110,6 +110,11 @@ func (c *Controller) create(ctx context.Context, name string, r *spec.CreateVolu
 	size, err := c.sizeFor(r.GetCapacityRange(), from.size)
 	if err != nil {
 		return nil, err
+	}
+	for _, want := range r.GetVolumeCapabilities() {
+		if size < smallestDisk(fsOf(want)) {
+			return nil, tooSmall(codes.OutOfRange, fsOf(want), size)
+		}
 	}
 	if from.brief {
 		if err := c.removeSnapshot(ctx, from.volume.VolumeID, from.snapshot); err != nil { // of an earlier call

@@ -82,12 +82,15 @@ func prepare(device, dir, fs string) error {
 	default:
 		return cmp.Or(remove(mark), check(device, fs))
 	}
+	if usage, err := (Linux{}).Usage(Mount{Device: device}); err == nil && usage[0].GetTotal() < smallestDisk(fs) {
+		return tooSmall(codes.FailedPrecondition, fs, usage[0].GetTotal())
+	}
 	if err := errors.Join(os.MkdirAll(dir, 0o750), os.WriteFile(mark, nil, 0o600)); err != nil {
 		return err
 	}
-	args := []string{"-q", "-F", "-m0", device}
+	args := []string{"-q", "-F", "-m0", "-b", "4096", device} // with smaller blocks or sectors, the gateway would have to read before it writes
 	if fs == "xfs" {
-		args = []string{"-q", "-f", device}
+		args = []string{"-q", "-f", "-s", "size=4096", device}
 	}
 	if out, err := exec.Command("mkfs."+fs, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("mkfs.%s %s: %w: %.500s", fs, device, err, out)
@@ -135,7 +138,12 @@ func check(device, fs string) error {
 }
 
 // Bind implements [Mounts].
-func (Linux) Bind(source, target string, readOnly bool) error {
+func (l Linux) Bind(source, target string, readOnly bool) error {
+	if isDevice(source) {
+		if err := l.protect(source, readOnly); err != nil {
+			return err
+		}
+	}
 	flags := []string{"bind"}
 	if readOnly {
 		flags = append(flags, "ro")
@@ -144,9 +152,15 @@ func (Linux) Bind(source, target string, readOnly bool) error {
 }
 
 // Unmount implements [Mounts]. Unlike the program umount, it does not look at a file system whose disk is lost.
-func (Linux) Unmount(path string) error {
+func (l Linux) Unmount(path string) error {
+	all, _ := l.All() // it is only needed for the flag
 	if err := unix.Unmount(path, 0); err != nil {
 		return fmt.Errorf("unmount %s: %w", path, err)
+	}
+	for _, m := range all {
+		if m.Path == path && m.FS == "" && m.ReadOnly {
+			_ = l.protect(m.Device, false) // it fails while another pod has the disk, or if that is lost
+		}
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (c *Controller) snapshot(ctx context.Context, id string) (*openapi.Volume, 
 func describeSnapshot(v *openapi.Volume, s *openapi.Snapshot) *spec.Snapshot {
 	return &spec.Snapshot{
 		SnapshotId: v.VolumeID + "@" + s.Name, SourceVolumeId: strings.TrimPrefix(v.Name, deletedPrefix),
-		SizeBytes: s.SizeBytes, CreationTime: timestamppb.New(s.CreatedAt), ReadyToUse: true,
+		SizeBytes: restoreSize(s.SizeBytes), CreationTime: timestamppb.New(s.CreatedAt), ReadyToUse: true,
 	}
 }
 

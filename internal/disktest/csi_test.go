@@ -97,6 +97,14 @@ func csiNode(t *testing.T) {
 		sh(t, "blkdiscard /mnt/pod")
 		ok(unpublish())
 	}
+	readOnly := &spec.NodePublishVolumeRequest{VolumeId: "pvc", StagingTargetPath: "/mnt/staged", TargetPath: "/mnt/pod", VolumeCapability: capability(""), Readonly: true}
+	ok(node.NodePublishVolume(ctx, readOnly))
+	fails(t, "dd if=/dev/zero of=/mnt/pod bs=4096 count=1 oflag=direct", "")
+	fails(t, "blkdiscard /mnt/pod", "")
+	readOnly.TargetPath, readOnly.Readonly = "/mnt/other", false
+	refused("the same readOnly")(node.NodePublishVolume(ctx, readOnly))
+	ok(unpublish())
+	sh(t, "dd if=/dev/zero of=/run/graven/disks/pvc/disk bs=4096 count=1 oflag=direct")
 	for range 2 {
 		ok(node.NodeUnstageVolume(ctx, &spec.NodeUnstageVolumeRequest{VolumeId: "pvc", StagingTargetPath: "/mnt/staged"}))
 	}

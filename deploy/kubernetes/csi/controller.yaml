@@ -68,10 +68,6 @@ spec:
           image: SIDECARS/csi-resizer:v2.2.1
           args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=2m, --handle-volume-inuse-error=false]
           volumeMounts: [{name: socket, mountPath: /csi}]
-        - name: snapshotter
-          image: SIDECARS/csi-snapshotter:v8.6.0
-          args: [--csi-address=/csi/csi.sock, --leader-election, --timeout=2m]
-          volumeMounts: [{name: socket, mountPath: /csi}]
       volumes:
         - {name: socket, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
