@@ -111,6 +111,9 @@ func (h hostDisks) run(ctx context.Context, answer any, args ...string) error {
 	if err == nil {
 		return json.Unmarshal(out, answer)
 	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("graven volume %s was not done in time; `journalctl -u graven-volume@%s` on the node says why: %w", args[0], args[1], context.Cause(ctx))
+	}
 	if p, ok := lastProblem(said.Bytes()); ok {
 		return errors.New(strings.TrimSuffix(p.Detail+": "+p.Hint, ": "))
 	}

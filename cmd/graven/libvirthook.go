@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"encoding/xml"
@@ -189,6 +190,9 @@ func systemctl(ctx context.Context, verb, volume string, flags ...string) error 
 
 func runSystemctl(ctx context.Context, verb, unit string, flags ...string) error {
 	out, err := exec.CommandContext(ctx, "systemctl", append([]string{verb, unit}, flags...)...).CombinedOutput()
+	if err != nil && ctx.Err() != nil { // else it would say that systemctl was killed
+		return context.Cause(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("systemctl %s: %w: %s", verb, err, strings.Join(strings.Fields(string(out)), " "))
 	}
@@ -230,7 +234,7 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 	}
 	p, ok := lastProblem(said.Bytes())
 	if !ok {
-		return "", fmt.Errorf("graven volume %s %s: %w: %s", args[0], volume, err, said.String())
+		return "", fmt.Errorf("graven volume %s %s: %w: %s", args[0], volume, cmp.Or(context.Cause(ctx), err), said.String())
 	}
 	return "", withHint(&p, "%s", p.Hint)
 }

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -32,6 +33,7 @@ type attachment struct {
 	disk    kernel.Disk
 	socket  string
 	drivers []string
+	chosen  bool // the command names the drivers
 }
 
 // attached is what `volume attach` prints.
@@ -91,12 +93,15 @@ volume's present size.`,
 		Args: exactly("NAME"),
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&t.drivers, "driver", []string{kernel.Ublk, kernel.NBD}, "the kernel's `DRIVERS` to try, in this order; before Linux 6.16, only nbd can grow a disk that is attached")
+	f.StringSliceVar(&t.drivers, "driver", []string{kernel.Ublk, kernel.NBD}, "the kernel's `DRIVERS` to try, in this order, also at the next boot; before Linux 6.16, only nbd can grow a disk that is attached")
 	f.StringVar(&t.socket, "socket", "", "`PATH` of the socket of a gateway that you have started")
 	f.BoolVar(&foreground, "foreground", false, "keep the disk in this process, as a service does; the disk outlasts it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if err := cmp.Or(checkDrivers(t.drivers), t.is(args[0])); err != nil {
 			return err
+		}
+		if t.chosen = f.Changed("driver"); !t.chosen {
+			t.recallDrivers()
 		}
 		if t.socket != "" || foreground {
 			if t.socket, err = socketOf(t.socket, t.name); err != nil {
@@ -113,7 +118,7 @@ volume's present size.`,
 
 // change calls f while no other command attaches or detaches the volume.
 func (t *attachment) change(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, attachTime, fmt.Errorf("the disk of volume %s does not answer: see the log of its gateway", t.name))
+	ctx, cancel := context.WithTimeoutCause(ctx, attachTime, fmt.Errorf("the gateway of volume %s has not answered for %.0f minutes: see its log, and `graven status`", t.name, attachTime.Minutes()))
 	defer cancel()
 	unlock, err := t.disk.Lock(ctx)
 	if err != nil {
@@ -129,6 +134,7 @@ func (t *attachment) show(r kernel.Record) error {
 
 func (t *attachment) attach(ctx context.Context) error {
 	r, err := t.disk.Refresh(ctx)
+	isNew := errors.Is(err, kernel.ErrNoKeeper) || errors.Is(err, kernel.ErrLost)
 	if errors.Is(err, kernel.ErrNoKeeper) {
 		r, err = t.start(ctx)
 	}
@@ -141,7 +147,26 @@ func (t *attachment) attach(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+	if t.chosen && t.byUnits(r) {
+		t.rememberDrivers()
+	}
+	if t.chosen && !slices.Contains(t.drivers, r.Driver) {
+		note(t.err, "The disk keeps the driver %s until it is detached.", r.Driver)
+	}
+	if isNew {
+		t.noteMisfit(r)
+	}
 	return t.show(r)
+}
+
+// noteMisfit says if the disk has something that was made for another block size.
+func (t *attachment) noteMisfit(r kernel.Record) {
+	if gateway, err := readLockFile(r.Socket); err == nil && gateway.BlockSize == 0 {
+		note(t.err, "The disk has blocks of %d bytes, whatever the volume's setting: its gateway, or an API server, is of an older release.", formerBlockSize)
+	}
+	if what, needs := r.Misfit(); what != "" {
+		note(t.err, "The disk has %s that Linux can't use with this block size. Detach it, and run `graven volume set %s --block-size %d`.", what, t.name, needs)
+	}
 }
 
 // replace makes a new disk for one that is lost.
@@ -302,7 +327,11 @@ func (a *app) growAttached(ctx context.Context, name, volumeID string) (bool, er
 	}
 	r, err := diskOf(name).Refresh(ctx)
 	if err != nil {
-		return true, withHint(fmt.Errorf("volume %s has grown, but not its disk on this host: %w", name, err), "unmount, detach and attach it")
+		remedy := "run `graven volume attach " + name + "` when the disk works again"
+		if errors.Is(err, kernel.ErrFixedSize) || errors.Is(err, kernel.ErrLost) {
+			remedy = "unmount, detach and attach it"
+		}
+		return true, withHint(fmt.Errorf("volume %s has grown, but not its disk on this host: %w", name, err), "%s", remedy)
 	}
 	note(a.err, "%s has the new size. Now enlarge its file system.", r.Device)
 	return true, nil

@@ -34,6 +34,9 @@ attached.`,
 			if err == nil {
 				err = t.remove(ctx)
 			}
+			if err == nil {
+				err = t.forgetDrivers(ctx)
+			}
 			if err != nil {
 				return err
 			}

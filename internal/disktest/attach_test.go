@@ -4,14 +4,19 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const keptFiles = 24
@@ -161,10 +166,31 @@ func survives(t *testing.T, driver string) {
 	}
 	sh(t, "blkdiscard -o 104857600 -l 4096 "+device+" && head -c 8192 /bin/graven | dd of="+device+" bs=4096 seek=25600 oflag=direct && blkdiscard -o 104857600 -l 8192 "+device+
 		" && dd if="+device+" bs=4096 skip=25600 count=2 iflag=direct | cmp -n 8192 - /dev/zero")
+	writesSectors(t, device)
 	fails(t, "cp -a "+device+" /dev/other && exec 7</dev/other && rm /dev/other && graven volume detach "+driver, "has it open")
 	grows(t, driver, device)
 	isLeftBehind(t, driver)
 	shutsDown(t, driver)
+}
+
+// writesSectors writes all sectors of two blocks at the same time.
+func writesSectors(t *testing.T, device string) {
+	const at = 100 << 20
+	f, err := os.OpenFile(device, os.O_RDWR|syscall.O_DIRECT, 0)
+	must(t, err)
+	defer f.Close()
+	aligned, err := syscall.Mmap(-1, 0, 8192, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	must(t, err)
+	copy(aligned, content(1))
+	var all errgroup.Group
+	for i := range 16 {
+		all.Go(func() error { _, err := f.WriteAt(aligned[512*i:][:512], at+512*int64(i)); return err })
+	}
+	must(t, all.Wait())
+	clear(aligned)
+	if _, err := f.ReadAt(aligned, at); err != nil || !bytes.Equal(aligned, content(1)) {
+		t.Errorf("the sectors differ: %v", err)
+	}
 }
 
 // changesRelease replaces the gateway and the keeper by those of the other release, and then by today's.
@@ -188,9 +214,36 @@ func grows(t *testing.T, driver, device string) {
 		device = attach(t, driver, driver)
 		sh(t, "mount -t ext4 "+device+" /mnt")
 	} else {
-		sh(t, "graven volume resize nbd 400MiB")
+		sh(t, "graven volume resize nbd 360MiB")
+		growsUnderWaitingRequests(t, device)
 	}
 	sh(t, "[ $(blockdev --getsize64 "+device+") = 419430400 ] && resize2fs "+device)
+}
+
+// growsUnderWaitingRequests resizes while the kernel has no connection. Linux 6.12 would wait for the requests under the lock that the next one needs.
+func growsUnderWaitingRequests(t *testing.T, device string) {
+	const gateway = "graven-volume@nbd"
+	sh(t, "mv /run/graven/disks/nbd/control /run/graven/disks/nbd/away")
+	fails(t, "graven volume resize nbd 400MiB", "not its disk")
+	sh(t, "mv /run/graven/disks/nbd/away /run/graven/disks/nbd/control && touch /run/units/"+gateway+".hold")
+	must(t, syscall.Kill(pidOf(t, gateway), syscall.SIGKILL))
+	var all errgroup.Group
+	all.Go(func() error {
+		_, err := attempt("dd if=" + device + " of=/dev/null count=1 bs=4096 iflag=direct")
+		return err
+	})
+	for range 4 { // one of them reaches the next gateway before the kernel does
+		conn, err := net.Dial("unix", "/run/graven/disks/nbd/control")
+		must(t, err)
+		_, err = conn.Write([]byte("r")) // as `attach` does
+		must(t, err)
+		all.Go(func() error { _, err := io.ReadAll(conn); return errors.Join(err, conn.Close()) })
+	}
+	eventually(t, "grep -v '^ *0 ' /sys/block/"+filepath.Base(device)+"/inflight")
+	sh(t, "rm /run/units/"+gateway+".hold")
+	eventually(t, "grep -x 819200 /sys/block/"+filepath.Base(device)+"/size")
+	must(t, all.Wait())
+	sh(t, "grep -x 2000 /sys/block/"+filepath.Base(device)+"/queue/io_timeout")
 }
 
 // isLeftBehind has another host take the volume and give it back, while no keeper runs. The mounted file system must not write again.
@@ -211,17 +264,31 @@ func isLeftBehind(t *testing.T, driver string) {
 	sh(t, "umount /mnt && mount -t ext4 "+device+" /mnt && grep -x before /mnt/file")
 }
 
-// shutsDown stops the services under a mounted file system, as systemd does with one that it does not know.
+// shutsDown stops the services under a mounted file system, as systemd does with one that it does not know. A container has it, too, and a file open.
 func shutsDown(t *testing.T, driver string) {
-	sh(t, "echo last >/mnt/file && echo stopping >/run/units/state && systemctl stop graven-disk@"+driver+" && systemctl stop graven-volume@"+driver)
-	sh(t, "umount /mnt && echo running >/run/units/state && graven volume detach "+driver)
-	device := attach(t, driver, driver)
-	sh(t, "mount -t ext4 "+device+" /mnt && grep -x last /mnt/file && umount /mnt && graven volume detach "+driver)
+	sh(t, `dmesg -c && echo last >/mnt/file && rm -f /mnt/bye /mnt/open
+		unshare -m sh -c 'trap "echo bye >/mnt/bye; exit" TERM; exec 3>/mnt/open; while sleep 1 3>&-; do :; done' >/dev/null 2>&1 &
+		unshare -m sh -c 'touch /tmp/idle; exec sleep 600' >/dev/null 2>&1 & echo $! >/tmp/idle.pid`)
+	eventually(t, "[ -e /mnt/open ] && rm /tmp/idle")
+	sh(t, "echo stopping >/run/units/state && systemctl stop graven-disk@"+driver+" && systemctl stop graven-volume@"+driver)
+	fails(t, "touch /mnt/below", "Read-only")
+	sh(t, "! grep ext4 /proc/$(cat /tmp/idle.pid)/mounts | grep /mnt && kill $(cat /tmp/idle.pid) && umount /mnt && echo running >/run/units/state")
+
+	// The next boot has lost the record, and starts the services.
+	sh(t, "rm -r /run/graven/disks/"+driver+" && systemctl start graven-volume@"+driver+" && systemctl start graven-disk@"+driver)
+	eventually(t, "[ -e /run/graven/disks/"+driver+"/disk ]")
+	sh(t, "readlink /run/graven/disks/"+driver+"/disk | grep /dev/"+driver+" && mount -t ext4 /run/graven/disks/"+driver+"/disk /mnt")
+	sh(t, "grep -x last /mnt/file && grep -x bye /mnt/bye && umount /mnt && ! dmesg | grep -i -e 'I/O error' -e 'aborting journal' -e recovery")
+	sh(t, "graven volume detach "+driver+" && systemctl stop graven-volume@"+driver+" && [ ! -e /var/lib/graven-disks/"+driver+" ]")
 	sh(t, "[ ! -e /run/graven/disks/"+driver+" ] && ! systemctl is-active graven-volume@"+driver)
 }
 
 func badInput(t *testing.T) {
 	sh(t, "graven volume detach nbd")
+	sh(t, "graven volume set nbd --block-size 4096") // its ext4 has blocks of 1 KiB
+	sh(t, "graven volume attach nbd 2>&1 | grep 'volume set nbd --block-size 512' && [ $(blockdev --getss /run/graven/disks/nbd/disk) = 4096 ]")
+	fails(t, "graven volume set nbd --block-size 512", "is attached to this host")
+	sh(t, "graven volume detach nbd && graven volume set nbd --block-size 512")
 	sh(t, "echo 2 >/proc/sys/kernel/io_uring_disabled")
 	fails(t, "graven volume attach ublk --driver ublk", "kernel.io_uring_disabled")
 	sh(t, "graven volume takeover ublk --hostname h2")

@@ -12,6 +12,8 @@
 // A disk is lost when its volume was deleted, has shrunk, has been on another host, or was changed by a command. The kernel
 // has older contents in its cache then, so the keeper takes the disk away, and all its requests fail.
 //
+// When the host shuts down, the keeper ends the processes that still use the disk, and unmounts its file systems in all namespaces, before it removes it.
+//
 // # What it assumes
 //
 // The process is root in the host's namespaces. The folders of [Disk] don't outlast a restart of the host.

@@ -34,7 +34,7 @@ type driver interface {
 	find(token uint64) (int, error)
 	// serve makes the device, or goes on with it, until ctx ends. It owns the link. If the device is lost, it ends all requests, and removes it.
 	serve(ctx context.Context, s *service, first *nbd.Link) error
-	resize(index int, token, size uint64) error
+	resize(ctx context.Context, index int, token, size uint64) error
 	remove(index int) error
 	path(index int) string
 }

@@ -14,16 +14,12 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/gravenio/graven/volume/nbd"
 )
 
 const (
-	firstTime = time.Minute      // for which a new disk, or a refresh, waits for the gateway
-	graceTime = 10 * time.Second // for which programs may go on when the host shuts down
-	syncTime  = 20 * time.Second // for which file systems may write after that
-	remind    = time.Minute      // between warnings that there is no gateway
+	firstTime = time.Minute // for which a new disk, or a refresh, waits for the gateway
+	remind    = time.Minute // between warnings that there is no gateway
 )
 
 var errDetached = fmt.Errorf("%w: it was detached", ErrLost)
@@ -56,12 +52,14 @@ type keeper struct {
 	settle  func()
 	gone    chan struct{} // closed when it has been removed
 
+	resizing sync.Mutex
+
 	mu     sync.Mutex
 	record Record
 	index  int
 }
 
-// Keep makes a disk, or goes on with the one on record, until ctx ends. The disk stays then, unless the host shuts down: file systems are written and the
+// Keep makes a disk, or goes on with the one on record, until ctx ends. The disk stays then, unless the host shuts down: file systems are unmounted and the
 // disk is removed, so that nothing waits for it later.
 func Keep(ctx context.Context, d Disk, o Options) (err error) {
 	lock, err := d.tryLock("keeping")
@@ -146,17 +144,7 @@ func (k *keeper) whyEnd(serving context.Context) error {
 		return context.Canceled
 	}
 	r, _ := k.now()
-	grace, cancel := context.WithTimeout(serving, graceTime)
-	defer cancel()
-	for r.CheckUnused(grace) != nil && grace.Err() == nil { // containers are stopped at the same time
-		continue
-	}
-	synced := make(chan struct{})
-	go func() { unix.Sync(); close(synced) }()
-	select {
-	case <-synced:
-	case <-time.After(syncTime):
-	}
+	r.release(serving, k.Logger)
 	return lost("the host shuts down")
 }
 
@@ -327,7 +315,9 @@ func (k *keeper) refresh(ctx context.Context) error {
 	if link.Size == r.Size {
 		return nil
 	}
-	if err := k.driver.resize(index, r.Token, link.Size); err != nil {
+	k.resizing.Lock()
+	defer k.resizing.Unlock()
+	if err := k.driver.resize(ctx, index, r.Token, link.Size); err != nil {
 		return err
 	}
 	return k.change(func(r *Record) { r.Size = link.Size })

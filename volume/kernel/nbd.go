@@ -12,6 +12,7 @@ import (
 
 	"github.com/mdlayher/genetlink"
 	"github.com/mdlayher/netlink"
+	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/volume/nbd"
 )
@@ -25,6 +26,7 @@ const (
 	nbdIndex       = 1
 	nbdSize        = 2
 	nbdBlockSize   = 3
+	nbdTimeout     = 4
 	nbdServerFlags = 5
 	nbdSockets     = 7
 	nbdDeadTimeout = 8
@@ -174,11 +176,26 @@ func (nbdDriver) begin(s *service, link *nbd.Link) (index int, err error) {
 		e.String(nbdBackend, backend(s.token))
 	}); err != nil {
 		err = fmt.Errorf("the kernel makes no NBD device: %w", err)
+	} else {
+		err = nbdDriver{}.makeWritable(index)
 	}
 	if err != nil {
 		return noDevice, err
 	}
-	return index, os.WriteFile(fmt.Sprintf("/sys/block/nbd%d/queue/io_timeout", index), []byte(nbdLookAgain), 0o600)
+	return index, bePatient(index, s.token) // also if the last keeper has ended during a resize
+}
+
+// makeWritable clears the read-only flag, which a device keeps from its last disk.
+func (d nbdDriver) makeWritable(index int) error {
+	if flag, _ := os.ReadFile(fmt.Sprintf("/sys/block/nbd%d/ro", index)); string(flag) != "1\n" {
+		return nil
+	}
+	f, err := os.Open(d.path(index))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return unix.IoctlSetPointerInt(int(f.Fd()), unix.BLKROSET, 0)
 }
 
 // awaitDeadLink returns when the connection of a device may have ended.
@@ -201,21 +218,17 @@ func awaitDeadLink(events *genetlink.Conn, index int) error {
 
 // reconnect offers a link. The kernel drops it if its connection works.
 func reconnect(index int, token uint64, link *nbd.Link) error {
-	_, err := askNBD(nbdReconfigure, link, func(e *netlink.AttributeEncoder) {
-		e.Uint32(nbdIndex, uint32(index))
-		e.String(nbdBackend, backend(token))
-	})
-	if err != nil {
+	if err := reconfigure(index, token, link, func(*netlink.AttributeEncoder) {}); err != nil {
 		return fmt.Errorf("give nbd%d a connection: %w", index, err)
 	}
 	return nil
 }
 
-func (nbdDriver) resize(index int, token, size uint64) error {
-	_, err := askNBD(nbdReconfigure, nil, func(e *netlink.AttributeEncoder) {
+func reconfigure(index int, token uint64, link *nbd.Link, change func(*netlink.AttributeEncoder)) error {
+	_, err := askNBD(nbdReconfigure, link, func(e *netlink.AttributeEncoder) {
 		e.Uint32(nbdIndex, uint32(index))
 		e.String(nbdBackend, backend(token))
-		e.Uint64(nbdSize, size)
+		change(e)
 	})
 	return err
 }

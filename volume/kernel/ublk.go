@@ -214,7 +214,7 @@ func (d ublkDriver) serve(ctx context.Context, s *service, first *nbd.Link) (err
 	return err
 }
 
-func (ublkDriver) resize(index int, _, size uint64) error {
+func (ublkDriver) resize(_ context.Context, index int, _, size uint64) error {
 	if features, err := ublkFeatures(); err != nil || features&ublkResizable == 0 {
 		return errors.Join(err, ErrFixedSize)
 	}

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// chosenDrivers has a file for each volume that was attached with --driver. Unlike the disk's record, it outlasts a restart of the host.
+const chosenDrivers = "/var/lib/graven-disks"
+
+// recallDrivers takes the drivers that an earlier command has named.
+func (t *attachment) recallDrivers() {
+	text, _ := os.ReadFile(filepath.Join(chosenDrivers, t.name)) // usually there is none
+	if drivers := strings.Fields(string(text)); checkDrivers(drivers) == nil {
+		t.drivers = drivers
+	}
+}
+
+// rememberDrivers keeps the drivers for the next boot. The disk works without that.
+func (t *attachment) rememberDrivers() {
+	path, text := filepath.Join(chosenDrivers, t.name), strings.Join(t.drivers, " ")+"\n"
+	if old, _ := os.ReadFile(path); string(old) == text {
+		return
+	}
+	if err := errors.Join(os.MkdirAll(chosenDrivers, 0o750), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+		note(t.err, "After a restart of the host, the disk may get another driver: %v.", err)
+	}
+}
+
+// forgetDrivers removes the choice, unless the disk is attached at each boot.
+func (t *attachment) forgetDrivers(ctx context.Context) error {
+	path := filepath.Join(chosenDrivers, t.name)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || runSystemctl(ctx, "is-enabled", "graven-disk@"+t.name+".service") == nil {
+		return nil
+	}
+	return os.Remove(path)
+}
