@@ -36,10 +36,10 @@ func (t *tables) about(s absentee) about {
 	}
 	volume := t.volumeNameOf(logID, l.rec.Name)
 	a := about{name: cmp.Or(volume, l.rec.Name), volume: volume != "", logID: logID, logName: l.rec.Name}
-	switch {
-	case s.kind == outageQuorum:
+	switch s.kind {
+	case outageQuorum:
 		a.why = fmt.Sprintf("%d of %d replicas are complete", t.copies(l, ""), l.rec.members())
-	case s.kind == outageGateway:
+	case outageGateway:
 		a.why = gatewayText(t.lostGateway(s.id, v), l)
 	default:
 		a.why = t.storeTrouble(s.id, false)

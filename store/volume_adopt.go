@@ -42,7 +42,7 @@ func mayAdopt(ctx context.Context) error {
 
 func (a *Adoption) check() error {
 	if a.Epoch >= MaxLife<<generationShift {
-		return invalid("adopt.epoch", "must be below %d, not %d", uint64(MaxLife<<generationShift), a.Epoch)
+		return invalid("adopt.epoch", "must be below %d, not %d", MaxLife<<generationShift, a.Epoch)
 	}
 	if a.InitialFormat < 1 || a.InitialFormat > NewVolumeFormat {
 		return invalid("adopt.initial_format", "must be 1 to %d, not %d", NewVolumeFormat, a.InitialFormat)

@@ -59,7 +59,7 @@ command is interrupted, repeat it.`,
 	f.Var(&r.capacity, "capacity", "size of each log's ring (default as before, or 256MiB)")
 	f.BoolVar(&r.accept, "accept-data-loss", false, "also adopt volumes that lack objects, or of which only one copy was found")
 	f.BoolVar(&r.yes, "yes", false, "don't ask")
-	r.rules.register(f)
+	r.register(f)
 	r.way.register(f, verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		picks, err := r.picks(cmd, args)

@@ -25,7 +25,9 @@ type storeRoom struct {
 }
 
 // usable leaves out the reserve in which gateways free space, an object that is on its way, and what objects have besides data.
-func usable(free, size uint64) uint64 { return free - min(free, min(48<<20, size/4)+min(8<<20, size/8)+free/32) }
+func usable(free, size uint64) uint64 {
+	return free - min(free, min(48<<20, size/4)+min(8<<20, size/8)+free/32)
+}
 
 // roomOf returns false if the store does not tell. own is how many bytes the volume can free.
 func (c *snapshots) roomOf(ctx context.Context, v *openapi.Volume, own uint64) (storeRoom, bool) {

@@ -239,7 +239,7 @@ func growsUnderWaitingRequests(t *testing.T, device string) {
 		must(t, err)
 		all.Go(func() error { _, err := io.ReadAll(conn); return errors.Join(err, conn.Close()) })
 	}
-	eventually(t, "grep -v '^ *0 ' /sys/block/"+filepath.Base(device)+"/inflight")
+	eventually(t, "cat /proc/[0-9]*/stat | grep '(dd) D'") // a request without a connection does not count as in flight
 	sh(t, "rm /run/units/"+gateway+".hold")
 	eventually(t, "grep -x 819200 /sys/block/"+filepath.Base(device)+"/size")
 	must(t, all.Wait())
