@@ -43,7 +43,7 @@ func sampleOf(f *pflag.Flag) (text, shown string) {
 	switch f.Value.Type() {
 	case "bool":
 		return "yes", "true"
-	case "int", "int32", "int64":
+	case "int", "int32", "int64", "percent":
 		return "7", "7"
 	case "duration":
 		return "1d", "24h0m0s"

@@ -143,7 +143,7 @@ func TestExportErrors(t *testing.T) {
 		{"export v1@monday --socket /nonexistent/v1", exitFailed, "run the command on that host"},
 		{"import v1", exitFailed, "the standard input: it is empty"},
 		{"import v2 x", exitFailed, "`graven volume ls` lists the volumes"},
-		{"import v1 x --format qcow2", exitUsage, "must be one of raw"},
+		{"import v1 x --format ova", exitUsage, "must be one of "},
 		{"export-diff", exitUsage, "did you mean export?"},
 	} {
 		if status, said := newSnapshotServer().graven(t, append([]string{"volume"}, strings.Fields(c.line)...)...); status != c.status || !strings.Contains(said, c.want) {
