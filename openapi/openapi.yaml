@@ -860,6 +860,7 @@ paths:
       parameters:
         - name: unlisted
           in: query
+          x-go-type-skip-optional-pointer: false
           description: The answer also has `unlisted` and `retired`, which say what can be adopted.
           schema: {type: boolean}
         - $ref: '#/components/parameters/SearchFilter'

@@ -4178,7 +4178,7 @@ type GetPlacementParams struct {
 // ListVolumesParams defines parameters for ListVolumes.
 type ListVolumesParams struct {
 	// Unlisted The answer also has `unlisted` and `retired`, which say what can be adopted.
-	Unlisted bool `form:"unlisted,omitempty" json:"unlisted,omitempty,omitzero"`
+	Unlisted *bool `form:"unlisted,omitempty" json:"unlisted,omitempty"`
 
 	// Search Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
 	// daemon by the values of its labels.

@@ -24,7 +24,7 @@ func (s *Server) ListVolumes(_ context.Context, r openapi.ListVolumesRequestObje
 	for i := range items {
 		body.Items[i] = volume(&items[i])
 	}
-	if r.Params.Unlisted {
+	if r.Params.Unlisted != nil && *r.Params.Unlisted {
 		body.Unlisted, body.Retired = s.store.View().UnlistedVolumes()
 	}
 	return openapi.ListVolumes200JSONResponse{

@@ -74,7 +74,7 @@ command then lists all volumes there, and works without a cluster.`,
 
 // knownVolumes returns all volumes of the cluster, with what can be adopted.
 func knownVolumes(ctx context.Context, api *openapi.ClientWithResponses) (all openapi.VolumeList, err error) {
-	for params := (openapi.ListVolumesParams{Unlisted: true}); ; {
+	for params := (openapi.ListVolumesParams{Unlisted: new(true)}); ; {
 		rsp, err := checked(api.ListVolumesWithResponse(ctx, &params))
 		if openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
 			return all, errors.New("an API server of an older release answers, which can't adopt volumes: upgrade all API servers")
