@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -38,7 +39,11 @@ func (fl *ownerFlags) request(f *pflag.FlagSet) (*openapi.SetLogOwnerRequest, er
 
 // setOwner changes to whom a log belongs, with its volume, and returns the log.
 func setOwner(ctx context.Context, api *openapi.ClientWithResponses, log string, r *openapi.SetLogOwnerRequest) (openapi.Log, error) {
-	switch _, err := checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r)); {
+	_, err := checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
+	for begun := time.Now(); isAgentsLog(err) && time.Since(begun) < agentTime && sleep(ctx, tendPoll/4) == nil; { // an agent repairs the volume
+		_, err = checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
+	}
+	switch {
 	case openapi.IsProblem(err, openapi.ProblemNotFound):
 		return openapi.Log{}, withHint(err, "if the log is there, the API server is too old for this command: upgrade it")
 	case openapi.IsProblem(err, openapi.ProblemLogInUse):

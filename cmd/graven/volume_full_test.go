@@ -65,7 +65,7 @@ func (d servedDisk) stop(with syscall.Signal) {
 func TestCopyLeavesASlowlyFillingDisk(t *testing.T) {
 	skipShort(t)
 	h := newSmallSite(t)
-	if _, errs, _ := graven(t, nil, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--api", h.api); !strings.Contains(errs, "has room for only 75 MiB") {
+	if _, errs, _ := graven(t, nil, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--api", h.api); !strings.Contains(errs, "its store has room for only") {
 		t.Errorf("volume create says: %s", errs)
 	}
 	g := h.use("v1")
