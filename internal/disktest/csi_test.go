@@ -55,6 +55,7 @@ func csiNode(t *testing.T) {
 	killed := func() {
 		kill()
 		kill = background(t, "node", "csi", "node", "--endpoint", "/tmp/node")
+		_, _ = node.NodeGetCapabilities(ctx, &spec.NodeGetCapabilitiesRequest{}) // it may still go to the connection that has ended
 	}
 	stage := func(fs string) (any, error) {
 		return node.NodeStageVolume(ctx, &spec.NodeStageVolumeRequest{VolumeId: "pvc", StagingTargetPath: "/mnt/staged", VolumeCapability: capability(fs)})
