@@ -180,7 +180,7 @@ func TestDeletedVolumeIsAuditedAgain(t *testing.T) {
 	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixRetired+v.VolumeID, left)}); err != nil || !ok {
 		t.Fatal(err)
 	}
-	time.Sleep(time.Until(left.DeletedAt.Add(pruneAfter)))
+	time.Sleep(time.Until(left.DeletedAt.Add(pruneAfter))) // 2 ms at most: rounds are wall-clock milliseconds
 	if tasks := report(t, s, ds[0]); len(tasks.Audit) != 1 || len(tasks.Audit[0].Clones) != 1 || !tasks.Audit[0].Prune {
 		t.Errorf("afterwards: %+v", tasks.Audit)
 	}

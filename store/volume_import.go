@@ -42,7 +42,7 @@ func snapshotID(s *Snapshot) imported.ID {
 }
 
 // spareImport refuses a gateway of a release that would serve a part of an import. Later ones, which name their socket, look for the mark in the
-// volume itself, since the list on record may be out of date.
+// volume itself, since the registered list may be out of date.
 func (s *Store) spareImport(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
 	if v == nil || o.req.Name != gatewayName || o.req.Recovering || o.req.Socket != "" {
 		return nil

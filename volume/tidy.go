@@ -62,7 +62,7 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 	return nil
 }
 
-// packRecording is pack for a store that may be full: the room for the last segments comes from what newer checkpoints free, once they are on record.
+// packRecording is pack for a store that may be full: the room for the last segments comes from what newer checkpoints free, once they are registered.
 func (v *Volume) packRecording(ctx context.Context, record func(context.Context) error) error {
 	recording, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup

@@ -88,7 +88,7 @@ func (a *app) tend(ctx context.Context, name, volumeID string, log *slog.Logger)
 	})
 }
 
-// tidy removes what the volume no longer needs from its copies: a host that was away has missed deletions.
+// tidy removes what the volume no longer needs from its copies: a host that was unavailable has missed deletions.
 func (g *gateway) tidy(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, tendTidy)
 	defer cancel()

@@ -91,7 +91,7 @@ func (s *Set) Lost(n format.Name, id format.ID) {
 }
 
 // Withdraw says that the PUT fails instead of having these copies called incomplete. The volume does not need the object yet, so a copy that is
-// complete on record does not lack it.
+// registered as complete does not lack it.
 func (s *Set) Withdraw(n format.Name, ids []format.ID) {
 	for _, id := range ids {
 		if m := s.copies[id]; m != nil && m.Complete {
