@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"runtime"
@@ -15,7 +17,7 @@ const flusherMark = "_GRAVEN_IO_FLUSHER"
 // becomeFlusher tells the kernel that a disk stands on this process. Otherwise a host that is short of memory may have the process wait for writes to
 // that very disk. The mark is a thread's, and is inherited. So the program starts again from a marked thread, without the capability that it was
 // given for this.
-func becomeFlusher(log *slog.Logger) {
+func becomeFlusher(ctx context.Context, log *slog.Logger) {
 	if os.Getenv(flusherMark) != "" {
 		return
 	}
@@ -29,7 +31,10 @@ func becomeFlusher(log *slog.Logger) {
 		err = unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
 	}
 	if err == nil {
-		err = syscall.Exec(self, os.Args, append(os.Environ(), flusherMark+"=1"))
+		err = unlessSignalled(ctx, func() error { return syscall.Exec(self, os.Args, append(os.Environ(), flusherMark+"=1")) })
+	}
+	if errors.Is(err, errSignal) {
+		return
 	}
 	log.Info("PR_SET_IO_FLUSHER is not set, which needs CAP_SYS_RESOURCE: an attached disk may hang when memory is short", "err", err)
 }

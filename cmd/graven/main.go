@@ -2,12 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
 	"os"
-	"os/signal"
 	"runtime/debug"
-	"syscall"
 )
 
 // The linker sets these (see the Makefile), or main from Go's build information; read-only
@@ -61,26 +58,4 @@ func run(ctx context.Context, args []string, s streams) int {
 	}
 	a.endLog()
 	return exitStatus(err)
-}
-
-// errSignal is the cause when a signal has ended a context.
-var errSignal = errors.New("interrupted")
-
-// signals returns a context that the first SIGINT or SIGTERM ends. A second
-// SIGINT ends the process at once; a second SIGTERM changes nothing, because
-// agents of `graven dev` get Ctrl-C from the terminal and then SIGTERM from dev.
-func signals(parent context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(parent)
-	ch := make(chan os.Signal, 4)
-	signal.Notify(ch, syscall.SIGINT, syscall.SIGTERM)
-	go func() {
-		<-ch
-		cancel(errSignal)
-		for s := range ch {
-			if s == syscall.SIGINT {
-				os.Exit(128 + int(syscall.SIGINT))
-			}
-		}
-	}()
-	return ctx, func() { signal.Stop(ch); cancel(nil) }
 }

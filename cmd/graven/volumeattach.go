@@ -280,7 +280,7 @@ func (t *attachment) keep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	becomeFlusher(log)
+	becomeFlusher(ctx, log)
 	if r, _ := t.disk.Record(); r.Device != "" { // the restart of the service does not wait for a gateway
 		notifyReady()
 	}
