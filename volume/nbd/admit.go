@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,6 +18,8 @@ type Visitor struct {
 	Disconnect func()
 	// Refuse ends the contexts of its requests, and has them and all later ones answered with ErrPermission, except FLUSH.
 	Refuse func()
+	// Linger has a server that stops wait that long for the client to hang up. The server neither reads nor answers meanwhile.
+	Linger func(time.Duration)
 }
 
 // notAdmitted is an error of [Options].Admit.
@@ -32,6 +35,7 @@ func (c *conn) admit(snapshot bool) error {
 		return nil
 	}
 	v := Visitor{PID: c.peer(), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }, Refuse: c.refuseAll}
+	v.Linger = func(d time.Duration) { c.linger.Store(int64(d)) }
 	var leave func(bool)
 	var err error
 	c.whileConnected(func() { leave, err = c.opts.Admit(c.ctx, v) })
@@ -48,7 +52,12 @@ func (c *conn) admit(snapshot bool) error {
 // close closes the connection, and notes whether the client has done so first: the server may not have read that far.
 func (c *conn) close() {
 	c.closing.Do(func() {
-		c.closedFirst = hungUp(c.net)
+		if linger := time.Duration(c.linger.Load()); linger > 0 && c.reason() == nil {
+			_ = c.net.SetDeadline(time.Now())
+			c.closedFirst = hangsUpWithin(c.net, linger)
+		} else {
+			c.closedFirst = hungUp(c.net)
+		}
 		_ = c.net.Close()
 	})
 }

@@ -3,10 +3,14 @@ package nbd
 import (
 	"context"
 	"errors"
+	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
+	"time"
 )
 
 func TestAdmit(t *testing.T) {
@@ -82,4 +86,74 @@ func TestClientLeavesAsServerStops(t *testing.T) {
 		_ = client.Close()
 		c.dismiss()
 	}
+}
+
+// A client whose hang-up arrives after the server has begun to stop has left by itself, if the server was asked to linger.
+func TestServerLingers(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	ln, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	left, served, stopping := make(chan bool, 1), make(chan error, 1), make(chan struct{})
+	o := Options{Code: func(error) (Code, bool) { return ErrIO, true }, Logger: slog.New(slog.DiscardHandler)}
+	o.Admit = func(_ context.Context, v Visitor) (func(bool), error) {
+		v.Linger(time.Hour)
+		return func(byClient bool) { left <- byClient }, nil
+	}
+	go func() {
+		served <- Serve(ctx, readEnds{ln, sync.OnceFunc(func() { close(stopping) })}, quick{memory: &memory{b: make([]byte, 1<<20)}}, o)
+	}()
+	conn, err := net.Dial("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := NewLink(ctx, conn, ""); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.Write(appendRequest(nil, cmdFlush, 1, 0, 0)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadFull(conn, make([]byte, replySize)); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	<-stopping
+	_ = conn.Close()
+	if !<-left {
+		t.Error("the server says that it has ended the connection")
+	}
+	if err := <-served; err != nil {
+		t.Error(err)
+	}
+}
+
+// readEnds is a listener that reports when a read from one of its connections has failed.
+type readEnds struct {
+	net.Listener
+	failed func()
+}
+
+func (l readEnds) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if unix, ok := c.(*net.UnixConn); ok {
+		return watchedConn{unix, l.failed}, nil
+	}
+	return nil, err
+}
+
+type watchedConn struct {
+	*net.UnixConn
+	failed func()
+}
+
+func (c watchedConn) Read(p []byte) (int, error) {
+	n, err := c.UnixConn.Read(p)
+	if err != nil {
+		c.failed()
+	}
+	return n, err
 }

@@ -43,7 +43,8 @@ type conn struct {
 	why error
 
 	closing     sync.Once
-	closedFirst bool // the client had closed its end when the server closed the connection
+	linger      atomic.Int64 // nanoseconds; see Visitor.Linger
+	closedFirst bool         // the client had closed its end when the server closed the connection
 }
 
 // Limits of what the workers of a connection keep.

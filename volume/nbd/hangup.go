@@ -3,6 +3,7 @@ package nbd
 import (
 	"net"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -20,6 +21,17 @@ func hungUp(c net.Conn) bool {
 	gone := false
 	err = raw.Control(func(fd uintptr) { gone = peerClosed(fd) })
 	return gone || err != nil
+}
+
+// hangsUpWithin waits for the peer to close its end. Unlike awaitHangUp, it works on a connection whose deadlines have passed.
+func hangsUpWithin(c net.Conn, limit time.Duration) bool {
+	const often = 5 * time.Millisecond
+	for end := time.Now().Add(limit); !hungUp(c); time.Sleep(often) {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
 }
 
 // awaitHangUp returns true when the peer closes its end, and false when the connection's read deadline or the connection ends. Nothing may

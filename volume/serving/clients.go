@@ -9,12 +9,17 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/gravenio/graven/volume/nbd"
 )
 
 // maxRemembered is how many processes a Memory names, the newest. A disk usually has one.
 const maxRemembered = 32
+
+// toolLinger is how long a gateway that stops waits for a program that is no guest to hang up. A program may have closed its connection before it stopped the
+// gateway, while a child that it is just starting still has the socket open. Such a program must not count as a guest that waits.
+const toolLinger = 500 * time.Millisecond
 
 // Memory is what a gateway leaves to the next one on its socket. It must not outlast a restart of the host.
 type Memory struct {
@@ -161,6 +166,9 @@ func (c *clients) leaveBehind() {
 // add returns what to call when the client's connection has ended.
 func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 	same, tool := func(p Process) bool { return p.PID == v.PID }, isTool(v.PID)
+	if tool && v.Linger != nil {
+		v.Linger(toolLinger)
+	}
 	c.change(func(m *Memory) {
 		i := slices.IndexFunc(m.Clients, same)
 		if i >= 0 && m.Clients[i].Left {
