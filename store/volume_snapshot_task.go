@@ -131,8 +131,9 @@ func (s *Store) carryOut(ctx context.Context, v *snapshotVolume, task SnapshotTa
 }
 
 // addSnapshotTask writes a task, unless it is there already, with or without its result, because the client has repeated its request.
+// It awaits etcd's answer even if the client gives up: only then can the caller remove the task again.
 func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *snapshotTaskRecord) error {
-	ctx, cancel := s.call(ctx)
+	ctx, cancel := s.call(context.WithoutCancel(ctx))
 	defer cancel()
 	key := snapshotTaskKey(v.id, rec.TaskID)
 	return retry(ctx, fmt.Errorf("volume %s: %w", v.rec.Name, ErrConflict), func() (bool, error) {
