@@ -278,9 +278,11 @@ func TestNear(t *testing.T) {
 	if err := s.Close(); err != nil { // the folders have been made since
 		t.Fatal(err)
 	}
-	o := c.options()
-	o.Every = time.Hour // until then, nobody notices that the daemons are gone
-	s = c.gateway(o, s.ToName())
+	s, err := New(t.Context(), c.options()) // without Begin, nobody notices that the daemons are gone
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
 	for _, h := range c.hosts {
 		h.stop()
 	}
