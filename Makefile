@@ -59,7 +59,7 @@ packages-test: packages ## install, upgrade and remove the deb, in a namespace
 	@GRAVEN_REQUIRE=all NFPM=$(NFPM) deploy/package/test $(BIN)
 
 .PHONY: hosts-test
-hosts-test: packages ## run docs/deployment.md with the deb, on hosts in network namespaces
+hosts-test: packages ## run docs/operate/deployment.md with the deb, on hosts in network namespaces
 	@GRAVEN_REQUIRE=all deploy/package/hosts-test $(BIN)
 
 .PHONY: installations

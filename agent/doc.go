@@ -52,7 +52,7 @@
 // control plane names, since these can't find that out from their own hosts.
 //
 // With Options.TLS a session must prove the key that its grant names, and readers
-// need a grant, too: see docs/security.md. The agent stores a new grant key on disk
+// need a grant, too: see docs/operate/security.md. The agent stores a new grant key on disk
 // before it reports the key as known. The control plane signs with it only then.
 //
 // # What it assumes

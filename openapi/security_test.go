@@ -11,15 +11,15 @@ import (
 )
 
 // update is read-only: the command line sets it.
-var update = flag.Bool("update", false, "rewrite the table of who may do what in docs/security.md")
+var update = flag.Bool("update", false, "rewrite the table of who may do what in docs/operate/security.md")
 
 const (
-	securityDoc = "../docs/security.md"
+	securityDoc = "../docs/operate/security.md"
 	rolesBegin  = "<!-- roles:begin -->\n"
 	rolesEnd    = "<!-- roles:end -->\n"
 )
 
-// People read in docs/security.md what servers do by the contract.
+// People read in docs/operate/security.md what servers do by the contract.
 func TestSecurityTable(t *testing.T) {
 	t.Parallel()
 	b, err := os.ReadFile(securityDoc)

@@ -39,7 +39,7 @@
 // By TCP it checks the bytes before it changes the ring. By RDMA the client's card writes the ring
 // directly, so the same checks come after the bytes have landed: bytes that fail them don't count,
 // but what they have overwritten is gone. Only the writer's own rule then keeps a lap of the ring
-// from overwriting records that the replica still needs (I5 of docs/protocol.md). This is a
+// from overwriting records that the replica still needs (I5 of docs/internals/protocol.md). This is a
 // question of bugs, not of rights: a writer may reset its log anyway. A lane reaches only the bytes
 // of its ring, and none once another writer has fenced the replica.
 //

@@ -5,7 +5,7 @@
 //
 // [Writer.Append] returns nil when an ack quorum of replicas has persisted the record.
 // Every later open finds the record, whatever crashes, as long as fewer replicas than the
-// ack quorum are lost or damaged at that open; docs/protocol.md has the argument. Records
+// ack quorum are lost or damaged at that open; docs/internals/protocol.md has the argument. Records
 // are read back in the order of their LSNs, without holes. A writer that another writer has
 // fenced acknowledges nothing any more.
 //

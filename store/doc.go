@@ -286,7 +286,7 @@
 //
 // A grant names the period in which it was created. A server starts the next period when the
 // current one has lasted for Options.GrantPeriod on the server's monotonic clock. If several
-// servers do so, only one succeeds, and no period gets shorter. See docs/security.md.
+// servers do so, only one succeeds, and no period gets shorter. See docs/operate/security.md.
 //
 // # Cluster generations
 //

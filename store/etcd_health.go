@@ -87,7 +87,7 @@ func (s *Store) lookAtHealth(ctx context.Context) {
 	}
 	h := healthOf(answers)
 	if before := s.health.set(h); (h.NoSpace || h.Corrupt) && !before.NoSpace && !before.Corrupt {
-		s.log.Error("etcd has raised an alarm and refuses writes; see docs/operations.md",
+		s.log.Error("etcd has raised an alarm and refuses writes; see docs/operate/troubleshooting.md",
 			"no_space", h.NoSpace, "corrupt", h.Corrupt, "db_bytes", h.DBBytes, "quota_bytes", h.QuotaBytes)
 	}
 }

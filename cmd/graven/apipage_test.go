@@ -10,11 +10,11 @@ import (
 	"github.com/gravenio/graven/internal/disk"
 )
 
-// Every request of docs/api.md works, one after the other.
+// Every request of docs/integrate/api.md works, one after the other.
 func TestAPIPage(t *testing.T) {
 	skipShort(t)
 	disk.Tool(t, "curl")
-	page, err := os.ReadFile("../../docs/api.md")
+	page, err := os.ReadFile("../../docs/integrate/api.md")
 	if err != nil {
 		t.Fatal(err)
 	}

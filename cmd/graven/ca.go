@@ -27,7 +27,7 @@ func newCA(a *app) *cobra.Command {
 	return group("ca", "Make certificates, without a certificate authority of your own",
 		`Make certificates, without a certificate authority of your own. URIs in a
 certificate name its owner's role and groups: graven://ROLE/NAME and
-graven://group/GROUP. See docs/security.md.`,
+graven://group/GROUP. See docs/operate/security.md.`,
 		newCAInit(a), newCAIssue(a))
 }
 

@@ -93,7 +93,7 @@ func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	if err := a2.applySettings(cmd, nil); err != nil || cmd.Flags().Lookup("hostname").Value.String() != "h2" {
 		t.Errorf("YAML: %v", err)
 	}
-	if page, err := os.ReadFile("../../docs/deployment.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {
+	if page, err := os.ReadFile("../../docs/operate/deployment.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {
 		t.Errorf("deployment.md has a shell read such a file: %v", err)
 	}
 }

@@ -18,7 +18,7 @@ func newKey(a *app) *cobra.Command {
 	return group("key", "Show and rotate the keys that sign grants",
 		`Show and rotate the keys that sign grants. A grant allows a writer to write a
 log; the API servers issue it, and daemons verify it. All servers share the
-private key. See docs/security.md.`,
+private key. See docs/operate/security.md.`,
 		newKeyLs(a), newKeyRotate(a), newKeyRetire(a))
 }
 

@@ -98,7 +98,7 @@ func textOf(t *testing.T, file string) string {
 // domainXML is a domain with the disk of the docs for each volume.
 func domainXML(t *testing.T, volumes ...string) string {
 	t.Helper()
-	_, disk, _ := strings.Cut(textOf(t, "../../docs/libvirt.md"), "```xml\n")
+	_, disk, _ := strings.Cut(textOf(t, "../../docs/integrate/libvirt.md"), "```xml\n")
 	disk, _, _ = strings.Cut(disk, "```")
 	var disks []string
 	for _, name := range volumes {

@@ -29,7 +29,7 @@ import (
 )
 
 const (
-	metricsPage = "../../docs/metrics.md"
+	metricsPage = "../../docs/reference/metrics.md"
 	alertRules  = "../../deploy/prometheus/alerts.yaml"
 )
 
@@ -122,7 +122,7 @@ func TestAlertRules(t *testing.T) {
 	s.must(err)
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	s.must(err)
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/operate/troubleshooting.md")
 	s.must(err)
 	rules, err := filepath.Abs(alertRules)
 	s.must(err)

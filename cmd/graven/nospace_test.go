@@ -77,7 +77,7 @@ func TestEtcdHasNoSpace(t *testing.T) {
 	}
 	s.write(w, "meanwhile")
 
-	// What docs/operations.md says.
+	// What docs/operate/troubleshooting.md says.
 	endpoint := s.Endpoints()[0]
 	s.tool("etcdctl", "--endpoints", endpoint, "del", "--prefix", "filler/")
 	now, err := etcd.Get(s.ctx(), "graven")

@@ -16,7 +16,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-const operations = "../../docs/operations.md"
+const operations = "../../docs/operate/troubleshooting.md"
 
 // docCommand is a line of the document that is run.
 type docCommand struct {
@@ -105,7 +105,7 @@ func (s *site) control() *httptest.Server {
 	return srv
 }
 
-// Every command of docs/operations.md works, one after the other.
+// Every command of docs/operate/troubleshooting.md works, one after the other.
 func TestOperations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes seconds")

@@ -28,11 +28,11 @@ fails() {
 }
 `
 
-// Every command of docs/tutorial.md works when all are pasted into one shell, and
+// Every command of docs/start/logs.md works when all are pasted into one shell, and
 // they leave its folder empty.
 func TestTutorial(t *testing.T) {
 	skipShort(t)
-	text, err := os.ReadFile("../../docs/tutorial.md")
+	text, err := os.ReadFile("../../docs/start/logs.md")
 	if err != nil {
 		t.Fatal(err)
 	}

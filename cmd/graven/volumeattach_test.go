@@ -34,7 +34,7 @@ func TestFstabLineKeepsTheOrder(t *testing.T) {
 	t.Parallel()
 	const generator = "/lib/systemd/system-generators/systemd-fstab-generator"
 	disk.Tool(t, generator)
-	page, err := os.ReadFile("../../docs/attach.md")
+	page, err := os.ReadFile("../../docs/volumes/attach.md")
 	dir := t.TempDir()
 	if err := errors.Join(err, os.WriteFile(dir+"/fstab", regexp.MustCompile(`(?m)^/run/graven/disks/.*\n`).Find(page), 0o600)); err != nil {
 		t.Fatal(err)

@@ -72,7 +72,7 @@ func TestQEMUOptions(t *testing.T) {
 // The disk for libvirt in the docs stops the machine when a write fails, as with no space left, and not for a damaged block that is read.
 func TestLibvirtDisk(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/libvirt.md")
+	page, err := os.ReadFile("../../docs/integrate/libvirt.md")
 	if err != nil {
 		t.Fatal(err)
 	}

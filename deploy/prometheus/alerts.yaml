@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: one for each kind of alarm, which docs/operations.md explains. Scrape all API servers of
+# Alert rules for Prometheus: one for each kind of alarm, which docs/operate/troubleshooting.md explains. Scrape all API servers of
 # a cluster in one job. `for` lets restarts and repairs pass; `graven status` shows an alarm at once.
 groups:
   - name: graven

@@ -1,4 +1,4 @@
-# Graven's volumes as a storage of Proxmox VE: see docs/proxmox.md.
+# Graven's volumes as a storage of Proxmox VE: see docs/integrate/proxmox.md.
 #
 # Each disk is a volume, and the unit graven-volume@VOLUME serves it on the node that uses it. Proxmox runs this file with taint
 # checks, so what a command has printed passes a pattern before it is returned or reaches another command.

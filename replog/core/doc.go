@@ -48,6 +48,6 @@
 // the control plane, and with followers that are passive memory. A seal does what the no-op
 // entry of a new Raft leader does (Ongaro and Ousterhout, 2014, figure 8), without taking
 // room in the ring. Each line marked "rule:" is needed: the mutation tests in replog/sim
-// weaken them one by one and expect data loss or a log that stops. docs/protocol.md has the
+// weaken them one by one and expect data loss or a log that stops. docs/internals/protocol.md has the
 // argument why an acknowledged record survives.
 package core

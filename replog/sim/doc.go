@@ -25,7 +25,7 @@
 //
 // # What it checks
 //
-// The promises of docs/protocol.md, by their names there: I1 durability, I2 agreement, I3 order,
+// The promises of docs/internals/protocol.md, by their names there: I1 durability, I2 agreement, I3 order,
 // I4 fencing, I5 space, I6 honesty. And liveness: after the faults have stopped, an open succeeds
 // and appends are acknowledged.
 //
