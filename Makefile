@@ -6,7 +6,7 @@ MAKEFLAGS += --no-builtin-rules
 BIN := $(CURDIR)/bin
 TOOLS := $(CURDIR)/.tools
 
-# The version comes from git; without git the binary says so itself.
+# The number comes from internal/release/releases.txt, and the rest from git.
 VERSION ?= $(shell tools/version)
 COMMIT  ?= $(shell git rev-parse --verify --quiet HEAD 2>/dev/null || echo unknown)
 DATE    ?= $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)

@@ -170,7 +170,7 @@ func daemonID(o *Options, pool *pmemlog.Pool) (string, error) {
 	case o.ID == "" || o.ID == bound:
 		return bound, nil
 	case bound != "" && bound == asNumber(o.ID):
-		o.Logger.Warn("the pool has the ID under which an older release has registered this daemon, which read it as a number; write that ID",
+		o.Logger.Warn("the pool has the ID under which release 0.1.0 has registered this daemon, which read it as a number; write that ID",
 			"configured", o.ID, "id", bound)
 		return bound, nil
 	case bound != "":

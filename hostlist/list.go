@@ -79,7 +79,7 @@ func (l List) Join(e Entry, now Now) (List, error) {
 	case !now.Gateway:
 		return l, refuse(ErrNoSource, "no gateway serves it")
 	case l.Index(now.Writer) < 0:
-		return l, refuse(ErrNoSource, "its gateway on host %s is of an older release, or has just lost the volume", now.Writer)
+		return l, refuse(ErrNoSource, "its gateway on host %s is older than 0.4.0, or has just lost the volume", now.Writer)
 	case i == 0 && len(l.Entries) == 1:
 		return l, refuse(ErrNoSource, "it is on host %s already", e.Host)
 	case i == 0: // the guest comes here, so it is on the other host, and has only read there

@@ -53,7 +53,7 @@ func TestChanges(t *testing.T) {
 		{"a second without a gateway is replaced", "a b!", join("c!", on("a")), "a c!", nil},
 		{"no gateway is no source", "a!", join("b!", Now{}), "no gateway", ErrNoSource},
 		{"nor is a command", "a!", join("b!", Now{Writer: "a"}), "no gateway", ErrNoSource},
-		{"nor a gateway that is not listed", "", join("b!", on("a")), "older release", ErrNoSource},
+		{"nor a gateway that is not listed", "", join("b!", on("a")), "older than 0.4.0", ErrNoSource},
 		{"a host does not join itself", "a", join("a'!", on("a")), "on host a already", ErrNoSource},
 
 		{"a takeover removes all others", "a! b! last=a", takeOver("c!"), "c! last=a", nil},

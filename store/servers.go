@@ -55,7 +55,7 @@ func (t *tables) olderServers() []string {
 // noOlderServers returns an error that names the API servers of a release without clones, if there are any.
 func (v *View) noOlderServers() error {
 	if older := v.OlderServers(); len(older) > 0 {
-		return fmt.Errorf("%w: %s; upgrade them first", ErrOlderServers, strings.Join(older, ", "))
+		return fmt.Errorf("%w: %s; upgrade them first, to 0.4.0 or later", ErrOlderServers, strings.Join(older, ", "))
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (v *View) noOlderServers() error {
 func (s *Store) warnOfOlderServers(before string) (now string) {
 	now = strings.Join(s.view.OlderServers(), ", ")
 	if now != "" && now != before {
-		s.log.Warn("API servers of an older release are running: upgrade them soon; one from before volumes lets commands for logs destroy them, and while one from before clones runs, no volume can be cloned, or created on the cluster's own disks", "servers", now)
+		s.log.Warn("API servers older than 0.4.0 are running: upgrade them soon; a server of 0.1.0 lets commands for logs destroy volumes, and until the upgrade no volume can be cloned, or created on the cluster's own disks", "servers", now)
 	}
 	return now
 }

@@ -54,7 +54,7 @@ func (v *View) checkBlockSize(bytes int) error {
 		}
 	}
 	if slices.Sort(older); len(older) > 0 {
-		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded", ErrOlderServers, strings.Join(slices.Compact(older), ", "), VolumeBlock)
+		return fmt.Errorf("%w, or with --allow-downgrade: %s; blocks have %d bytes until they are upgraded to 0.7.0 or later", ErrOlderServers, strings.Join(slices.Compact(older), ", "), VolumeBlock)
 	}
 	return nil
 }

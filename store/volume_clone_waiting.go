@@ -49,7 +49,7 @@ func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot)
 	case deleting:
 		return nil, &worded{ErrConflict, fmt.Sprintf("snapshot %s of volume %s is being deleted; if its deletion was interrupted, repeat it", from.Name, v.rec.Name)}
 	case w != nil && w.Name == commandName && !w.KeepsClones && w.Epoch != v.takesTasks:
-		return nil, &worded{ErrConflict, fmt.Sprintf("a command of an older release on host %s has volume %s open, and could delete the snapshot: "+
+		return nil, &worded{ErrConflict, fmt.Sprintf("a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
 			"repeat the request when that command has ended", w.Host, v.rec.Name)}
 	}
 	noNewerTask := clientv3.Compare(clientv3.CreateRevision(snapshotTaskKey(v.id, "")), "<", seen+1).WithPrefix()
@@ -73,7 +73,7 @@ func (s *Store) spareClones(ctx context.Context, o *opening, l *logEntries, v *v
 		return nil
 	}
 	if waiting != "" {
-		return &worded{ErrConflict, fmt.Sprintf("volume %s does not keep the snapshot for its clone %s yet, and this command is of an older release, which could delete it: "+
+		return &worded{ErrConflict, fmt.Sprintf("volume %s does not keep the snapshot for its clone %s yet, and this command is older than 0.7.0, which could delete it: "+
 			"upgrade the command, or run `graven volume serve %[2]s` once", v.rec.Name, waiting)}
 	}
 	o.clonesIf = []clientv3.Cmp{noNewerClone(v.id, s.view.revision)}

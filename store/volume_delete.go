@@ -132,7 +132,7 @@ func (r *OpenLogRequest) mayOpen(l *logEntries, owner *volumeEntries) error {
 	case r.Volume && !owner.rec.DeletingSince.IsZero():
 		return fmt.Errorf("volume %s is being deleted: %w", owner.rec.Name, ErrConflict)
 	case r.Volume && !r.Clone && owner.rec.Origin != nil: // it would take an empty log for that of an empty disk
-		return invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, is of a release without clones: upgrade it", owner.rec.Name)
+		return invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, is older than 0.4.0: upgrade it", owner.rec.Name)
 	}
 	return nil
 }

@@ -58,5 +58,5 @@ func (s *Store) spareImport(ctx context.Context, o *opening, l *logEntries, v *v
 	if to := now.Import.RollbackTo; to != "" {
 		remedy = fmt.Sprintf("repeat it, or run `graven volume snapshot rollback %s@%s`", now.Name, to)
 	}
-	return &worded{ErrConflict, fmt.Sprintf("volume %s has an unfinished import: with the newer release of graven, %s", now.Name, remedy)}
+	return &worded{ErrConflict, fmt.Sprintf("volume %s has an unfinished import: with graven 0.7.0 or later, %s", now.Name, remedy)}
 }

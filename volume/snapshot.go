@@ -61,7 +61,7 @@ func (v *Volume) TakeSnapshot(ctx context.Context, id format.ID, name string) (S
 	case !format.IsSnapshotName(name):
 		return SnapshotInfo{}, fmt.Errorf("%w: the name is %.100q, must have 1 to 63 of A-Z a-z 0-9 . _ : + -, and begin with a letter or a digit", ErrSnapshots, name)
 	case v.version != format.Version2:
-		return SnapshotInfo{}, fmt.Errorf("%w: the volume has the format of an older release, and has to be upgraded", ErrSnapshots)
+		return SnapshotInfo{}, fmt.Errorf("%w: the volume has the format of release 0.2.0, and has to be upgraded", ErrSnapshots)
 	}
 	r := background(ctx)
 	if err := v.beginChange(r, v.changing); err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/openapi"
@@ -73,14 +74,14 @@ func newDaemonLs(a *app) *cobra.Command {
 }
 
 func daemonRows(t *table, daemons []openapi.Daemon) {
-	t.row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "STORE FREE", "COPIES", "ADDRESS", "LABELS")
+	t.row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "STORE FREE", "COPIES", "ADDRESS", "LABELS", "VERSION")
 	for _, d := range daemons {
 		copies := ""
 		if d.Store != nil {
 			copies = strconv.Itoa(int(d.Store.CopyCount))
 		}
 		t.row(d.DaemonID, daemonState(&d), d.Media, humanSize(d.CapacityBytes), humanSize(d.FreeBytes), d.ReplicaCount, diskText(d.Store), copies,
-			daemonAddress(&d), labelText(d.Labels))
+			daemonAddress(&d), labelText(d.Labels), release.Number(d.Version))
 	}
 }
 
@@ -150,7 +151,7 @@ func daemonDetails(t *table, d *openapi.Daemon) {
 	t.row("incarnation", d.Incarnation)
 	t.row("lease", strconv.FormatInt(d.LeaseTTLSeconds, 10)+"s")
 	t.row("registered", t.stamp(d.RegisteredAt))
-	t.row("version", d.Version)
+	t.row("version", release.Number(d.Version))
 }
 
 // transportText lists the transports by which writers reach the daemon.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/gravenio/graven/internal/release"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/openapi"
@@ -76,7 +77,7 @@ func (d *doctor) server(ctx context.Context, url string, api *openapi.ClientWith
 		d.add(checkFailed, check, "the server is not ready", "check its connection to etcd: run `graven doctor server` on its host")
 		return ""
 	}
-	d.ok(check, "ready, version %s", s.Version)
+	d.ok(check, "ready, version %s", release.Number(s.Version))
 	return s.ClusterID
 }
 

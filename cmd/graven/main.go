@@ -5,10 +5,12 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+
+	"github.com/gravenio/graven/internal/release"
 )
 
-// The linker sets these (see the Makefile), or main from Go's build information; read-only
-// afterwards.
+// The linker sets these (see the Makefile), or main from the list of releases and Go's build
+// information; read-only afterwards.
 var (
 	version = "unknown"
 	commit  = "unknown"
@@ -16,8 +18,11 @@ var (
 )
 
 func main() {
+	if version == unstamped {
+		version = release.Version()
+	}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		version, commit, date = stamped(info, version, commit, date)
+		commit, date = stamped(info, commit, date)
 	}
 	cleanVariables()
 	ctx, stop := signals(context.Background())

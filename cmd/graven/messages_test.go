@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 )
@@ -96,21 +97,25 @@ func TestRemovalOfADeadHostIsExplained(t *testing.T) {
 func TestVersionOfAnInstalledProgram(t *testing.T) {
 	t.Parallel()
 	at := func(version string, settings ...debug.BuildSetting) string {
-		v, commit, date := stamped(&debug.BuildInfo{Main: debug.Module{Version: version}, Settings: settings}, unstamped, unstamped, unstamped)
-		return v + " " + commit + " " + date
+		commit, date := stamped(&debug.BuildInfo{Main: debug.Module{Version: version}, Settings: settings}, unstamped, unstamped)
+		return commit + " " + date
 	}
 	vcs := []debug.BuildSetting{{Key: "vcs.revision", Value: "c0ffee"}, {Key: "vcs.time", Value: "2026-01-02T03:04:05Z"}}
-	for got, want := range map[string]string{
-		at("v1.2.3"):                                     "v1.2.3 unknown unknown",
-		at("(devel)", vcs...):                            "unknown c0ffee 2026-01-02T03:04:05Z",
-		at("v0.0.0-20260102030405-abcdef012345"):         "v0.0.0-20260102030405-abcdef012345 abcdef012345 2026-01-02T03:04:05Z",
-		at("v1.2.4-0.20260102030405-abcdef012345+dirty"): "v1.2.4-0.20260102030405-abcdef012345+dirty abcdef012345 2026-01-02T03:04:05Z",
+	for _, tt := range [][2]string{
+		{at("v1.2.3"), "unknown unknown"},
+		{at("(devel)", vcs...), "c0ffee 2026-01-02T03:04:05Z"},
+		{at("v0.0.0-20260102030405-abcdef012345"), "abcdef012345 2026-01-02T03:04:05Z"},
+		{at("v1.2.4-0.20260102030405-abcdef012345+dirty"), "abcdef012345 2026-01-02T03:04:05Z"},
 	} {
-		if got != want {
+		if got, want := tt[0], tt[1]; got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
-	if v, commit, _ := stamped(&debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}, Settings: vcs}, "v9", "beef", "today"); v != "v9" || commit != "beef" {
-		t.Errorf("what the linker said became %s %s", v, commit)
+	if commit, date := stamped(&debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}, Settings: vcs}, "beef", "today"); commit != "beef" || date != "today" {
+		t.Errorf("what the linker said became %s %s", commit, date)
+	}
+	// This program was built without the Makefile's linker flags.
+	if got, want := must(t, "version"), "graven "+release.Version()+" ("; !strings.HasPrefix(got, want) {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

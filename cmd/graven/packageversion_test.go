@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/release"
 )
 
 // source is a folder with or without a git history.
@@ -48,7 +49,17 @@ func repository(t *testing.T, name string) string {
 	return path
 }
 
-// history makes commits and tags, and returns the version after each step.
+// setVersion writes the list of releases.
+func (s source) setVersion(list string) {
+	s.t.Helper()
+	dir := filepath.Join(s.dir, "internal/release")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		s.t.Fatal(err)
+	}
+	writeFile(s.t, filepath.Join(dir, "releases.txt"), "# releases\n0.5.0 aaaaaaa\n"+list+"\n")
+}
+
+// history makes commits, some of which raise the version, and returns the packages' version after each step.
 func (s source) history() (versions []string) {
 	git := func(args ...string) { s.t.Helper(); s.run("git", args...) }
 	built := func() {
@@ -60,28 +71,26 @@ func (s source) history() (versions []string) {
 	}
 	commit := func(n int) {
 		for range n {
+			git("add", ".")
 			git("commit", "--quiet", "--allow-empty", "--message", "x")
 			built()
 		}
 	}
-	tag := func(name string) { git("tag", name); built() }
 	git("init", "--quiet", "--initial-branch", "main")
+	s.setVersion("0.7.0")
 	commit(11)
-	git("tag", "other-9.9.9")
+	git("tag", "v9.9.9") // tags don't count
 	git("branch", "long")
-	tag("v0.0.1-alpha.1")
-	commit(1)
-	tag("v1.2.3-rc.1")
+	s.setVersion("0.7.0\n")
+	built() // with changes
+	s.setVersion("0.7.0 bbbbbbb\n0.7.1")
 	commit(2)
-	tag("v1.2.3-rc.2")
-	tag("v1.2.3") // the same commit
-	commit(11)
-	tag("v1.10.0")
+	s.setVersion("0.7.1 ccccccc\n0.10.0")
+	commit(1)
 	git("checkout", "--quiet", "long")
 	for range 20 {
 		git("commit", "--quiet", "--allow-empty", "--message", "x")
 	}
-	git("tag", "v1.2.4")
 	git("checkout", "--quiet", "main")
 	git("merge", "--quiet", "--no-edit", "long")
 	built()
@@ -104,30 +113,39 @@ func TestPackagesSortAsCommits(t *testing.T) {
 		}
 	}
 	versions := s.history()
-	for _, released := range []string{"0.0.0+fffffff", "0.0.0+9999999", "0.0.0+826dd26+dirty", "0.0.0+unknown"} {
+	// Releases before 0.7.0 have built packages with these versions.
+	for _, released := range []string{"0.0.0+fffffff", "0.0.0+9999999", "0.0.0+826dd26+dirty", "0.0.0+unknown", "0.0.1~~99999.fffffff.dirty"} {
 		older(released, versions[0])
+		older(released, release.Version())
 	}
 	for i, newer := range versions[1:] {
 		older(versions[i], newer)
 	}
 }
 
-var packageVersion = regexp.MustCompile(`^[0-9][0-9A-Za-z.+~]*$`)
-
-// Without the whole history, a package has a version, and the user learns what it lacks.
+// Without the whole history, a package has the version of its source.
 func TestPackageVersionWithoutHistory(t *testing.T) {
 	t.Parallel()
-	whole, shallow, none := source{t, t.TempDir()}, source{t, t.TempDir()}, source{t, t.TempDir()}
+	whole, shallow := source{t, t.TempDir()}, source{t, t.TempDir()}
 	whole.history()
 	shallow.run("git", "clone", "--quiet", "--depth", "1", "--no-tags", "file://"+whole.dir, ".")
-	for what, s := range map[string]source{"a shallow clone": shallow, "no git": none} {
-		if v, errs := s.version(); !packageVersion.MatchString(v) || !strings.Contains(errs, "VERSION=v1.2.3") {
-			t.Errorf("%s: version %q, and it says %q", what, v, errs)
-		}
+	if v, errs := shallow.version(); !regexp.MustCompile(`^0\.10\.0\+0\.[0-9]{14}\.g[0-9a-f]+$`).MatchString(v) || !strings.Contains(errs, "--unshallow") {
+		t.Errorf("a shallow clone: version %q, and it says %q", v, errs)
 	}
-	shallow.run("git", "tag", "v2.0.0")
-	if v, errs := shallow.version(); v != "2.0.0" || errs != "" {
-		t.Errorf("a tag in a shallow clone: version %q, and it says %q", v, errs)
+	archive := source{t, filepath.Join(whole.dir, "vendor/graven")}
+	archive.setVersion("0.7.0")
+	if v, errs := archive.version(); v != "0.7.0" || errs != "" {
+		t.Errorf("an unpacked archive: version %q, and it says %q", v, errs)
+	}
+}
+
+// Scripts and Go code read the same list of releases.
+func TestScriptsKnowTheReleases(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[string]string{"--number": release.Version(), "--last-release": release.Last().Commit} {
+		if got, _ := (source{t, repository(t, ".")}).run(repository(t, "tools/version"), flag); got != want {
+			t.Errorf("tools/version %s: %s, want %s", flag, got, want)
+		}
 	}
 }
 
@@ -135,9 +153,10 @@ func TestPackageVersionWithoutHistory(t *testing.T) {
 func TestPackageVersionOfAName(t *testing.T) {
 	t.Parallel()
 	script, s := repository(t, "deploy/package/version"), source{t, t.TempDir()}
+	s.setVersion("0.7.0")
 	for name, want := range map[string]string{
 		"v1.2.3": "1.2.3", "1.2.3": "1.2.3", "v1.2.3-rc.1": "1.2.3~rc.1", "v1.2.3-rc-1": "1.2.3~rc.1", "1.2.3~rc.1": "1.2.3~rc.1",
-		"v1.2.3-dirty": "1.2.3+0.dirty", "v1.2.3-4-g826dd26-dirty": "1.2.3+4.g826dd26.dirty",
+		"v1.2.3-dirty": "1.2.3+0.dirty", "v1.2.3-4-g826dd26-dirty": "1.2.3+4.g826dd26.dirty", "my/build": "0.7.0+0.my.build",
 	} {
 		if got, errs := s.run(script, name); got != want || errs != "" {
 			t.Errorf("%s: %s, want %s; it says %q", name, got, want, errs)

@@ -50,7 +50,7 @@ func fullFlag(f *pflag.FlagSet, full *percent) {
 }
 
 func downgradeFlag(f *pflag.FlagSet, allow *bool) {
-	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for the previous release; releases without clones, which destroy them, are then not refused either")
+	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for releases 0.4.0 to 0.6.0; releases before 0.4.0, which destroy clones, are then not refused either")
 }
 
 func newServer(a *app) *cobra.Command {

@@ -168,7 +168,7 @@ func (c *snapshots) openGateway(ctx context.Context, rolledBackTo string, change
 	g := gateway{app: c.app, serveFlags: c.fl, log: log, brief: true, rewrites: c.rewrites, upgrade: c.upgrades}
 	return g.with(ctx, c.volume.VolumeID, func() error {
 		if c.upgrades && hasOldFormat(&g.record) {
-			note(c.err, "Volume %s now has the format that snapshots need. Older releases can't serve it any more.", g.record.Name)
+			note(c.err, "Volume %s now has the format that snapshots need. Releases before 0.3.0 can't serve it any more.", g.record.Name)
 		}
 		var stop func()
 		if c.reads {
@@ -211,9 +211,9 @@ func (c *snapshots) explain(err error, name string) error {
 	case errors.Is(err, volume.ErrSnapshotExists), openapi.IsProblem(err, openapi.ProblemNameTaken):
 		return withHint(fmt.Errorf("volume %s has a snapshot %s already", v, name), "choose another name, or delete that one with `graven volume snapshot rm %s@%s`", v, name)
 	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
-		return withHint(err, "if its gateway, or the API server that the gateway uses, is of an older release, upgrade and restart it; if the gateway has crashed, repeat the command when its lease has expired")
+		return withHint(err, "if its gateway, or the API server that the gateway uses, is older than 0.4.0, upgrade and restart it; if the gateway has crashed, repeat the command when its lease has expired")
 	case old && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):
-		return withHint(err, "the volume has the format of an older release: stop its gateway, run `graven volume upgrade %s`, and start it again", v)
+		return withHint(err, "the volume has the format of release 0.2.0: stop its gateway, run `graven volume upgrade %s`, and start it again", v)
 	case c.volume.SnapshotCount >= volume.MaxSnapshots && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):
 		return withHint(err, "delete some first: `graven volume snapshot ls %s` lists them, and `graven volume snapshot rm` takes several", v)
 	}

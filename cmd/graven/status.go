@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/openapi"
@@ -72,9 +73,9 @@ func statusRows(t *table, s *openapi.Status, now time.Time, each bool) {
 		ready = "not ready"
 	}
 	t.row("cluster", s.ClusterID)
-	t.row("server", ready+", version "+s.Version)
+	t.row("server", ready+", version "+release.Number(s.Version))
 	for _, name := range s.OlderServers {
-		t.row("older server", name+": upgrade this API server soon; one from before volumes lets commands for logs destroy them")
+		t.row("older server", name+": upgrade this API server soon: it is older than 0.4.0, and a server of 0.1.0 lets commands for logs destroy volumes")
 	}
 	t.row("view", fmt.Sprintf("revision %d, at most %.1f s old", s.View.Revision, s.View.LagSeconds))
 	if h := s.Hosts; h != nil {

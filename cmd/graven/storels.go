@@ -77,7 +77,7 @@ func knownVolumes(ctx context.Context, api *openapi.ClientWithResponses) (all op
 	for params := (openapi.ListVolumesParams{Unlisted: new(true)}); ; {
 		rsp, err := checked(api.ListVolumesWithResponse(ctx, &params))
 		if openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
-			return all, errors.New("an API server of an older release answers, which can't adopt volumes: upgrade all API servers")
+			return all, errors.New("an API server older than 0.7.0 answers, which can't adopt volumes: upgrade all API servers")
 		}
 		if err != nil {
 			return all, err

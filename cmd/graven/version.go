@@ -37,15 +37,12 @@ const unstamped = "unknown"
 // ofCommit is a version that `go install` made of a commit: its time and hash.
 var ofCommit = regexp.MustCompile(`[-.]([0-9]{14})-([0-9a-f]{12})(?:\+[a-z]+)?$`)
 
-// stamped sets the variables that the linker has not set, as with `go install`.
-func stamped(info *debug.BuildInfo, version, commit, date string) (string, string, string) {
+// stamped sets the commit and its date if the linker has not set them, as with `go install`.
+func stamped(info *debug.BuildInfo, commit, date string) (string, string) {
 	fill := func(to *string, with string) {
 		if *to == unstamped && with != "" {
 			*to = with
 		}
-	}
-	if info.Main.Version != "(devel)" {
-		fill(&version, info.Main.Version)
 	}
 	for _, s := range info.Settings {
 		switch s.Key {
@@ -61,7 +58,7 @@ func stamped(info *debug.BuildInfo, version, commit, date string) (string, strin
 		}
 		fill(&commit, m[2])
 	}
-	return version, commit, date
+	return commit, date
 }
 
 func newVersion(a *app) *cobra.Command {

@@ -162,7 +162,7 @@ func (t *attachment) attach(ctx context.Context) error {
 // noteMisfit says if the disk has something that was made for another block size.
 func (t *attachment) noteMisfit(r kernel.Record) {
 	if gateway, err := readLockFile(r.Socket); err == nil && gateway.BlockSize == 0 {
-		note(t.err, "The disk has blocks of %d bytes, whatever the volume's setting: its gateway, or an API server, is of an older release.", formerBlockSize)
+		note(t.err, "The disk has blocks of %d bytes, whatever the volume's setting: its gateway, or an API server, is older than 0.7.0.", formerBlockSize)
 	}
 	if what, needs := r.Misfit(); what != "" {
 		note(t.err, "The disk has %s that Linux can't use with this block size. Detach it, and run `graven volume set %s --block-size %d`.", what, t.name, needs)

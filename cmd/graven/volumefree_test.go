@@ -96,7 +96,7 @@ func TestVolumeUpgrade(t *testing.T) {
 	s = serveOld()
 	s.must("write -P 1 0 1M")
 	s.stop()
-	if _, errs, status := graven(t, nil, "volume", "snapshot", "create", "v1@a", "--api", c.api); status != 0 || !strings.Contains(errs, "Older releases can't serve it") {
+	if _, errs, status := graven(t, nil, "volume", "snapshot", "create", "v1@a", "--api", c.api); status != 0 || !strings.Contains(errs, "before 0.3.0 can't serve it") {
 		t.Errorf("its first snapshot: %d, %s", status, errs)
 	}
 	s = c.serveVolumeAt(t, "v1", socket)

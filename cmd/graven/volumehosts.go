@@ -135,7 +135,7 @@ func (a *app) listHost(ctx context.Context, name, host string, action openapi.Ho
 	case openapi.IsProblem(err, openapi.ProblemOtherHost):
 		return withHint(err, "if its guest no longer runs there, `graven volume takeover %s` brings it to this host", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemNotServed):
-		return withHint(err, "join on the target of a live migration, while a gateway of this release serves the source; for a guest that is off, run `graven volume takeover %s`", v.Name)
+		return withHint(err, "join on the target of a live migration, while a gateway of 0.4.0 or later serves the source; for a guest that is off, run `graven volume takeover %s`", v.Name)
 	case err != nil:
 		return olderServer(err)
 	}

@@ -177,7 +177,7 @@ func TestHostsBesideReleased(t *testing.T) {
 	}
 	source := serveOld()
 	source.must("write -P 1 0 1M")
-	if _, errs, status := graven(t, nil, "volume", "join", "v1", "--hostname", "h2", "--api", c.api); status != exitFailed || !strings.Contains(errs, "older release") {
+	if _, errs, status := graven(t, nil, "volume", "join", "v1", "--hostname", "h2", "--api", c.api); status != exitFailed || !strings.Contains(errs, "older than 0.4.0") {
 		t.Errorf("join it: %d, %s", status, errs)
 	}
 	h2 := c.serveVolume(t, "v1", "--hostname", "h2", "--migration-listen", ":0")

@@ -25,7 +25,7 @@ func (i *importer) mayFill(v *volume.Volume, h rbddiff.Header, disk uint64) erro
 		}
 		return withHint(fmt.Errorf("%s is of a disk of %s, and volume %s has %s", i.image.name, exactSize(int64(i.image.size)), name, exactSize(int64(disk))), "%s", hint)
 	case h.To != "" && v.Stats().Version < newestFormat:
-		return withHint(fmt.Errorf("volume %s has the format of an older release, which has no snapshots", name), "run `graven volume upgrade %s`", name)
+		return withHint(fmt.Errorf("volume %s has the format of release 0.2.0, which has no snapshots", name), "run `graven volume upgrade %s`", name)
 	case h.To != "" && snapshots >= volume.MaxSnapshots:
 		return withHint(fmt.Errorf("volume %s has %d snapshots, which is the maximum", name, snapshots), "delete some with `graven volume snapshot rm`")
 	}

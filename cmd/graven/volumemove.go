@@ -122,7 +122,7 @@ func storeWithin(ctx context.Context, url, volume string) (openapi.VolumeStore, 
 func explainMove(v *openapi.Volume, err error) error {
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
-		return withHint(err, "repeat the command; if the volume's gateway is of an older release, restart it with this one")
+		return withHint(err, "repeat the command; if the volume's gateway is older than 0.4.0, upgrade and restart it")
 	case openapi.IsProblem(err, openapi.ProblemConflict) && (v.ClonedFrom != nil || v.CloneCount > 0):
 		return withHint(err, "take a snapshot, and copy it: `graven volume export %s@SNAPSHOT --format raw | graven volume create NEW --from - --store ...`", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemConflict):

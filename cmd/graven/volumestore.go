@@ -116,7 +116,7 @@ func copiesPlace(v *openapi.Volume) string {
 
 // withoutCopies deletes a new volume that an API server of an older release has created: that one places no copies. It returns the error for the user.
 func (a *app) withoutCopies(ctx context.Context, api *openapi.ClientWithResponses, v *openapi.Volume) error {
-	err := fmt.Errorf("volume %s was not created: an API server of an older release answers, which can't place copies on the daemons' disks", v.Name)
+	err := fmt.Errorf("volume %s was not created: an API server older than 0.4.0 answers, which can't place copies on the daemons' disks", v.Name)
 	if derr := a.deleteVolume(ctx, api, v, false); derr != nil {
 		return withHint(fmt.Errorf("%w; its record is left: %w", err, derr), "upgrade all API servers, run `graven volume rm %s`, and repeat the command", v.Name)
 	}

@@ -20,7 +20,8 @@ func newVolumeUpgrade(a *app) *cobra.Command {
 		Long: `Give a volume that an older release has made the newest format. Its data stay
 where they are, and it takes a moment. From then on, all space in its store that
 the disk no longer needs is freed, and a disk of more than 1 TiB has shorter
-checkpoints. Releases that don't know the format can't serve it any more.
+checkpoints. Release 0.2.0 can't serve the volume any more, and releases before
+0.5.0 can't serve a disk of more than 1 TiB.
 
 Stop the volume's gateway first, and start it again afterwards. Guests wait
 meanwhile.`,

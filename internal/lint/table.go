@@ -111,6 +111,7 @@ func Table() []Package {
 		{Path: "internal/demand"},
 		{Path: "internal/diskimage"},
 		{Path: "internal/imported"},
+		{Path: "internal/release"},
 		{Path: "internal/browser", Harness: true},
 		{Path: "internal/unchanged", Harness: true},
 	}

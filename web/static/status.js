@@ -38,7 +38,7 @@ export function state(s, brief) {
     well ? el("li", { class: s.daemons.up ? "good" : "calm" }, el("p", { class: "sentence", id: "summary" }, s.summary ?? "No alarms")) : "",
     ...shown.map((i, n) => incident(i, n === 0 && !well, brief)),
     ...(s.older_servers ?? []).map((name) => el("li", { class: "warn" },
-      "API server ", own(name), " runs an older release: upgrade it soon; one from before volumes lets commands for logs destroy them")),
+      "API server ", own(name), " runs a release before 0.4.0: upgrade it soon; a server of 0.1.0 lets commands for logs destroy volumes")),
     more > 0 && !well ? el("li", { class: "more" }, el("a", { href: "#/" }, `and ${count(more, "more incident")}`)) : "");
 }
 

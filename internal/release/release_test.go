@@ -1,0 +1,67 @@
+package release
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// parts returns a version's major, minor and patch number.
+func parts(t *testing.T, version string) []int {
+	t.Helper()
+	var major, minor, patch int
+	if _, err := fmt.Sscanf(version, "%d.%d.%d", &major, &minor, &patch); err != nil || fmt.Sprintf("%d.%d.%d", major, minor, patch) != version {
+		t.Fatalf("%q is not a version such as 1.2.3", version)
+	}
+	return []int{major, minor, patch}
+}
+
+func TestList(t *testing.T) {
+	t.Parallel()
+	all := All()
+	for i, r := range all[:len(all)-1] {
+		if !regexp.MustCompile(`^[0-9a-f]{7}$`).MatchString(r.Commit) {
+			t.Errorf("release %s has the commit %q, want 7 hexadecimal digits", r.Version, r.Commit)
+		}
+		if next := all[i+1].Version; slices.Compare(parts(t, r.Version), parts(t, next)) >= 0 {
+			t.Errorf("%s follows %s, but is not higher", next, r.Version)
+		}
+	}
+	if this := all[len(all)-1]; this.Commit != "" {
+		t.Errorf("%s is released: add a line with the next version", this.Version)
+	}
+}
+
+func TestEveryVersionHasReleaseNotes(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/reference/releases.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range All() {
+		if !strings.Contains(string(page), "\n## "+r.Version+"\n") {
+			t.Errorf("docs/reference/releases.md has no section for %s", r.Version)
+		}
+	}
+}
+
+func TestNumber(t *testing.T) {
+	t.Parallel()
+	for reported, want := range map[string]string{
+		"0718df5":                            "0.5.0",
+		"0718df5a1":                          "0.5.0",
+		"v0.0.0-20261226075625-0718df5a1b2c": "0.5.0",
+		"0718df5-dirty":                      "0718df5-dirty",
+		"abcdef0":                            "abcdef0",
+		"0.7.0+12.g0718df5":                  "0.7.0+12.g0718df5",
+		"unknown":                            "unknown",
+		"":                                   "",
+	} {
+		if got := Number(reported); got != want {
+			t.Errorf("Number(%q) = %q, want %q", reported, got, want)
+		}
+	}
+}
