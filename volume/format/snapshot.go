@@ -107,7 +107,8 @@ type Snapshot struct {
 	Checkpoint  Number
 	LastSegment uint64
 	LastObject  uint64
-	// RolledBack is the highest place when the disk was last rolled back to it, or 0: what came between leads to nothing new.
+	// RolledBack is the highest place when the disk was last rolled back to it, or 0: what came between leads to nothing new. After a second rollback
+	// to it, the place is one that no snapshot has.
 	RolledBack uint64
 	Alone      uint64 // blocks that only it needs; a hint
 	Deleted    bool   // its name is free, and its blocks are not yet

@@ -130,6 +130,10 @@ func (w *world) append() {
 		w.changeSnapshot()
 		return
 	}
+	w.write()
+}
+
+func (w *world) write() {
 	place := w.rng.Uint64N(places)
 	c := Change{Place: place, Blocks: 1 + w.rng.Uint64N(min(places-place, 15)), At: LogRef{LSN: w.tail, Zero: w.rng.IntN(4) == 0}, End: w.tail + 1}
 	w.tail++
@@ -506,6 +510,12 @@ func TestAnyOrder(t *testing.T) {
 					w.rollback()
 				case 4, 5, 6, 7, 8:
 					w.hold()
+				case 12, 13, 14:
+					w.abandon()
+				case 9, 10, 11: // the store is full
+					if w.merge == nil {
+						w.merge = w.l.TrimMerge()
+					}
 				}
 			}
 			w.check(seed, step)

@@ -75,13 +75,13 @@ func (m *Merge) Revert() {
 		from = entriesUpto(m.Top, newest-1)
 	}
 	for i := range s {
-		if s[newest].At <= s[i].RolledBack { // nothing is left of what came after that rollback
+		if s[i].RolledBack == s[newest].At { // no snapshot was taken since the only rollback to it, and now the disk leaves it, too
 			s[i].RolledBack = 0
 		}
 		if s[i].ID != m.revert.id {
 			continue
 		}
-		s[i].RolledBack, s[i].Alone = s[newest].At, 0
+		s[i].RolledBack, s[i].Alone = rolledBack(s, i), 0
 		if i < newest { // nothing leads from the newest snapshot to the disk any more
 			for at := max(from, m.o.foreignEntries(m.Top)); at < entriesUpto(m.Top, newest); at++ {
 				s[newest].Alone += uint64(m.Top.Objects[at].Alive)
@@ -92,4 +92,14 @@ func (m *Merge) Revert() {
 	m.Top.Upto = max(m.Top.Upto, m.revert.upto)
 	m.Top.LastSegment = max(m.Top.LastSegment, m.revert.segment) + 1
 	m.Top.LastTerm = m.o.Term
+}
+
+// rolledBack returns what a snapshot notes when the disk is rolled back to it: the newest place. If an earlier rollback to it still matters, snapshots may
+// descend from that rollback, and the next rollback must not clear the note. The note is then a place that no snapshot ever gets.
+func rolledBack(all []format.Snapshot, i int) uint64 {
+	newest := all[len(all)-1].At
+	if isBranch(all, i) {
+		return max(newest+1, all[i].RolledBack)
+	}
+	return newest
 }

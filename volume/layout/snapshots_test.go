@@ -2,6 +2,7 @@ package layout
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/gravenio/graven/volume/format"
 )
@@ -15,6 +16,10 @@ func (w *world) changeSnapshot() {
 		w.taken++
 		c.ID, c.Name, c.Size = format.ID{w.taken, 1}, fmt.Sprint(w.taken), w.head.Size
 	}
+	w.appendSnapshot(c)
+}
+
+func (w *world) appendSnapshot(c *format.SnapshotChange) {
 	change := Change{At: LogRef{LSN: w.tail}, End: w.tail + 1, Snapshot: c}
 	w.tail++
 	w.log = append(w.log, change)
@@ -49,7 +54,33 @@ func (w *world) rollback() {
 	if len(all) == 0 {
 		return
 	}
+	w.rollbackTo(all[w.rng.IntN(len(all))])
+}
+
+// abandon is a rollback that gives up the changes which no head names. The next gateway follows it.
+func (w *world) abandon() {
+	w.committed = w.tail
+	w.l.Committed(w.committed)
+	w.replay()
+	all := slices.DeleteFunc(w.l.Snapshots(), func(s format.Snapshot) bool { return s.Checkpoint.Number == 0 })
+	if len(all) == 0 || !w.l.Abandon() {
+		return
+	}
+	for w.commitHead(false); w.merge != nil || w.l.Merging(); w.commitHead(false) {
+		w.mergeMap()
+	}
 	s := all[w.rng.IntN(len(all))]
+	for done := false; !done; w.commitHead(false) {
+		if w.merge == nil {
+			w.merge = w.l.RollbackMerge(s.ID, w.top[s.Checkpoint])
+		}
+		done = w.merge.Reverts()
+		w.mergeMap()
+	}
+	w.open()
+}
+
+func (w *world) rollbackTo(s format.Snapshot) {
 	for done := false; !done; {
 		w.merge = w.l.RollbackMerge(s.ID, w.top[s.Checkpoint])
 		if w.merge == nil {
