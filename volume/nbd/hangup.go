@@ -25,8 +25,9 @@ func hungUp(c net.Conn) bool {
 
 // hangsUpWithin waits for the peer to close its end. Unlike awaitHangUp, it works on a connection whose deadlines have passed.
 func hangsUpWithin(c net.Conn, limit time.Duration) bool {
-	const often = 5 * time.Millisecond
-	for end := time.Now().Add(limit); !hungUp(c); time.Sleep(often) {
+	often := time.NewTicker(5 * time.Millisecond)
+	defer often.Stop()
+	for end := time.Now().Add(limit); !hungUp(c); <-often.C {
 		if time.Now().After(end) {
 			return false
 		}
