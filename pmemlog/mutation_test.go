@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
-	"github.com/gravenio/graven/internal/unchanged"
 )
 
 // mutationTries is how many random losses are tried at each boundary. A missing call must
@@ -73,17 +72,18 @@ func TestMutation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the tests once more and runs them for every sync, flush and fence")
 	}
-	unchanged.Skip(t, "pmemlog")
 	t.Parallel()
 	all := findSites(t)
 	binary := buildMutants(t, all)
-	t.Run("all-calls", func(t *testing.T) {
-		t.Parallel()
-		if noticed := runMutant(t, binary, "", "", mutationTries); noticed != "" {
-			t.Fatal(noticed)
-		}
-	})
 	tests, reasons := watched(), unnoticed()
+	for i, test := range slices.Compact(append([]string{""}, slices.Sorted(maps.Values(tests))...)) {
+		t.Run(fmt.Sprint("control-", i), func(t *testing.T) { // with all calls, the same tests and losses do no harm
+			t.Parallel()
+			if noticed := runMutant(t, binary, "", test, mutationTries); noticed != "" {
+				t.Fatal(noticed)
+			}
+		})
+	}
 	for _, m := range mutants(all) {
 		test, reason := ofSite(tests, m), ofSite(reasons, m)
 		t.Run(m, func(t *testing.T) {
@@ -211,8 +211,8 @@ func runMutant(t *testing.T, binary, leftOut, test string, tries int) string {
 	if err == nil {
 		return ""
 	}
-	if !bytes.Contains(out, []byte("--- FAIL: ")) {
-		t.Fatalf("the mutated tests ended without naming what failed: %v\n%s", err, out)
+	if !bytes.Contains(out, []byte("--- FAIL: ")) || mutate.Crashed(string(out)) {
+		t.Fatalf("the mutated tests ended without naming what was lost: %v\n%s", err, out)
 	}
 	return firstComplaint(string(out))
 }

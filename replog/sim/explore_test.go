@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-
-	"github.com/gravenio/graven/internal/unchanged"
 )
 
 var (
@@ -72,7 +70,6 @@ func (s *search) start(t *testing.T) (*explorer, state) {
 // violation is reported with the shortest list of choices that leads to it;
 // TestExhaustiveReplay repeats them.
 func TestExhaustive(t *testing.T) {
-	unchanged.Skip(t, "replog/sim")
 	t.Parallel()
 	for _, s := range searches() {
 		t.Run(s.name, func(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
-	"github.com/gravenio/graven/internal/unchanged"
 )
 
 // patch weakens a rule at one place of the product's source.
@@ -36,7 +35,6 @@ func TestMutation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a simulation for every rule")
 	}
-	unchanged.Skip(t, "replog/sim")
 	var all []mutate.Mutation
 	for _, m := range mutations() {
 		all = append(all, m.exported())

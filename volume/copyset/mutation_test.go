@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
-	"github.com/gravenio/graven/internal/unchanged"
 )
 
 func one(rule, file, old, weak string) mutate.Mutation {
@@ -25,8 +24,7 @@ func mutations() []mutate.Mutation {
 
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
-	unchanged.Skip(t, "volume")
-	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim$", "-worlds", "20000"}, "violated")
+	mutate.Worlds{Test: "TestSim", Most: 20000}.Notice(t, "../..", mutations())
 }
 
 // rareMutations lists rules that matter only when a restore of etcd meets other faults, which random worlds seldom play.
@@ -42,8 +40,7 @@ func rareMutations() []mutate.Mutation {
 
 // TestRareMutation expects the scenarios to notice when one of these is removed.
 func TestRareMutation(t *testing.T) {
-	unchanged.Skip(t, "volume")
-	mutate.Notice(t, "../..", rareMutations(), []string{"-test.skip", "Mutation|^TestSim$"}, "--- FAIL")
+	mutate.Scenarios{Args: []string{"-test.skip", "Mutation|^TestSim$"}}.Notice(t, "../..", rareMutations())
 }
 
 // TestMutationsFit fails when a rule has moved.

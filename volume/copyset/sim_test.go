@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/internal/mutate"
 )
 
 var (
@@ -172,8 +174,8 @@ func TestSim(t *testing.T) {
 	if from == 0 {
 		from = rand.Uint64N(1 << 40)
 	}
-	for i := range uint64(*worlds) {
-		heads += play(t, from+i)
+	for seed := range mutate.Seeds(from, *worlds) {
+		heads += play(t, seed)
 		if t.Failed() {
 			return
 		}

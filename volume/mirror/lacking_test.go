@@ -205,7 +205,7 @@ func TestLackingEverywhere(t *testing.T) {
 	c.mu.Unlock()
 	c.eventually("the drained copy is replaced", c.isComplete("d2", "d3"))
 	if lost.Load() != n.String() {
-		t.Errorf("the alarm names %v, want %v", lost.Load(), n)
+		t.Fatalf("the alarm names %v, want %v", lost.Load(), n)
 	}
 	_, b := c.object(1, 3)
 	c.hosts[1].stop()

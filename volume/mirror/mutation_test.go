@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
-	"github.com/gravenio/graven/internal/unchanged"
 )
 
 // mutations lists rules that matter only when a disk fails between two requests, which the random worlds of volume/sim seldom play.
@@ -28,8 +27,8 @@ func mutations() []mutate.Mutation {
 
 // TestMutation expects the scenarios to notice when one of the rules is removed.
 func TestMutation(t *testing.T) {
-	unchanged.Skip(t, "volume")
-	mutate.Notice(t, "../..", mutations(), []string{"-test.failfast", "-test.run", "^Test(CopyIs|NamedCopy|EtcdRestored|Lacking|FencedGateway)"}, "--- FAIL")
+	scenarios := mutate.Scenarios{Args: []string{"-test.run", "^Test(CopyIs|NamedCopy|EtcdRestored|Lacking|FencedGateway)"}, TimeOut: "not within a minute"}
+	scenarios.Notice(t, "../..", mutations())
 }
 
 func TestMutationsFit(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
-	"github.com/gravenio/graven/internal/unchanged"
 )
 
 func mutations() []mutate.Mutation {
@@ -25,8 +24,7 @@ func mutations() []mutate.Mutation {
 
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
-	unchanged.Skip(t, "volume")
-	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim$", "-worlds", "20000"}, "violated")
+	mutate.Worlds{Test: "TestSim", Most: 20000}.Notice(t, "../..", mutations())
 }
 
 // TestMutationsFit fails when a rule has moved.

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/mutate"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -257,8 +258,8 @@ func TestSim(t *testing.T) {
 	if first == 0 {
 		first, n = 1, *worlds
 	}
-	for i := range n {
-		synctest.Test(t, func(t *testing.T) { play(t, first+uint64(i)) })
+	for seed := range mutate.Seeds(first, n) {
+		synctest.Test(t, func(t *testing.T) { play(t, seed) })
 		if t.Failed() {
 			return
 		}

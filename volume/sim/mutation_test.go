@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
-	"github.com/gravenio/graven/internal/unchanged"
 )
 
 // one weakens a rule in one file of a gateway.
@@ -62,10 +61,13 @@ func mutations() []mutate.Mutation {
 
 // TestMutation removes the rules one at a time and expects the simulation to notice.
 func TestMutation(t *testing.T) {
-	unchanged.Skip(t, "volume")
 	// A run ends with the first world that notices, so the number costs time only where luck is bad.
-	mutate.Notice(t, "../..", mutations(), []string{"-test.run", "^TestSim(Large)?$", "-seeds", "1500"}, "violated", "deadlock", "panic")
-	mutate.Notice(t, "../..", largeMutations(), []string{"-test.run", "^TestSimLarge$", "-seeds", "1500"}, "violated", "deadlock", "panic")
+	mutate.Worlds{Test: "TestSim", Most: 5000}.Notice(t, "../..", mutations())
+}
+
+// TestLargeMutation is TestMutation for segments of true size.
+func TestLargeMutation(t *testing.T) {
+	mutate.Worlds{Test: "TestSimLarge", Most: 50}.Notice(t, "../..", largeMutations())
 }
 
 // TestCopiesMutation is TestMutation for the rules of stores that are spread over agents.
@@ -73,8 +75,7 @@ func TestCopiesMutation(t *testing.T) {
 	if os.Getenv("GRAVEN_FULL") == "" {
 		t.Skip("plays hundreds of worlds; `make test-full` runs it")
 	}
-	unchanged.Skip(t, "volume")
-	mutate.Notice(t, "../..", copiesMutations(), []string{"-test.run", "^TestSimSpread$", "-seeds", "300"}, "violated: ", "deadlock")
+	mutate.Worlds{Test: "TestSimSpread", Most: 300}.Notice(t, "../..", copiesMutations())
 }
 
 func TestMutationsFit(t *testing.T) {

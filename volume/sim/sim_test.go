@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"testing/synctest"
+
+	"github.com/gravenio/graven/internal/mutate"
 )
 
 var (
@@ -38,11 +40,11 @@ func play(t *testing.T, n int, s scale) {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	for i := range uint64(n) {
+	for seed := range mutate.Seeds(seed, n) {
 		broken := ""
-		synctest.Test(t, func(*testing.T) { broken = run(seed+i, s) })
+		synctest.Test(t, func(*testing.T) { broken = run(seed, s) })
 		if broken != "" {
-			t.Fatalf("seed %d: %s", seed+i, broken)
+			t.Fatalf("seed %d: %s", seed, broken)
 		}
 	}
 }
