@@ -68,6 +68,9 @@ func TestCheckRDMA(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
+			if limit, limited := lockLimit(); limited && limit < usualRing && test.name == "no pool named" {
+				test.want = "ok ok ok ok failed - false" // as for most users but root
+			}
 			o := Options{Media: MediaVolatile, PoolSize: 4096, cards: cards.Open, Logger: testLogger(t)}
 			if test.edit != nil {
 				test.edit(&o)

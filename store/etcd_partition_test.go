@@ -79,6 +79,9 @@ func (c *behindProxies) isolate(t *testing.T, i int, cut bool) {
 // TestOneMemberIsCutOff: whichever of three members is away, from the others or from
 // the server, every call is answered and none is made twice, and event streams go on.
 func TestOneMemberIsCutOff(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for many elections")
+	}
 	t.Parallel()
 	c := newBehindProxies(t)
 	for _, cut := range []struct {

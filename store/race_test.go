@@ -38,6 +38,9 @@ func (r *race) title() string {
 // decided on and its commit, the other side happens. And it holds the table of
 // guards to what the transactions really compare.
 func TestRaces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("plays every order of hundreds of pairs of calls")
+	}
 	t.Parallel()
 	compared := make(map[string]map[string]bool)
 	all := races()

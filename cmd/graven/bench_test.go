@@ -17,7 +17,7 @@ import (
 )
 
 func TestBenchLogEndToEnd(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	dir := t.TempDir()
 	out := must(t, "bench", "log", "--duration", "100ms", "--rounds", "1", "--depth", "1,4", "--dir", dir, "-o", "json")
 	r := decodeBench(t, out)
@@ -49,7 +49,7 @@ func TestBenchFabricEndToEnd(t *testing.T) {
 
 // TestBenchOnRunningCluster also shows that the log is gone afterwards.
 func TestBenchOnRunningCluster(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	c := startDev(t, t.TempDir(), "--daemons", "3", "--media", "volatile")
 	out := must(t, "bench", "log", "--api", c.api, "--duration", "50ms", "--rounds", "1", "--depth", "2", "--media", "volatile", "-o", "json")
 	r := decodeBench(t, out)
@@ -62,7 +62,7 @@ func TestBenchOnRunningCluster(t *testing.T) {
 }
 
 func TestBenchInterrupted(t *testing.T) {
-	t.Parallel()
+	skipShort(t)
 	dir := t.TempDir()
 	p := start(t, nil, "bench", "log", "--duration", "50ms", "--rounds", "1000", "--media", "file", "--dir", dir)
 	p.await(t, `round 1 of 1000 done`)

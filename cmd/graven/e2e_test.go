@@ -109,7 +109,7 @@ func verify(t *testing.T, api, log string, args ...string) (replog.VerifyReport,
 // A daemon is killed during an append: nothing is lost, it is seen to be down,
 // and it comes back with the printed command.
 func TestDaemonKilledDuringAppend(t *testing.T) {
-	skipShort(t)
+	t.Parallel()
 	c := startDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", smallPool)
 	must(t, "log", "create", "l1", "--capacity", smallLog, "--api", c.api)
 	data := randomBytes(3, 2000*testBlock)

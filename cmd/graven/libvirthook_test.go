@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/settings"
 )
@@ -349,6 +350,7 @@ func TestLibvirtHookWithEnabledUnit(t *testing.T) {
 }
 
 func TestLibvirtHookLeavesOthersAlone(t *testing.T) {
+	disk.Tool(t, "sh")
 	t.Parallel()
 	h := newHookHost(t, "h1", "no URL")
 	h.answer = func(args []string) (string, bool) {

@@ -22,6 +22,8 @@ type source struct {
 // run runs a command in the folder, and returns what it prints to its two outputs.
 func (s source) run(name string, args ...string) (out, errs string) {
 	s.t.Helper()
+	disk.Tool(s.t, "git")
+	disk.Tool(s.t, "bash")
 	var stdout, stderr strings.Builder
 	cmd := exec.Command(name, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, &stdout, &stderr

@@ -31,6 +31,9 @@ const (
 // releasedProgram builds the program of a release, which is a commit of this repository. It stays in the folder GRAVEN_RELEASES, if that is set.
 func releasedProgram(t *testing.T, release string) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("builds an earlier release")
+	}
 	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil {
 		if os.Getenv("GRAVEN_REQUIRE") == "all" {
 			t.Fatalf("this clone lacks commit %s, but GRAVEN_REQUIRE=all requires every test to run", release)

@@ -67,6 +67,7 @@ func TestDisksOutlastPods(t *testing.T) {
 
 // A program that was ended because the time was up has nothing to say about the cause.
 func TestTimeoutOfAttachNamesItsCause(t *testing.T) {
+	disk.Tool(t, "sh")
 	dir := t.TempDir()
 	for _, name := range []string{"systemctl", "graven"} {
 		runOf(t, "sh", "-c", `printf '#!/bin/sh\ntouch "$0.runs"\nexec sleep 600\n' >"$0" && chmod +x "$0"`, filepath.Join(dir, name))

@@ -48,6 +48,9 @@ func Start(t testing.TB) *Server {
 // program returns the path of minio.
 func program(t testing.TB) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("needs an S3 server")
+	}
 	if path, err := exec.LookPath("minio"); err == nil {
 		return path
 	}

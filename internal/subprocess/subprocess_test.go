@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/gravenio/graven/internal/disk"
 )
 
 // parentVariable makes the test binary a parent that starts one child and waits.
@@ -37,6 +39,7 @@ func parent() {
 }
 
 func TestChildGetsSignalWhenParentIsKilled(t *testing.T) {
+	disk.Tool(t, "sh")
 	t.Parallel()
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -74,6 +77,7 @@ func TestChildGetsSignalWhenParentIsKilled(t *testing.T) {
 }
 
 func TestEndIsReported(t *testing.T) {
+	disk.Tool(t, "sh")
 	t.Parallel()
 	var out bytes.Buffer
 	cmd := exec.Command("sh", "-c", "echo all of it; exit 3")
@@ -92,6 +96,7 @@ func TestEndIsReported(t *testing.T) {
 }
 
 func TestStopKillsOnlyWhatDoesNotEnd(t *testing.T) {
+	disk.Tool(t, "sh")
 	t.Parallel()
 	script := func(text string) *Process {
 		t.Helper()

@@ -313,6 +313,7 @@ func TestTooManyOpenFiles(t *testing.T) {
 
 // A process that may open only a few files reads, writes and lists more objects than that.
 func TestFewOpenFiles(t *testing.T) {
+	disk.Tool(t, "sh")
 	const variable = "OBJECTS_TEST_FEW"
 	if os.Getenv(variable) == "" {
 		cmd := exec.Command("sh", "-c", `ulimit -n 64 && exec "$0" -test.run="$1" -test.v`, os.Args[0], "^"+t.Name()+"$")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/volume/nbd"
 )
 
@@ -239,6 +240,7 @@ func TestVolumeStays(t *testing.T) {
 
 // A guest that was left behind can't write, whoever has the volume later.
 func TestLostHostComesBack(t *testing.T) {
+	disk.Tool(t, "cat")
 	t.Parallel()
 	guest := exec.CommandContext(t.Context(), "cat")
 	in, err := guest.StdinPipe()
@@ -478,6 +480,7 @@ func TestWaitingClientsAreKnown(t *testing.T) {
 
 // A gateway is killed before it has seen that a program has hung up. That program runs on, and may use the disk after a command has changed it.
 func TestToolDoesNotWaitAfterACrash(t *testing.T) {
+	disk.Tool(t, "sleep")
 	t.Parallel()
 	tool := exec.CommandContext(t.Context(), "sleep", "600")
 	if err := tool.Start(); err != nil {
