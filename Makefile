@@ -1,4 +1,4 @@
-SHELL := bash
+SHELL := $(firstword $(wildcard /bin/bash) bash)
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-builtin-rules
@@ -14,12 +14,15 @@ LDFLAGS := -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DA
 
 # Tools are built once a version, of themselves and of Go, and kept in .tools.
 GO_VERSION := $(shell go env GOVERSION)
-LINT_VERSION := $(shell sed -n 's|.*github.com/golangci/golangci-lint/v2 \(v[^ ]*\).*|\1|p' tools/lint/go.mod)
+# $(call required,MODULE,FOLDER) is the version of a module in a go.mod. It runs no program, since make test has only Go.
+required = $(patsubst $(1)@%,%,$(filter $(1)@%,$(subst $(1) v,$(1)@v,$(file < $(2)/go.mod))))
+LINT_VERSION := $(call required,github.com/golangci/golangci-lint/v2,tools/lint)
 LINT := $(TOOLS)/golangci-lint-$(LINT_VERSION)-$(GO_VERSION)
 GOFUMPT := $(TOOLS)/gofumpt
 GOTESTSUM := $(TOOLS)/gotestsum
-NFPM_VERSION := $(shell sed -n 's|.*github.com/goreleaser/nfpm/v2 \(v[^ ]*\).*|\1|p' tools/packages/go.mod)
+NFPM_VERSION := $(call required,github.com/goreleaser/nfpm/v2,tools/packages)
 NFPM := $(TOOLS)/nfpm-$(NFPM_VERSION)-$(GO_VERSION)
+ACTIONLINT := $(TOOLS)/actionlint-$(call required,github.com/rhysd/actionlint,tools/workflows)-$(GO_VERSION)
 LINUX_VERSION := 6.12
 LINUX := $(TOOLS)/linux-$(LINUX_VERSION)
 REDOCLY := tools/npm/node_modules/.bin/redocly
@@ -28,8 +31,14 @@ TSC := $(CLIENT)/node_modules/.bin/tsc
 
 # What go test said in each stage.
 export TEST_RESULTS := $(TOOLS)/results
-# Programs of earlier releases, which tests build once for all clones.
-export GRAVEN_RELEASES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/graven/releases
+# Programs of earlier releases, which tests build once for all clones. No variable with this prefix is exported: graven warns of those that it does not know.
+GRAVEN_RELEASES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/graven/releases
+# For tests that must not be skipped.
+REQUIRE = GRAVEN_REQUIRE=all GRAVEN_RELEASES='$(GRAVEN_RELEASES)'
+# It leaves out a suite whose inputs have passed on this machine: see internal/passed.
+PASSED := $(BIN)/passed
+export PASSED_TOOLS := $(LINUX):$(TOOLS)/promtool:$(TOOLS)/minio/bin/minio
+export PASSED_LEFT_OUT := $(TEST_RESULTS)/left-out
 export REDOCLY_TELEMETRY := off
 export REDOCLY_SUPPRESS_UPDATE_NOTICE := true
 
@@ -56,11 +65,11 @@ packages: build $(NFPM) ## build a deb, an rpm and the deb for Proxmox VE into b
 
 .PHONY: packages-test
 packages-test: packages ## install, upgrade and remove the deb, in a namespace
-	@GRAVEN_REQUIRE=all NFPM=$(NFPM) deploy/package/test $(BIN)
+	@$(REQUIRE) NFPM=$(NFPM) deploy/package/test $(BIN)
 
 .PHONY: hosts-test
 hosts-test: packages ## run docs/operate/deployment.md with the deb, on hosts in network namespaces
-	@GRAVEN_REQUIRE=all deploy/package/hosts-test $(BIN)
+	@$(REQUIRE) deploy/package/hosts-test $(BIN)
 
 .PHONY: installations
 installations: ## packages-test and hosts-test side by side, since each needs about one core
@@ -118,13 +127,24 @@ clean: ## remove what was built; graven-data and .tools stay
 ##### Check
 
 .PHONY: check
-check: fmt-check build-cgo build-nocgo vet lint unit-short ## the quick loop before a commit
+check: fmt-check build-cgo build-nocgo vet lint test ## the quick loop before a commit
 
-CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peers-check spec-lint client
+CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peers-check spec-lint workflow-lint client
 
 .PHONY: test
-test: ## what CI runs before a merge, with seconds per stage
-	@tools/stages $(CHECKS) build-race unit long installations vmtest-if-changed guesttest-if-changed disktest-if-changed
+test: ## the tests that need only Go; a few minutes
+	go test -short -vet=off -timeout 20m ./...
+	@echo
+	@echo 'All short tests have passed. make test-all has the rest, and installs what it needs: lint, compatibility with the'
+	@echo 'last release, the race detector, long searches and mutations, more clusters, browsers, packages and virtual machines.'
+
+.PHONY: checks
+checks: ## the first stages of test-all: builds, lint, generated files, compatibility
+	@tools/stages $(CHECKS)
+
+.PHONY: test-all
+test-all: ## all other tests, unless the same inputs have passed on this machine; CI runs test and then this
+	@tools/stages $(CHECKS) unit long $(addsuffix -unless-passed,installations vmtest guesttest disktest)
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
@@ -177,9 +197,9 @@ client: $(TSC) ## build the TypeScript client, and check the types of its tests
 	$(TSC) -p $(CLIENT)
 	$(TSC) -p $(CLIENT)/test
 
-.PHONY: unit-short
-unit-short: ## tests without the long ones
-	go test -short ./...
+.PHONY: workflow-lint
+workflow-lint: $(ACTIONLINT) ## lint the workflows for GitHub
+	$(ACTIONLINT) .github/workflows/*.yaml
 
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
 # programs, or move much data through code that the short tests and volume/sim run, too.
@@ -188,39 +208,40 @@ RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
 RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0
 
-# $(call gotest,NAME,VARIABLES) is go test, without mutations of what has not changed since yesterday. lint has run vet.
-gotest = mkdir -p $(TEST_RESULTS); GRAVEN_REQUIRE=all GRAVEN_UNCHANGED="$$(tools/unchanged | xargs)" $(2) \
-	$(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/$(1).json -- -vet=off -timeout 40m
-
-.PHONY: build-race
-build-race: ## compile what make unit tests, with the race detector
-	@$(HASTY) go build -race $(RACED)
+# $(call gotest,NAME,VARIABLES) is go test for the packages whose inputs have not passed yet. lint has run vet.
+gotest = mkdir -p $(TEST_RESULTS); state=$$($(PASSED) state); PASSED_STATE=$$state $(REQUIRE) $(2) \
+	$(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/$(1).json -- -vet=off -timeout 40m -exec '"$(PASSED)" binary $(1)'
 
 .PHONY: unit
-unit: $(GOTESTSUM) $(REDOCLY) ## all tests but those of make long, with the race detector
-	@echo "left out, since unchanged: $$(tools/unchanged | xargs)"
+unit: $(GOTESTSUM) $(REDOCLY) $(PASSED) ## all tests but those of make long, with the race detector
+	@$(HASTY) go build -race $(RACED)
 	@$(call gotest,unit,$(RACE)) -race -p $$(($$(nproc) + 1)) $(RACED) # some packages mostly wait
 	@$(call gotest,short,$(RACE)) -race -short ./pmemlog ./volume
 
 .PHONY: long
-long: $(GOTESTSUM) ## clusters of programs, crash tests, searches, large volumes
+long: $(GOTESTSUM) $(PASSED) ## clusters of programs, crash tests, searches, large volumes
 	@$(call gotest,long) $(LONG:%=./%) ./rdmaio/tcp # sockets make other system calls without the race detector
 
 .PHONY: unit-full
 unit-full: $(GOTESTSUM) $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, all with the race detector
 	@mkdir -p $(TEST_RESULTS)
-	GRAVEN_REQUIRE=all GRAVEN_FULL=1 $(RACE) $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
+	$(REQUIRE) GRAVEN_FULL=1 $(RACE) $(GOTESTSUM) --format pkgname-and-test-fails --jsonfile $(TEST_RESULTS)/unit.json -- \
 		-race -count=1 -shuffle=on -timeout 50m ./...
 
 .PHONY: fuzz
 fuzz: ## every fuzz function for FUZZTIME; go test runs their seeds
 	@tools/fuzz $(FUZZTIME)
 
-.PHONY: vmtest-if-changed
-vmtest-if-changed: ## vmtest, unless nothing that it tests has changed since yesterday
-	@if tools/unchanged | grep -x vmtest >/dev/null; then \
-		echo "left out: nothing that it tests has changed in the last day's commits; make vmtest runs it"; \
-	else $(MAKE) --no-print-directory vmtest; fi
+# $(call unless-passed,TARGET,FLAGS) makes a target unless its inputs have passed. Without FLAGS, these are all files.
+unless-passed = mkdir -p $(TEST_RESULTS); $(PASSED) suite $(2) $(1) $(MAKE) --no-print-directory $(1)
+
+.PHONY: installations-unless-passed
+installations-unless-passed: $(PASSED)
+	@$(call unless-passed,installations)
+
+.PHONY: vmtest-unless-passed
+vmtest-unless-passed: prereqs $(LINUX) $(PASSED)
+	@$(call unless-passed,vmtest,-programs ./cmd/graven -tests "$$(awk '!/^#/ { print "./" $$1 }' tools/vm/programs)")
 
 .PHONY: vmtest
 vmtest: prereqs build $(LINUX) $(GOTESTSUM) ## tests in a virtual machine with an RDMA card and persistent memory
@@ -235,14 +256,13 @@ MIGRATIONS ?= 12
 
 .PHONY: guesttest
 guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, POWERCUTS power cuts under SQLite, and MIGRATIONS live migrations
-	GRAVEN_REQUIRE=all go test ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates)$$' -count=1 -timeout 0 -v \
+	$(REQUIRE) go test $(GUESTEXEC) ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates)$$' -count=1 -timeout 0 -v \
 		-guestkernel $(LINUX) -powercuts $(POWERCUTS) -migrations $(MIGRATIONS) $(GUESTFLAGS)
 
-.PHONY: guesttest-if-changed
-guesttest-if-changed: ## the shortest of guesttest, unless nothing that it tests has changed since yesterday
-	@if tools/unchanged | grep -x guesttest >/dev/null; then \
-		echo "left out: nothing that it tests has changed in the last day's commits; make guesttest runs it"; \
-	else $(MAKE) --no-print-directory guesttest POWERCUTS=1 MIGRATIONS=6 GUESTFLAGS='-skip S3'; fi
+.PHONY: guesttest-unless-passed
+guesttest-unless-passed: prereqs $(LINUX) $(PASSED) # the shortest guesttest
+	@mkdir -p $(TEST_RESULTS); state=$$($(PASSED) state); PASSED_STATE=$$state $(MAKE) --no-print-directory guesttest \
+		POWERCUTS=1 MIGRATIONS=6 GUESTFLAGS='-skip S3' GUESTEXEC='-exec "$(PASSED) binary guesttest"'
 
 DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs mkfs.xfs xfs_repair xfs_growfs blkid)
 
@@ -253,16 +273,18 @@ disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI no
 		tools/vm/test $(LINUX) <(echo internal/disktest -other=$(notdir $(OTHER)) $(DISKFLAGS)) $(BIN)/graven $(OTHER) | \
 		$(GOTESTSUM) --format standard-verbose --jsonfile $(TEST_RESULTS)/disktest.json --raw-command -- cat
 
-.PHONY: disktest-if-changed
-disktest-if-changed: ## disktest, unless nothing that it tests has changed since yesterday
-	@if tools/unchanged | grep -x disktest >/dev/null; then \
-		echo "left out: nothing that it tests has changed in the last day's commits; make disktest runs it"; \
-	else $(MAKE) --no-print-directory disktest; fi
+.PHONY: disktest-unless-passed
+disktest-unless-passed: prereqs $(LINUX) $(PASSED)
+	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/disktest)
 
 ##### Tools
 
 .PHONY: tools
-tools: $(LINT) $(GOFUMPT) $(GOTESTSUM) $(REDOCLY) $(TSC) ## build or fetch every tool
+tools: $(LINT) $(GOFUMPT) $(GOTESTSUM) $(ACTIONLINT) $(REDOCLY) $(TSC) $(LINUX) ## build or fetch every tool
+
+.PHONY: $(PASSED)
+$(PASSED):
+	@go build -o $@ ./internal/passed/passed
 
 $(LINT): tools/lint/go.mod
 	@mkdir -p $(TOOLS)
@@ -273,6 +295,11 @@ $(LINT): tools/lint/go.mod
 $(NFPM): tools/packages/go.mod
 	@mkdir -p $(TOOLS)
 	cd tools/packages && $(HASTY) go build -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
+	@touch $@
+
+$(ACTIONLINT): tools/workflows/go.mod
+	@mkdir -p $(TOOLS)
+	cd tools/workflows && go build -o $@ github.com/rhysd/actionlint/cmd/actionlint
 	@touch $@
 
 $(GOFUMPT) $(GOTESTSUM) &: tools/go.mod

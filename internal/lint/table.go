@@ -113,6 +113,7 @@ func Table() []Package {
 		{Path: "internal/imported"},
 		{Path: "internal/release"},
 		{Path: "internal/browser", Harness: true},
-		{Path: "internal/unchanged", Harness: true},
+		{Path: "internal/passed/passed", Imports: []string{"internal/passed"}, Harness: true},
+		{Path: "internal/passed", Harness: true},
 	}
 }
