@@ -14,7 +14,7 @@ import (
 //nolint:gochecknoglobals // test flags
 var crashTries = flag.Int("tries", 24, "how many random losses a crash case tries at each persist boundary")
 
-// skipShort is for long tests in one goroutine. `make test` runs only the short ones with the race detector.
+// skipShort is for long tests in one goroutine. `make test-all` runs only the short ones with the race detector.
 func skipShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -17,7 +17,7 @@ func TestClonesBesideReleased(t *testing.T) {
 		t.Helper()
 		p := startProgram(t, nil, old, "volume", "serve", name, "--log-level", "warn", "--socket", filepath.Join(t.TempDir(), name), "--api", c.api)
 		p.await(t, "(?m)^error: .*\n|is ready")
-		_, said, _ := strings.Cut(strings.TrimSpace(p.stderr()), "error: ") // before that, it warns of the variables of `make test`
+		_, said, _ := strings.Cut(strings.TrimSpace(p.stderr()), "error: ") // before that, it warns of the variables of `make test-all`
 		said, _, _ = strings.Cut(said, "\nhint: ")
 		if !strings.Contains(said, want) || strings.Contains(said, "\n") {
 			t.Fatalf("the older release on %s:\n%s\nwant one line with %q", name, said, want)

@@ -102,7 +102,7 @@ func Dark(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
 	return chromedp.EmulateViewport(480, 900)(ctx, tab)
 }
 
-// axeFile is where `make test` installs axe-core, from the repository's root.
+// axeFile is where `make test-all` installs axe-core, from the repository's root.
 const axeFile = "tools/npm/node_modules/axe-core/axe.min.js"
 
 // Accessible checks the page with axe-core for serious findings, and for what is wider than the window or shows a value that was not known.
