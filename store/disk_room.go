@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 
+	"github.com/gravenio/graven/internal/headroom"
 	"github.com/gravenio/graven/placement"
 )
 
@@ -10,7 +11,7 @@ import (
 const DefaultFullPercent = 80
 
 // reserve is how many bytes gateways leave free on the disk, because they need them to free space.
-func (d *Disk) reserve() int64 { return min(48<<20, d.SizeBytes/4) }
+func (d *Disk) reserve() int64 { return headroom.Of(d.SizeBytes) }
 
 // Percent returns how much copies take of the room that they have, rounded down. What others take of a shared file system is not such room.
 func (d *Disk) Percent() int {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/gravenio/graven/internal/headroom"
 	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
@@ -26,7 +27,7 @@ type storeRoom struct {
 
 // usable leaves out the reserve in which gateways free space, an object that is on its way, and what objects have besides data.
 func usable(free, size uint64) uint64 {
-	return free - min(free, min(48<<20, size/4)+min(8<<20, size/8)+free/32)
+	return free - min(free, headroom.Of(size)+min(8<<20, size/8)+free/32)
 }
 
 // roomOf returns false if the store does not tell. own is how many bytes the volume can free.

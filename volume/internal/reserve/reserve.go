@@ -5,15 +5,13 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/gravenio/graven/internal/headroom"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
 
-const (
-	most = 48 << 20 // bytes, and up to a quarter of the store
-	// Small is the size below which an object is stored in any case: a segment of trims leads to free space.
-	Small = 64 << 10
-)
+// Small is the size below which an object is stored in any case: a segment of trims leads to free space.
+const Small = 64 << 10
 
 // ErrReached is the [objects.ErrFull] of a store that has only its reserve left.
 var ErrReached = fmt.Errorf("%w: no space left but a reserve, which is needed to free space", objects.ErrFull)
@@ -22,7 +20,7 @@ var ErrReached = fmt.Errorf("%w: no space left but a reserve, which is needed to
 var ErrMoving = errors.New("the volume's copies are moving to other disks")
 
 // Bytes returns some halves of the reserve of a store with this size.
-func Bytes(size uint64, halves int) uint64 { return min(most, size/4) / 2 * uint64(halves) }
+func Bytes(size uint64, halves int) uint64 { return headroom.Of(size) / 2 * uint64(halves) }
 
 // OfDisk returns how many bytes a store disk of this size keeps from an object of n bytes.
 func OfDisk(size uint64, kind format.Kind, n int64) uint64 {
