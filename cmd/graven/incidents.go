@@ -10,6 +10,9 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// troubleshootingPage has an anchor for each kind of alarm.
+const troubleshootingPage = "docs/operate/troubleshooting.md"
+
 // incidentRows shows what is wrong, or that nothing is.
 func incidentRows(t *table, s *openapi.Status, now time.Time) {
 	if s.Summary != "" && (len(s.Incidents) == 0 || s.Incidents[0].Severity == openapi.SeverityInfo) {
@@ -42,6 +45,7 @@ func incidentRows(t *table, s *openapi.Status, now time.Time) {
 		for i, step := range in.Steps {
 			row([...]string{"next", "or"}[min(i, 1)], step.Command+"  # "+step.Purpose)
 		}
+		row("manual", troubleshootingPage+"#"+string(in.Kind))
 		fmt.Fprintln(t.w)
 	}
 	if more := s.IncidentCount - len(s.Incidents); more > 0 {

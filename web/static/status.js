@@ -22,7 +22,8 @@ function incident(i, first, brief) {
   return el("li", { class: tones[i.severity] ?? "warn" }, text,
     i.detail ? el("p", {}, own(i.detail)) : "",
     names("Daemons", "daemons", i.daemons), names("Volumes", "volumes", i.volumes), names("Logs", "logs", i.logs),
-    ...i.steps.map((s, n) => el("p", { class: "step" }, n ? "Or: " : "Next: ", el("code", {}, s.command), " ", own(s.purpose))));
+    ...i.steps.map((s, n) => el("p", { class: "step" }, n ? "Or: " : "Next: ", el("code", {}, s.command), " ", own(s.purpose))),
+    i.kind ? el("p", {}, "Manual: ", el("code", {}, `docs/operate/troubleshooting.md#${i.kind}`)) : "");
 }
 
 // A server of an older release, behind the same proxy, knows no causes.
