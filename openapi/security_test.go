@@ -11,15 +11,15 @@ import (
 )
 
 // update is read-only: the command line sets it.
-var update = flag.Bool("update", false, "rewrite the table of who may do what in docs/operate/security.md")
+var update = flag.Bool("update", false, "rewrite the table of who may do what in docs/reference/roles.md")
 
 const (
-	securityDoc = "../docs/operate/security.md"
+	securityDoc = "../docs/reference/roles.md"
 	rolesBegin  = "<!-- roles:begin -->\n"
 	rolesEnd    = "<!-- roles:end -->\n"
 )
 
-// People read in docs/operate/security.md what servers do by the contract.
+// People read in docs/reference/roles.md what servers do by the contract.
 func TestSecurityTable(t *testing.T) {
 	t.Parallel()
 	b, err := os.ReadFile(securityDoc)

@@ -273,7 +273,7 @@ func problemOf(err error) openapi.Problem {
 	case openapi.ProblemBlank:
 		return p
 	case openapi.ProblemEtcdNoSpace:
-		p.Detail = "etcd has reached its quota and refuses writes; this write may have been made, so check before you repeat it; open logs are not affected; compact and defragment etcd and disarm its alarm, as docs/operate/troubleshooting.md describes"
+		p.Detail = "etcd has reached its quota and refuses writes; this write may have been made, so check before you repeat it; open logs are not affected; compact and defragment etcd and disarm its alarm, as docs/operate/troubleshooting.md#etcd-is-full describes"
 		return p
 	case openapi.ProblemUnavailable:
 		p.Detail = "etcd can't be reached or refuses writes, or this server's view of it is out of date; retry"

@@ -140,9 +140,9 @@ func (s *Store) changeSchema(ctx context.Context) error {
 	_, ok, err := s.commit(ctx, cmps, []clientv3.Op{put(keyCluster, next)})
 	switch {
 	case ok && due == guardedSchema:
-		s.log.Info("API servers older than 0.7.0 are refused from now on; see Upgrade in docs/operate/troubleshooting.md", "schema_version", due)
+		s.log.Info("API servers older than 0.7.0 are refused from now on; see docs/operate/upgrade.md", "schema_version", due)
 	case ok:
-		s.log.Info("API servers older than 0.7.0 are admitted; see Upgrade in docs/operate/troubleshooting.md", "schema_version", due)
+		s.log.Info("API servers older than 0.7.0 are admitted; see docs/operate/upgrade.md", "schema_version", due)
 	}
 	return err
 }

@@ -70,7 +70,7 @@ commit.`,
 	f := cmd.Flags()
 	f.Var(&fl.block, "block", "payload of a record")
 	f.IntVar(&fl.depth, "depth", 32, "maximum number of records under way")
-	f.BoolVar(&fl.framed, "framed", false, "read records with their lengths, and write the LSN of each (docs/integrate/api.md)")
+	f.BoolVar(&fl.framed, "framed", false, "read records with their lengths, and write the LSN of each (docs/integrate/logs.md)")
 	timeoutFlag(f, &fl.timeout)
 	f.StringVar(&fl.progress, "progress", progressAuto, "`FORMAT` of the progress on stderr: auto, bar, json or none")
 	f.BoolVar(&fl.trim, "trim", false, "trim the oldest committed records when the log gets full")

@@ -129,7 +129,7 @@ func (d *doctor) etcd(ctx context.Context, endpoint string, o store.DialOptions)
 		}
 		remedy := "follow etcd's guide: find the member that differs, remove it, and add it again"
 		if al.Alarm == pb.AlarmType_NOSPACE {
-			remedy = "compact, defragment, and disarm the alarm (docs/operate/troubleshooting.md)"
+			remedy = "compact, defragment, and disarm the alarm (docs/operate/troubleshooting.md#etcd-is-full)"
 		}
 		d.add(checkFailed, check, "alarm "+strings.ToLower(al.Alarm.String()), remedy)
 		return

@@ -138,7 +138,7 @@ func problemHint(p *openapi.Problem) string {
 	case openapi.ProblemConflict:
 		return "the object has changed in the meantime: check it, and repeat the command"
 	case openapi.ProblemEtcdNoSpace:
-		return "free space in etcd: compact, defragment, and disarm the alarm (docs/operate/troubleshooting.md)"
+		return "free space in etcd: compact, defragment, and disarm the alarm (docs/operate/troubleshooting.md#etcd-is-full)"
 	case openapi.ProblemUnavailable:
 		return "the API server has no connection to etcd; retry, and check `graven status`"
 	case openapi.ProblemUnauthenticated:

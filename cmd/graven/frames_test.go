@@ -75,11 +75,11 @@ func TestFramed(t *testing.T) {
 	}
 }
 
-// The Python program of docs/integrate/api.md runs as it stands there.
+// The Python program of docs/integrate/logs.md runs as it stands there.
 func TestPythonExample(t *testing.T) {
 	skipShort(t)
 	python := disk.Tool(t, "python3")
-	program := codeOf(t, "../../docs/integrate/api.md", "python")
+	program := codeOf(t, "../../docs/integrate/logs.md", "python")
 	c := startDev(t, t.TempDir(), "--pool-size", smallPool)
 	must(t, "log", "create", "l1", "--capacity", "1MiB", "--api", c.api)
 	cmd := exec.Command(python, "-c", program)

@@ -30,6 +30,7 @@ import (
 
 const (
 	metricsPage = "../../docs/reference/metrics.md"
+	alarmsPage  = "../../docs/reference/alarms.md"
 	alertRules  = "../../deploy/prometheus/alerts.yaml"
 )
 
@@ -41,21 +42,24 @@ func metricsTable(t *testing.T, collectors ...prometheus.Collector) string {
 		c.Describe(descs)
 	}
 	close(descs)
-	form := regexp.MustCompile(`fqName: "(\w+)", help: (".*"),.* constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}`)
+	form := regexp.MustCompile(`fqName: "(\w+)", help: ("(?:[^"\\]|\\.)+"),.* constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}`)
 	var rows []string
 	for d := range descs {
 		m := form.FindStringSubmatch(d.String())
 		if m == nil {
 			t.Fatalf("can't read %s", d)
 		}
-		help, _ := strconv.Unquote(m[2])
+		help, err := strconv.Unquote(m[2])
+		if err != nil {
+			t.Fatalf("can't read the description in %s: %v", d, err)
+		}
 		labels := regexp.MustCompile(`\w+`).FindAllString(regexp.MustCompile(`="[^"]*"`).ReplaceAllString(m[3], "")+" "+m[4], -1)
 		if strings.HasPrefix(m[1], "graven_") {
 			rows = append(rows, fmt.Sprintf("| `%s` | %s | %s |\n", m[1], strings.Join(labels, ", "), help))
 		}
 	}
 	slices.Sort(rows)
-	return "| metric | labels | |\n| --- | --- | --- |\n" + strings.Join(rows, "")
+	return "| Metric | Labels | Description |\n| --- | --- | --- |\n" + strings.Join(rows, "")
 }
 
 // TestMetricsPage compares the page's tables with the metrics of the programs; -update writes them.
@@ -89,7 +93,7 @@ func TestMetricsPage(t *testing.T) {
 	page, err := os.ReadFile(metricsPage)
 	check(err)
 	tables := []string{metricsTable(t, ofServer), metricsTable(t, ofAgent), metricsTable(t, newVolumeMetrics("v1"), newWriterMetrics(&replog.Writer{}))}
-	golden.Text(t, metricsPage, regexp.MustCompile(`(?m)^\| metric \|.*\n(\|.*\n)*`).ReplaceAllStringFunc(string(page), func(string) (table string) {
+	golden.Text(t, metricsPage, regexp.MustCompile(`(?m)^\| Metric \|.*\n(\|.*\n)*`).ReplaceAllStringFunc(string(page), func(string) (table string) {
 		table, tables = tables[0], tables[1:]
 		return table
 	}))
@@ -122,7 +126,7 @@ func TestAlertRules(t *testing.T) {
 	s.must(err)
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	s.must(err)
-	page, err := os.ReadFile("../../docs/operate/troubleshooting.md")
+	page, err := os.ReadFile(alarmsPage)
 	s.must(err)
 	rules, err := filepath.Abs(alertRules)
 	s.must(err)
@@ -136,7 +140,7 @@ func TestAlertRules(t *testing.T) {
 	}
 	for _, kind := range doc.Components.Schemas["AlarmKind"].Value.Enum {
 		m := regexp.MustCompile(fmt.Sprintf(`graven_alarms\{kind="%s",severity="(\w+)"\} 0`, kind)).FindSubmatch(metrics)
-		if m == nil || !regexp.MustCompile(fmt.Sprintf("\n\\| `%s` \\| %s \\|", kind, m[1])).Match(page) {
+		if m == nil || !regexp.MustCompile(fmt.Sprintf("\n\\| \\[`%s`\\]\\S+ \\| %s \\|", kind, m[1])).Match(page) {
 			t.Errorf("alarm %s has no series, or no row with its severity in the docs: %q", kind, m)
 			continue
 		}

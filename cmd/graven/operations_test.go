@@ -16,10 +16,9 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-const operations = "../../docs/operate/troubleshooting.md"
-
 // docCommand is a line of the document that is run.
 type docCommand struct {
+	page  string
 	line  int
 	text  string
 	until string // what it prints in the end; "" for a command that is run once
@@ -34,7 +33,7 @@ func commandsOf(text string) (out []docCommand) {
 			inside = line == "```sh"
 		case inside:
 			command, until, _ := strings.Cut(line, " # until: ")
-			out = append(out, docCommand{i + 1, command, until})
+			out = append(out, docCommand{line: i + 1, text: command, until: until})
 		}
 	}
 	return out
@@ -105,23 +104,26 @@ func (s *site) control() *httptest.Server {
 	return srv
 }
 
-// Every command of docs/operate/troubleshooting.md works, one after the other.
+// Every command of the pages about operating works, one after the other, on one cluster.
 func TestOperations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes seconds")
 	}
 	t.Parallel()
-	text, err := os.ReadFile(operations)
-	if err != nil {
-		t.Fatal(err)
-	}
-	commands := commandsOf(string(text))
-	if len(commands) < 30 {
-		t.Fatalf("only %d commands were found", len(commands))
+	var commands []docCommand
+	for _, page := range []string{"monitoring.md", "hosts.md", "troubleshooting.md", "etcd.md", "upgrade.md", "repair.md", "journal.md"} {
+		found := commandsOf(textOf(t, "../../docs/operate/"+page))
+		if len(found) == 0 {
+			t.Fatalf("%s has no commands", page)
+		}
+		for _, c := range found {
+			c.page = page
+			commands = append(commands, c)
+		}
 	}
 	s := newSite(t, 3)
 	for _, id := range []string{"d4", "d5"} {
-		_, err = s.AddAgent(id, 32<<20, true, "--ttl", siteTTL.String())
+		_, err := s.AddAgent(id, 32<<20, true, "--ttl", siteTTL.String())
 		s.ok(err)
 	}
 	prelude := filepath.Join(s.Dir(), "hosts.sh")
@@ -137,14 +139,14 @@ func TestOperations(t *testing.T) {
 		}
 		if c.until == "" {
 			if out, err := run(); err != nil {
-				t.Fatalf("%s:%d: %s: %v\n%s", operations, c.line, c.text, err, out)
+				t.Fatalf("%s:%d: %s: %v\n%s", c.page, c.line, c.text, err, out)
 			}
 			continue
 		}
 		want := regexp.MustCompile(c.until)
 		var out string
 		eventually(t, func() string {
-			return fmt.Sprintf("%s:%d: %s prints %q:\n%s", operations, c.line, c.text, c.until, out)
+			return fmt.Sprintf("%s:%d: %s prints %q:\n%s", c.page, c.line, c.text, c.until, out)
 		}, func() bool {
 			out, _ = run()
 			return want.MatchString(out)
@@ -156,31 +158,28 @@ func TestOperations(t *testing.T) {
 	})
 }
 
-// The table of alarms has a row for each that there is, and no other.
+// The list of alarms has a row for each alarm, and no other. The row and the alert rule link to the
+// alarm's entry in the troubleshooting guide, under the anchor that `graven status` prints.
 func TestAlarmsAreExplained(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(operations)
-	if err != nil {
-		t.Fatal(err)
-	}
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(text), "\n## Alarms\n")
-	table, _, _ = strings.Cut(table, "\n## ")
-	rows := regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|").FindAllStringSubmatch(table, -1)
-	explained := map[string]bool{}
-	for _, r := range rows {
-		explained[r[1]] = true
-	}
-	for _, kind := range doc.Components.Schemas["AlarmKind"].Value.Enum {
-		if !explained[kind.(string)] {
-			t.Errorf("%s says nothing of the alarm %s", operations, kind)
+	kinds := doc.Components.Schemas["AlarmKind"].Value.Enum
+	for file, link := range map[string]string{
+		alarmsPage:                     "\n| [`%[1]s`](../operate/troubleshooting.md#%[1]s) |",
+		alertRules:                     "/" + troubleshootingPage + "#%s\n",
+		"../../" + troubleshootingPage: `<a id="%s">`,
+	} {
+		text := textOf(t, file)
+		for _, kind := range kinds {
+			if want := fmt.Sprintf(link, kind); !strings.Contains(text, want) {
+				t.Errorf("%s lacks %q", file, want)
+			}
 		}
-		delete(explained, kind.(string))
 	}
-	for kind := range explained {
-		t.Errorf("%s explains %s, which is no alarm", operations, kind)
+	if rows := strings.Count(textOf(t, alarmsPage), "\n| [`"); rows != len(kinds) {
+		t.Errorf("%s has %d rows for %d alarms", alarmsPage, rows, len(kinds))
 	}
 }

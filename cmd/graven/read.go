@@ -40,7 +40,7 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 	f := cmd.Flags()
 	f.Uint64Var(&from, "from", 0, "read from this `LSN`, at which a record must begin (default the trim LSN)")
 	f.BoolVar(&takeover, "takeover", false, "fence a live writer first")
-	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/api.md)")
+	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/logs.md)")
 	f.BoolVarP(&follow, "follow", "f", false, "go on with new records as they are committed, until interrupted")
 	timeoutFlag(f, &timeout)
 	by.register(f, verbs.TCP)

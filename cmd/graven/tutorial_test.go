@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/gravenio/graven/internal/disk"
 )
 
 // tour is what the tutorial's commands find in the shell: `fails` wants a command to
@@ -17,6 +19,7 @@ import (
 const tour = `
 { cat <&3 || true; kill -9 0; } >/dev/null 2>&1 4>&- &
 disown
+sleep() { ((SECONDS < 600)) || exit 1; command sleep "$@"; } # ends a wait that never would
 fails() {
 	local out
 	if out=$(eval "$2" 2>&1); then
@@ -28,11 +31,24 @@ fails() {
 }
 `
 
-// Every command of docs/start/logs.md works when all are pasted into one shell, and
-// they leave its folder empty.
 func TestTutorial(t *testing.T) {
 	skipShort(t)
-	text, err := os.ReadFile("../../docs/start/logs.md")
+	runTutorial(t, "../../docs/start/logs.md", "is sound")
+}
+
+func TestVolumeTutorial(t *testing.T) {
+	skipShort(t)
+	for _, tool := range []string{"nbdcopy", "mkfs.ext4", "debugfs"} {
+		disk.Tool(t, tool)
+	}
+	runTutorial(t, "../../docs/start/volumes.md", "\nthe restored disk is identical\n")
+}
+
+// runTutorial pastes all commands of a page into one shell. They must succeed, print
+// result, and leave their folder empty.
+func runTutorial(t *testing.T, page, result string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,8 +67,8 @@ func TestTutorial(t *testing.T) {
 	writeFile(t, filepath.Join(dir, "tour.sh"), tour)
 	writeFile(t, filepath.Join(dir, "walk.sh"), ". ../tour.sh\nset -v\n"+script.String())
 	out := runWalk(t, empty)
-	if !strings.Contains(out, "is sound") {
-		t.Errorf("the tutorial does not end with a sound pool:\n%s", out)
+	if !strings.Contains(out, result) {
+		t.Errorf("the tutorial does not print %q:\n%s", result, out)
 	}
 	left, err := os.ReadDir(empty)
 	if err != nil || len(left) > 0 {

@@ -184,7 +184,7 @@ func (u *upgrade) goOn() {
 	}
 }
 
-// whole waits for what docs/operate/troubleshooting.md says to wait for between two upgrades.
+// whole waits for what docs/operate/upgrade.md says to wait for between two upgrades.
 func (u *upgrade) whole() {
 	u.t.Helper()
 	u.until("all daemons are up, and all replicas complete", func() bool {

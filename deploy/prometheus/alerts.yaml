@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: one for each kind of alarm, which docs/operate/troubleshooting.md explains. Scrape all API servers of
+# Alert rules for Prometheus: one for each kind of alarm, which docs/reference/alarms.md lists. Scrape all API servers of
 # a cluster in one job. `for` lets restarts and repairs pass; `graven status` shows an alarm at once.
 groups:
   - name: graven
@@ -9,166 +9,194 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No API server answers
-          description: Open logs and served volumes go on. Start the servers; until then, nothing can be opened or repaired.
+          description: Open logs and served volumes keep working. Start the servers; until then, nothing can be opened or repaired.
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#the-control-plane-is-unavailable
       - alert: GravenNotReady
         expr: min by (job, kind, severity) (graven_alarms{kind="not-ready"}) > 0
         for: 1m
         annotations:
           summary: No API server has current data from etcd
-          description: &status "`graven status` shows the cause, what it touches and what to do."
+          description: &status "`graven status` shows the cause, what it affects, and what to do."
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#not-ready
       - alert: GravenEtcdNoSpace
         expr: max by (job, kind, severity) (graven_alarms{kind="etcd-no-space"}) > 0
         for: 1m
         annotations:
           summary: etcd has reached its quota and refuses writes
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#etcd-no-space
       - alert: GravenEtcdCorrupt
         expr: max by (job, kind, severity) (graven_alarms{kind="etcd-corrupt"}) > 0
         for: 1m
         annotations:
           summary: etcd's members differ
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#etcd-corrupt
       - alert: GravenLogUnavailable
         expr: max by (job, kind, severity) (graven_alarms{kind="log-unavailable"}) > 0
         for: 1m
         annotations:
           summary: Logs have too few complete replicas to be written
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#log-unavailable
       - alert: GravenVolumeUnavailable
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-unavailable"}) > 0
         for: 1m
         annotations:
           summary: Volumes have no complete copy that can be read
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-unavailable
       - alert: GravenVolumeDamaged
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-damaged"}) > 0
         for: 1m
         annotations:
           summary: Volumes have blocks that can't be read
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-damaged
       - alert: GravenVolumeWritesFail
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-writes-fail"}) > 0
         for: 1m
         annotations:
           summary: Writes to volumes fail, because their stores are full
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-writes-fail
       - alert: GravenVolumeWritesWait
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-writes-wait"}) > 0
         for: 1m
         annotations:
           summary: Writes to volumes wait
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-writes-wait
       - alert: GravenGatewayLost
         expr: max by (job, kind, severity) (graven_alarms{kind="gateway-lost"}) > 0
         for: 1m
         annotations:
           summary: Volumes have lost their gateways
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#gateway-lost
       - alert: GravenVolumeStore
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-store"}) > 0
         for: 1m
         annotations:
           summary: Gateways can't use their stores; writes stop when the logs are full
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-store
       - alert: GravenOperatorsBraked
         expr: max by (job, kind, severity) (graven_alarms{kind="operators-braked"}) > 0
         for: 5m
         annotations:
           summary: Too many daemons are down, so automatic repair is stopped
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#operators-braked
       - alert: GravenDaemonDown
         expr: max by (job, kind, severity) (graven_alarms{kind="daemon-down"}) > 0
         for: 5m
         annotations:
           summary: Daemons are down
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#daemon-down
       - alert: GravenDaemonUnreachable
         expr: max by (job, kind, severity) (graven_alarms{kind="daemon-unreachable"}) > 0
         for: 5m
         annotations:
           summary: Writers can't connect to daemons
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#daemon-unreachable
       - alert: GravenDaemonFlapping
         expr: max by (job, kind, severity) (graven_alarms{kind="daemon-flapping"}) > 0
         for: 1m
         annotations:
-          summary: Daemons come and go
+          summary: Daemons keep failing and returning
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#daemon-flapping
       - alert: GravenDaemonUnhealthy
         expr: max by (job, kind, severity) (graven_alarms{kind="daemon-unhealthy"}) > 0
         for: 10m
         annotations:
           summary: Daemons' media are slow, full or broken
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#daemon-unhealthy
       - alert: GravenLogDegraded
         expr: max by (job, kind, severity) (graven_alarms{kind="log-degraded"}) > 0
         for: 15m
         annotations:
           summary: Logs have fewer complete replicas than they should
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#log-degraded
       - alert: GravenReplicaMissing
         expr: max by (job, kind, severity) (graven_alarms{kind="replica-missing"}) > 0
         for: 5m
         annotations:
           summary: Daemons can't find replicas
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#replica-missing
       - alert: GravenReplicaSuspect
         expr: max by (job, kind, severity) (graven_alarms{kind="replica-suspect"}) > 0
         for: 15m
         annotations:
           summary: Replicas are damaged
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#replica-suspect
       - alert: GravenVolumeCopies
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-copies"}) > 0
         for: 15m
         annotations:
           summary: Volumes have only one complete copy
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-copies
       - alert: GravenVolumeUnstored
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-unstored"}) > 0
         for: 15m
         annotations:
           summary: Volumes without a gateway have writes that are only in their logs
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-unstored
       - alert: GravenStoreDisk
         expr: max by (job, kind, severity) (graven_alarms{kind="store-disk"}) > 0
         for: 10m
         annotations:
           summary: Daemons' disks for volumes fail or are nearly full
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#store-disk
       - alert: GravenEtcdNearlyFull
         expr: max by (job, kind, severity) (graven_alarms{kind="etcd-nearly-full"}) > 0
         for: 10m
         annotations:
           summary: etcd will soon reach its quota
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#etcd-nearly-full
       - alert: GravenCertificate
         expr: max by (job, kind, severity) (graven_alarms{kind="certificate"}) > 0
         for: 10m
         annotations:
           summary: An API server's certificate expires soon, or has expired
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#certificate
       - alert: GravenQuarantine
         expr: max by (job, kind, severity) (graven_alarms{kind="quarantine"}) > 0
         for: 1h
         annotations:
           summary: Pools hold replicas that match no log's record
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#quarantine
       - alert: GravenOperatorsPaused
         expr: max by (job, kind, severity) (graven_alarms{kind="operators-paused"}) > 0
         for: 4h
         annotations:
           summary: Automatic repair is still paused
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#operators-paused
       - alert: GravenVolatileMedia
         expr: max by (job, kind, severity) (graven_alarms{kind="volatile-media"}) > 0
         for: 10m
         annotations:
           summary: Pools are in memory, and are lost with a restart
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volatile-media
       - alert: GravenReplacement
         expr: max by (job, kind, severity) (graven_alarms{kind="replacement"}) > 0
         for: 1h
         annotations:
-          summary: The replacement of replicas takes long
+          summary: The rebuild of replicas is taking a long time
           description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#replacement

@@ -34,6 +34,7 @@ var (
 	codeBlock = regexp.MustCompile("(?ms)^```.*?^```$")
 	mdLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	mdHeading = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	mdAnchor  = regexp.MustCompile(`<a id="([^"]+)">`)
 	noAnchor  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
@@ -77,9 +78,12 @@ func followLinks(t *testing.T, repository fs.FS) (links int, dead []string) {
 	return links, dead
 }
 
-// anchors returns the names under which GitHub links to a page's headings.
+// anchors returns the names under which GitHub links to a page's headings and explicit anchors.
 func anchors(text string) map[string]bool {
 	names := map[string]bool{}
+	for _, anchor := range mdAnchor.FindAllStringSubmatch(text, -1) {
+		names[anchor[1]] = true
+	}
 	for _, heading := range mdHeading.FindAllStringSubmatch(text, -1) {
 		base := strings.ReplaceAll(noAnchor.ReplaceAllString(strings.ToLower(heading[1]), ""), " ", "-")
 		name := base
