@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"reflect"
 	"time"
 
@@ -54,19 +55,29 @@ func (g *gateway) unlock() error {
 	return g.lock.release()
 }
 
-// removeLockFile removes what gateways have left beside the usual socket of a volume that was deleted or renamed.
-func removeLockFile(v *openapi.Volume) {
-	socket := defaultSocket(v.Name)
-	_, disk := os.Stat(string(diskOf(v.Name)))
-	if r, err := readLockFile(socket); err != nil || r.VolumeID != v.VolumeID || disk == nil {
+// removeLockFile removes what gateways have left in the usual folder of sockets for a volume that was deleted or renamed. A renamed volume keeps the file of a
+// gateway that could not release its lease: only that file tells later commands that the gateway has left no guest.
+func removeLockFile(v *openapi.Volume, renamed bool) {
+	if _, err := os.Stat(string(diskOf(v.Name))); err == nil {
 		return
 	}
-	l, err := lockSocket(socket, true)
-	switch {
-	case err != nil: // a gateway runs there
-	case l.last.VolumeID == v.VolumeID && !l.last.HasClients():
-		_ = l.remove()
-	default:
-		_ = l.release()
+	sockets := []string{defaultSocket(v.Name)}
+	for _, e := range v.Hosts { // the volume may have had another name
+		if filepath.Dir(e.Socket) == filepath.Dir(sockets[0]) {
+			sockets = append(sockets, e.Socket)
+		}
+	}
+	for _, socket := range sockets {
+		if r, err := readLockFile(socket); err != nil || r.VolumeID != v.VolumeID {
+			continue
+		}
+		l, err := lockSocket(socket, true)
+		switch {
+		case err != nil: // a gateway runs there
+		case l.last.VolumeID == v.VolumeID && !l.last.HasClients() && (!renamed || l.last.WriterID == ""):
+			_ = l.remove()
+		default:
+			_ = l.release()
+		}
 	}
 }

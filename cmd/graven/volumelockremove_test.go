@@ -55,6 +55,26 @@ func TestNoLockFileIsLeft(t *testing.T) {
 	leaves("the deletion", false)
 }
 
+// The lock file of a crashed gateway says that it has left no guest. A volume that is renamed can still be deleted, and the file goes then.
+func TestRenameKeepsTheLockFileOfACrash(t *testing.T) {
+	skipShort(t)
+	c := volumeCluster(t)
+	name := "lock-" + filepath.Base(filepath.Dir(c.data))[len(t.Name()):] // the usual folder is the whole machine's
+	socket := defaultSocket(name)
+	t.Cleanup(func() { _ = os.Remove(socket + ".lock"); _ = os.Remove(socket) })
+	must(t, "volume", "create", name, "--size", "8MiB", "--capacity", "64MiB", "--api", c.api)
+	gateway := start(t, nil, "volume", "serve", name, "--hostname", "container", "--api", c.api)
+	gateway.await(t, "is ready at")
+	gateway.signal(t, syscall.SIGKILL)
+	gateway.exit(t)
+	eventually(t, gateway.stderr, func() bool { return c.volume(name).Log.Writer == nil })
+	must(t, "volume", "rename", name, "renamed", "--api", c.api)
+	must(t, "volume", "rm", "renamed", "--yes", "--api", c.api)
+	if _, err := os.Stat(socket + ".lock"); err == nil {
+		t.Error("the lock file has outlasted the volume")
+	}
+}
+
 // lockAsBefore takes a socket as the previous release does, which does not look whether the file still has its name.
 func lockAsBefore(socket string) (release func() error, err error) {
 	file, err := os.OpenFile(socket+".lock", os.O_CREATE|os.O_RDWR, 0o600)

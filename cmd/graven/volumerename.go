@@ -37,7 +37,7 @@ first, whose socket and export have the name.`,
 				return nameHint(volumeHint(err), args[1])
 			}
 			if args[1] != v.Name {
-				removeLockFile(&v)
+				removeLockFile(&v, true)
 			}
 			renamed := v
 			renamed.Name = args[1]

@@ -69,7 +69,7 @@ rest of them goes with the last clone.`,
 		if err := a.deleteVolume(ctx, api, &v, keep); err != nil {
 			return volumeHint(err)
 		}
-		removeLockFile(&v)
+		removeLockFile(&v, false)
 		return a.showRemoved("volume", args[0])
 	}
 	return cmd
