@@ -102,7 +102,10 @@ func TestLackingCopyWhileTheOtherIsDown(t *testing.T) {
 	c.hosts[1].stop()
 	c.eventually("a copy is added", func() bool { _, all := c.complete(); return all == 3 })
 	c.eventually("the new copy gets what can be had", c.exists(c.hosts[2], other))
-	c.eventually("the gateway says why it does not go on", func() bool { return s.Progress().Err != nil })
+	c.eventually("the gateway says why it does not go on", func() bool {
+		names, _ := c.complete()
+		return s.Progress().Err != nil || slices.Contains(names, "d3") // that would be wrong
+	})
 	c.rounds()
 	if names, all := c.complete(); all != 3 || slices.Contains(names, "d3") {
 		t.Fatalf("complete are %v of %d copies", names, all)
