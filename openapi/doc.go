@@ -8,6 +8,10 @@
 // member whose absence differs from its zero value is a pointer, or its comment says
 // otherwise. Other optional members are left out of the JSON when they are zero.
 //
+// The interfaces ClientInterface, ClientWithResponsesInterface, ServerInterface and
+// StrictServerInterface never gain a method. Operations that are added after release 0.7.0
+// get their client and server interfaces in a subpackage for each release; their types are here.
+//
 // # What it assumes
 //
 // The generated decoders check no ranges. The server must validate requests against
