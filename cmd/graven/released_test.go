@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -31,8 +32,8 @@ func TestReleasedData(t *testing.T) {
 		t.Fatalf("%v, %v", archives, err)
 	}
 	for _, archive := range archives {
-		release := strings.TrimSuffix(filepath.Base(archive), ".tar.gz")
-		t.Run(release, func(t *testing.T) {
+		version := strings.TrimSuffix(filepath.Base(archive), ".tar.gz")
+		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			r := &released{t: t, dir: t.TempDir(), program: "graven"}
 			unpackSparse(t, archive, r.dir)
@@ -58,10 +59,26 @@ func TestReleasedData(t *testing.T) {
 			for i := range 4 {
 				must(t, "pool", "check", filepath.Join(r.dir, "data", fmt.Sprint("d", i+1)))
 			}
-			if release == lastRelease || release == firstVolumes {
-				r.goBack(release, logs)
+			if version == lastFormats() || version == firstVolumes {
+				r.goBack(version, logs)
 			}
 		})
+	}
+}
+
+// lastFormats returns the minor release that has the same formats as the last release.
+func lastFormats() string {
+	version := release.Last().Version
+	return version[:strings.LastIndex(version, ".")] + ".0"
+}
+
+// A release without data would not be tested.
+func TestLastReleaseHasData(t *testing.T) {
+	t.Parallel()
+	for _, dir := range []string{"testdata/released", volumeArchives} {
+		if _, err := os.Stat(filepath.Join(dir, lastFormats()+".tar.gz")); err != nil {
+			t.Errorf("%v: see testdata/released/README.md", err)
+		}
 	}
 }
 

@@ -224,10 +224,10 @@ func (r *released) disk(v openapi.Volume, before ...*nbdRequest) (all []byte) {
 }
 
 // gateway serves a volume and connects to it.
-func (r *released) gateway(volume string) (*process, *nbdClient) {
+func (r *released) gateway(volume string, flags ...string) (*process, *nbdClient) {
 	r.t.Helper()
 	socket := filepath.Join(r.t.TempDir(), volume)
-	gateway := startProgram(r.t, nil, r.program, "volume", "serve", volume, "--socket", socket, "--api", r.api)
+	gateway := startProgram(r.t, nil, r.program, append([]string{"volume", "serve", volume, "--socket", socket, "--api", r.api}, flags...)...)
 	gateway.await(r.t, "is ready at")
 	client, err := dialNBD(socket)
 	r.ok(err)

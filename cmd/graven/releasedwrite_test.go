@@ -21,7 +21,7 @@ import (
 )
 
 // writeReleased is for a new release. Never replace the data of an earlier one.
-var writeReleased = flag.String("write-released", "", "let TestWriteReleased write the data of a release, which is this `COMMIT`, to testdata/released")
+var writeReleased = flag.String("write-released", "", "let TestWriteReleased and TestWriteReleasedVolumes write the data of the release with this `VERSION` to testdata/released")
 
 // releaseWriter uses a cluster of a released program and notes what it has stored.
 type releaseWriter struct {
@@ -37,16 +37,7 @@ type releasedLog struct {
 
 // TestWriteReleased makes the data that TestReleasedData opens, crash included.
 func TestWriteReleased(t *testing.T) {
-	if *writeReleased == "" {
-		t.Skip("it adds the data of a release: see testdata/released/README.md")
-	}
-	archive, err := filepath.Abs(filepath.Join("testdata/released", *writeReleased+".tar.gz"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(archive); !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("%s is there, and later releases must open it: %v", archive, err)
-	}
+	archive := newArchive(t, "testdata/released")
 	w := &releaseWriter{
 		released: released{t: t, dir: t.TempDir(), program: releasedProgram(t, *writeReleased)}, logs: map[string]*releasedLog{},
 	}
@@ -65,10 +56,28 @@ func TestWriteReleased(t *testing.T) {
 	for name, l := range w.logs {
 		w.expect(name, []byte(strings.Join(append(l.records, ""), "\n")))
 	}
-	out, err := exec.Command("tar", "-C", w.dir, "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "--sort=name", "--exclude=./data/logs/*",
+	w.pack(archive)
+}
+
+// newArchive returns the path in a folder for the data that -write-released asks for.
+func newArchive(t *testing.T, dir string) string {
+	t.Helper()
+	if *writeReleased == "" {
+		t.Skip("it adds the data of a release: see testdata/released/README.md")
+	}
+	archive := repository(t, filepath.Join("cmd/graven", dir, *writeReleased+".tar.gz"))
+	if _, err := os.Stat(archive); !errors.Is(err, fs.ErrNotExist) {
+		t.Fatalf("%s is there, and later releases must open it: %v", archive, err)
+	}
+	return archive
+}
+
+func (r *released) pack(archive string) {
+	r.t.Helper()
+	out, err := exec.Command("tar", "-C", r.dir, "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "--sort=name", "--exclude=./data/logs/*",
 		"-I", "gzip -9n", "-cf", archive, ".").CombinedOutput()
 	if err != nil {
-		t.Fatalf("tar: %v\n%s", err, out)
+		r.t.Fatalf("tar: %v\n%s", err, out)
 	}
 }
 

@@ -8,45 +8,52 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
 var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 takes one from the clock")
 
-// Releases, by their commits.
+// Releases with a certain lack. internal/release has their commits, and knows the last release.
 const (
-	lastRelease  = "0718df5" // the one before this one
-	beforeGuard  = "e025f02" // the last one whose servers can't read a cluster's record that stops older ones
-	beforeShort  = "622b36d" // the last one without short checkpoints
-	beforeClones = "453564f" // the last one without clones, store disks and lists of hosts
-	firstVolumes = "0bae252" // the last one that makes volumes of format version 1
+	beforeGuard  = "0.6.0" // the last one whose servers can't read a cluster's record that stops older ones
+	beforeShort  = "0.4.0" // the last one without short checkpoints
+	beforeClones = "0.3.0" // the last one without clones, store disks and lists of hosts
+	firstVolumes = "0.2.0" // the last one that makes volumes of format version 1
 )
 
-// releasedProgram builds the program of a release, which is a commit of this repository. It stays in the folder GRAVEN_RELEASES, if that is set.
-func releasedProgram(t *testing.T, release string) string {
+// releasedProgram builds the program of a release from its commit. It stays in the folder GRAVEN_RELEASES, if that is set.
+func releasedProgram(t *testing.T, version string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
-	if exec.Command("git", "cat-file", "-e", release+"^{commit}").Run() != nil {
+	all := release.All()
+	i := slices.IndexFunc(all, func(r release.Release) bool { return r.Version == version && r.Commit != "" })
+	if i < 0 {
+		t.Fatalf("%s is not a release: %v", version, all)
+	}
+	commit := all[i].Commit
+	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		if os.Getenv("GRAVEN_REQUIRE") == "all" {
-			t.Fatalf("this clone lacks commit %s, but GRAVEN_REQUIRE=all requires every test to run", release)
+			t.Fatalf("this clone lacks commit %s, but GRAVEN_REQUIRE=all requires every test to run", commit)
 		}
-		t.Skipf("this clone lacks commit %s", release)
+		t.Skipf("this clone lacks commit %s", commit)
 	}
 	graven, err := exec.LookPath("graven")
 	if err != nil {
 		t.Fatal(err)
 	}
-	program := filepath.Join(cmp.Or(os.Getenv("GRAVEN_RELEASES"), filepath.Dir(graven)), "graven-"+release)
-	if out, err := exec.Command("../../tools/release", release, program).CombinedOutput(); err != nil {
-		t.Fatalf("build release %s: %v\n%s", release, err, out)
+	program := filepath.Join(cmp.Or(os.Getenv("GRAVEN_RELEASES"), filepath.Dir(graven)), "graven-"+commit)
+	if out, err := exec.Command("../../tools/release", commit, program).CombinedOutput(); err != nil {
+		t.Fatalf("build release %s: %v\n%s", version, err, out)
 	}
 	return program
 }
@@ -65,7 +72,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := releasedProgram(t, lastRelease)
+	old := releasedProgram(t, release.Last().Version)
 	u := newUpgrade(t, old, random)
 	parts := u.parts()
 	todo, done := random.Perm(len(parts)), []int(nil)
@@ -82,12 +89,27 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	}
 	u.check(today)
-	u.run(today, "volume", "set", "v1", "--store", u.store) // the last release has no such command, and must read what it leaves
+	u.checkVersions(today, old)
+	u.run(today, "volume", "set", "v1", "--store", u.store) // the last release must read what this leaves
 	u.replaceAll(old)
 	for _, args := range [][]string{{"events", "ls"}, {"volume", "show", "v1"}, {"log", "ls"}, {"daemon", "ls"}} {
 		u.run(old, args...)
 	}
 	u.check(old)
+}
+
+// checkVersions lets both releases list agents of both releases.
+func (u *upgrade) checkVersions(today, old string) {
+	u.t.Helper()
+	u.restart(u.Agents()[0].Process, old)
+	u.whole()
+	reported, err := decoded[build]([]byte(runOf(u.t, old, "version", "-o", "json")))
+	u.ok(err)
+	want := regexp.MustCompile(fmt.Sprintf(`(?m)^d1 .* %s\nd2 .* %s$`, regexp.QuoteMeta(release.Number(reported.Version)), release.Version()))
+	u.until("daemon ls shows the version of each agent", func() bool { return want.MatchString(u.run(today, "daemon", "ls")) })
+	if shown := u.run(old, "daemon", "show", "d2"); !strings.Contains(shown, release.Version()) {
+		u.t.Errorf("the last release shows an agent of %s as\n%s", release.Version(), shown)
+	}
 }
 
 // upgrade is a cluster whose processes are replaced by those of another release, with a volume and logs under load.
