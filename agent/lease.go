@@ -139,7 +139,7 @@ func (l *lease) tryRegister(ctx context.Context) (*openapi.Registration, error) 
 	return r.JSON200, nil
 }
 
-// keepDomain leaves the label host out if it was not set, and an agent of commit 22aa354 has registered the daemon without it: each
+// keepDomain leaves the label host out if it was not set, and an agent of release 0.1.0 has registered the daemon without it: each
 // such daemon is a failure domain. With the machine's name, those on one machine, or on machines that are all called alike, would
 // become a single one, and logs could not replace their replicas any more.
 func (l *lease) keepDomain(ctx context.Context, body *openapi.RegisterRequest) error {

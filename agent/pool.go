@@ -182,7 +182,7 @@ func daemonID(o *Options, pool *pmemlog.Pool) (string, error) {
 // yamlFloat is how YAML writes a number that is no integer; read-only.
 var yamlFloat = regexp.MustCompile(`^(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$`)
 
-// asNumber returns an ID as commit 22aa354 read it in a config file: without quotes, 007 is 7, and 1.10 is 1.1.
+// asNumber returns an ID as release 0.1.0 read it in a config file: without quotes, 007 is 7, and 1.10 is 1.1.
 func asNumber(id string) string {
 	text := strings.ReplaceAll(id, "_", "")
 	if n, err := strconv.ParseInt(text, 0, 64); err == nil {

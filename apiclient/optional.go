@@ -20,7 +20,7 @@ func Optional(ctx context.Context, members ...string) context.Context {
 	return context.WithValue(ctx, optionalKey{}, slices.Concat(before, members))
 }
 
-// unknownRules is what servers say of a member that they don't know, by release: commit 22aa354, and later ones. Read-only.
+// unknownRules is what servers say of a member that they don't know, by release: 0.1.0, and later ones. Read-only.
 var unknownRules = []string{"there is no such member", "is not a known field"}
 
 // withoutUnknown returns the request without the optional members that a server has refused because it does not know them, or nil if

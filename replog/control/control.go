@@ -298,7 +298,7 @@ func writerOf(g replog.Grant) openapi.WriterRequest {
 	}
 }
 
-// asWriter returns the context for a request with a statusOf. Servers of commit 22aa354 don't know which replicas are complete.
+// asWriter returns the context for a request with a statusOf. Servers of release 0.1.0 don't know which replicas are complete.
 func asWriter(ctx context.Context) context.Context {
 	return apiclient.Optional(apiclient.Repeatable(ctx), "copies", "untouched", "activity")
 }
