@@ -129,7 +129,7 @@ clean: ## remove what was built; graven-data and .tools stay
 .PHONY: check
 check: fmt-check build-cgo build-nocgo vet lint test ## the quick loop before a commit
 
-CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peers-check spec-lint workflow-lint client
+CHECKS := prereqs generate-check fmt-check build-cgo build-nocgo tools lint peers-check compat-check spec-lint workflow-lint client
 
 .PHONY: test
 test: ## the tests that need only Go; a few minutes
@@ -186,6 +186,13 @@ vet: ## go vet
 .PHONY: lint
 lint: $(LINT) ## golangci-lint, built from tools/lint on first use
 	$(HASTY) $(LINT) run ./...
+
+.PHONY: compat-check
+compat-check: ## fail on an incompatible change since the last release: Go packages, contract, commands and flags, JSON
+	cd tools/compat && export $(HASTY) && go test -vet=off ./... && go build -o $(TOOLS)/compat .
+	@tools/compat/remind
+	@commit=$$(tools/version --last-release); echo "comparing with $$commit"; \
+		tools/release $$commit '$(GRAVEN_RELEASES)'/graven-$$commit $(TOOLS)/compat $(CURDIR)
 
 .PHONY: spec-lint
 spec-lint: $(REDOCLY) ## lint the contract
