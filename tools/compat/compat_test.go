@@ -79,12 +79,14 @@ func TestJSON(t *testing.T) {
 type result struct { Name string 'json:"name"'; Size int 'json:"size,omitempty"' }
 type other struct { Name string 'json:"name,"'; Size int 'json:"size"'; Host string 'json:"host"' }
 func show() { _ = struct { result; Done bool 'json:"done"' }{} }
+func rename() { _ = map[string]any{"former": 1, "now": 2} }
 `, "'", "`")
 	try(t, compareJSON, "cmd/main.go", code, []change{
 		{"other", "renamed", ""},
 		{"Host string", "Node string", ""},
 		{"size,omitempty", "bytes", `cmd.result: member "size" removed`},
 		{`"done"`, `"ended"`, `cmd.show: member "done" removed`},
+		{`"former": 1,`, "", `cmd.rename: member "former" removed`},
 		{"{ result;", "{", "cmd.show: member result removed"},
 		{"type result", "// ", "cmd.result: no type"},
 	})

@@ -15,9 +15,9 @@ import (
 	"strings"
 )
 
-// object is a struct with json tags: the output of a command, a file, or a record in etcd.
+// object is a struct with json tags, or a map[string]any that a command prints: the output of a command, a file, or a record in etcd.
 type object struct {
-	name    string   // FOLDER.TYPE, or FOLDER.FUNCTION for a struct without a name
+	name    string   // FOLDER.TYPE, or FOLDER.FUNCTION for a map, or a struct without a name
 	members []string // and the embedded types, which contribute theirs
 }
 
@@ -90,6 +90,10 @@ func objectsIn(dir string, file *ast.File) (all []object) {
 			if members := membersOf(n); len(members) > 0 {
 				all = append(all, object{dir + "." + name, members})
 			}
+		case *ast.CompositeLit:
+			if keys := keysOf(n); len(keys) > 0 && strings.HasPrefix(dir, "cmd") {
+				all = append(all, object{dir + "." + name, keys})
+			}
 		}
 		return true
 	})
@@ -115,4 +119,19 @@ func membersOf(s *ast.StructType) []string {
 		return nil
 	}
 	return append(tagged, embedded...)
+}
+
+// keysOf returns the constant keys of a map[string]any.
+func keysOf(literal *ast.CompositeLit) (keys []string) {
+	if literal.Type == nil || types.ExprString(literal.Type) != "map[string]any" {
+		return nil
+	}
+	for _, element := range literal.Elts {
+		if pair, ok := element.(*ast.KeyValueExpr); ok {
+			if key, ok := pair.Key.(*ast.BasicLit); ok {
+				keys = append(keys, key.Value)
+			}
+		}
+	}
+	return keys
 }
