@@ -81,7 +81,7 @@ func (im *image) probe(ctx context.Context, named bool) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(err, diskimage.ErrDamaged):
-		return withHint(fmt.Errorf("%s is damaged, or was cut off", im.name), "`qemu-img check %s` says where; %s", shellWord(im.name), orRaw)
+		return withHint(fmt.Errorf("%s is damaged, or was cut off", im.name), "compare its size with the original's, and run `qemu-img check %s`; %s", shellWord(im.name), orRaw)
 	case err != nil:
 		return withHint(fmt.Errorf("%s begins as a %s image, and %w", im.name, im.format, err), "%s", orRaw)
 	case facts.Size > format.MaxSize:

@@ -2,6 +2,7 @@ package diskimage
 
 import (
 	"bytes"
+	"compress/zlib"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -142,6 +143,50 @@ func TestProbe(t *testing.T) {
 	path, file := made(t, "qemu-img create -f qcow2 -b disk -F raw out")
 	if _, err := Probe(t.Context(), path, "qcow2", int64(len(file))); !errors.As(err, new(*NeedsError)) {
 		t.Errorf("with a backing file: %v", err)
+	}
+}
+
+// qemu-img finds nothing wrong with a qcow2 image that ends within its last cluster, and reads the rest as zeroes.
+func TestProbeShortLastCluster(t *testing.T) {
+	t.Parallel()
+	disk.Tool(t, "qemu-img")
+	for script, want := range map[string]error{
+		"qemu-img convert -O qcow2 disk out; truncate -s -4096 out":                     ErrDamaged,
+		"qemu-img convert -O qcow2 -o cluster_size=2M disk out; truncate -s -1536K out": ErrDamaged,
+		"truncate -s 1000K disk; qemu-img convert -O qcow2 disk out":                    nil, // the disk ends within a cluster
+		"truncate -s 1000K disk; qemu-img convert -O qcow2 -o extended_l2=on disk out":  nil,
+		"qemu-img convert -O qcow2 -o preallocation=metadata disk out":                  nil,
+	} {
+		path, file := made(t, script)
+		if _, err := Probe(t.Context(), path, "qcow2", int64(len(file))); !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", script, err, want)
+		}
+	}
+}
+
+// These files begin with too few fixed bytes for the table of signatures.
+func TestIdentifyWithoutSignature(t *testing.T) {
+	t.Parallel()
+	_, data := made(t, "cp disk out")
+	var deflated bytes.Buffer
+	w := zlib.NewWriter(&deflated)
+	if _, err := w.Write(data); errors.Join(err, w.Close()) != nil {
+		t.Fatal(err)
+	}
+	cpio := "\xc7\x71" + string(make([]byte, 18)) + "\x05\x00\x80\x00\x00\x00" // what GNU cpio writes by default
+	for begin, want := range map[string]string{
+		deflated.String():             "compressed by pigz",
+		"\x78\x9c":                    "a raw image",
+		"\x5e\x2a\x4d\x18":            "compressed by zstd", // a skippable frame
+		cpio + "disk\x00":             "a cpio archive",
+		cpio + "\x01\x02\x03\x04\x05": "a raw image",
+	} {
+		if k := identify(append([]byte(begin), data...)); k.What != want {
+			t.Errorf("%.8q: %+v, want %s", begin, k, want)
+		}
+	}
+	if k := identify([]byte("\xfe\xff" + strings.Repeat("\x00N\x00o\x00 ", 200))); !strings.HasPrefix(k.What, "text") {
+		t.Errorf("big-endian UTF-16: %+v", k)
 	}
 }
 

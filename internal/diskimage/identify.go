@@ -2,7 +2,9 @@ package diskimage
 
 import (
 	"bytes"
+	"compress/zlib"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -60,7 +62,6 @@ var signatures = []signature{
 	compressed("\xfd7zXZ\x00", "xz"),
 	compressed("\x5d\x00\x00\x80\x00", "xz"), // its format lzma, at the usual level
 	compressed("\x28\xb5\x2f\xfd", "zstd"),
-	compressed("\x50\x2a\x4d\x18", "zstd"), // by pzstd
 	compressed("BZh", "bzip2"),
 	compressed("\x04\x22\x4d\x18", "lz4"),
 	compressed("\x02\x21\x4c\x18", "lz4"),
@@ -88,6 +89,8 @@ var signatures = []signature{
 	other(0, "070701", "a cpio archive", unpack),
 	other(0, "070702", "a cpio archive", unpack),
 	other(0, "070707", "a cpio archive", unpack),
+	other(0, "\xff\x06\x00\x00sNaPpY", "compressed by Snappy", "decompress it first"),
+	other(0, "\xff\x06\x00\x00S2sTwO", "compressed by S2", "decompress it first"),
 	other(0, "!<arch>\n", "an ar archive", unpack),
 	other(0, "MSCF\x00\x00\x00\x00", "a cabinet archive", unpack),
 	other(0, "xar!", "a xar archive", unpack),
@@ -98,16 +101,19 @@ var signatures = []signature{
 	other(0, "EVF\x09\x0d\x0a", "an EWF image", restore),
 	other(0, "partclone-image", "an image of partclone", restore),
 	other(0, "\x00ntfsclone-image", "an image of ntfsclone", restore),
+	other(0, "xFSdump0", "a dump of xfsdump", restore),
 	other(0, "btrfs-stream\x00", "a stream of `btrfs send`", restore),
 	other(8, "\xac\xcb\xba\xf5\x02\x00\x00\x00", "a stream of `zfs send`", restore),
 	other(0, "QEVM", "the saved memory of a guest", ""),
 	other(0, "LibvirtQemud", "the saved memory of a guest", ""),
 	other(0, "age-encryption.org/", "encrypted by age", decrypt),
 	other(0, "Salted__", "encrypted by openssl", decrypt),
+	other(0, "\x8c\x0d\x04\x09", "encrypted by gpg", decrypt), // with a passphrase and AES-256
 	other(0, "-----BEGIN ", "encrypted, or a key", decrypt),
 	other(0, "\x7fELF", "a program", ""),
 	other(0, "%PDF-", "a PDF document", ""),
 	other(0, "\x89PNG\r\n", "a picture", ""),
+	other(0, "\xff\xd8\xff\xe0\x00\x10JFIF", "a picture", ""),
 	other(0, "HTTP/", "an HTTP response with its header", "download it without `curl -i`"),
 	other(0, "rbd image ", "an image in format 2 of `rbd export`", "write it with `rbd export-diff`, or with `rbd export` and without --export-format"),
 	other(0, "rbd diff v2", "an export in format 2 of rbd", "write it with `rbd export-diff`, or with `rbd export` and without --export-format"),
@@ -127,6 +133,12 @@ func Identify(begin []byte, size int64) Kind {
 		return Kind{What: "the changes to another VHD image", Remedy: whole}
 	case has(begin, 0, "\x5d\x00\x00") && has(begin, 5, "\xff\xff\xff\xff\xff\xff\xff\xff"):
 		return compressed("", "xz").Kind
+	case has(begin, 1, "\x2a\x4d\x18") && begin[0]>>4 == 5: // a skippable frame, such as pzstd writes
+		return compressed("", "zstd").Kind
+	case isZlib(begin):
+		return compressed("", "pigz").Kind
+	case isBinaryCpio(begin):
+		return Kind{What: "a cpio archive", Remedy: unpack}
 	}
 	for _, s := range signatures {
 		if has(begin, s.at, s.bytes) {
@@ -173,16 +185,42 @@ func isTar(b []byte) bool {
 	return err == nil && sum == want
 }
 
+// isZlib decompresses the beginning, since the signature has only two bytes.
+func isZlib(b []byte) bool {
+	r, err := zlib.NewReader(bytes.NewReader(b))
+	if err == nil {
+		_, err = io.CopyN(io.Discard, r, BeginSize*3/4) // more than one stored block, which any bytes can be
+	}
+	return err == nil || errors.Is(err, io.EOF) // the stream has ended with its checksum
+}
+
+// cpioName is a file's name in a cpio archive; read-only.
+var cpioName = regexp.MustCompile(`^[ -~]+\x00$`)
+
+// isBinaryCpio tests the first file's name, since the signature has only two bytes.
+func isBinaryCpio(b []byte) bool {
+	const header = 26
+	if !has(b, 0, "\xc7\x71") || len(b) < Sector {
+		return false
+	}
+	end := header + int(binary.LittleEndian.Uint16(b[20:]))
+	return end <= Sector && cpioName.Match(b[header:end])
+}
+
 // markup is how HTML, XML and JSON begin; read-only.
 var markup = regexp.MustCompile(`^\s*(<[!?A-Za-z]|\{\s*["}]|\[\s*[{"\]])`)
 
 // asText returns the first words of a document. A disk that was filled with a pattern of letters is none: that has whole sectors.
 func asText(b []byte, size int64) (string, bool) {
 	b = bytes.TrimPrefix(b, []byte("\xef\xbb\xbf"))
-	if has(b, 0, "\xff\xfe") { // UTF-16, as PowerShell writes it
+	if has(b, 0, "\xff\xfe") || has(b, 0, "\xfe\xff") { // UTF-16, as PowerShell writes it
 		var narrow []byte
+		var order binary.ByteOrder = binary.LittleEndian
+		if b[0] == 0xfe {
+			order = binary.BigEndian
+		}
 		for i := 2; i+1 < len(b); i += 2 {
-			narrow = append(narrow, byte(min(binary.LittleEndian.Uint16(b[i:]), 0xff)))
+			narrow = append(narrow, byte(min(order.Uint16(b[i:]), 0xff)))
 		}
 		b = narrow
 	}

@@ -35,7 +35,7 @@ func Probe(ctx context.Context, path, format string, size int64) (Facts, error) 
 			return Facts{}, cmp.Or(context.Cause(ctx), err)
 		}
 	}
-	if p.last > size && format != "qcow2" { // whose last cluster may be short
+	if p.last > size { // `qemu-img check` passes a qcow2 image that ends within its last cluster
 		return Facts{}, ErrDamaged
 	}
 	if format == "vhdx" { // qemu-img calls all its blocks data
