@@ -124,7 +124,10 @@
 //	CreateLog           name absent; per daemon: record, live and space unchanged; the cluster's record
 //	                    unchanged; key absent; with a volume: its name absent; with a clone: its origin's
 //	                    volume, writer and list of snapshots unchanged, and no snapshot task newer than the view; in
-//	                    place of a volume's log: the volume unchanged, and as DeleteLog
+//	                    place of a volume's log: the volume unchanged, and as DeleteLog; with an adopted volume, and
+//	                    each deleted origin that comes with it: volume and retired record absent, no copy to be
+//	                    removed, and the copies' daemons not deleted; the volume or the retired record of the first
+//	                    origin that the cluster knows unchanged
 //	adopt a set         log unchanged; per daemon of a member that comes back: record, live and space
 //	                    unchanged; the daemon of a replica that is condemned not given up; the
 //	                    cluster's record unchanged

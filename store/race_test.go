@@ -27,7 +27,7 @@ type race struct {
 func races() []race {
 	return slices.Concat(daemonRaces(), bookRaces(), createRaces(), writerRaces(), setRaces(), adoptRaces(), deleteRaces(), clusterRaces(),
 		lifeRaces(), keyRaces(), lostRaces(), taskRaces(), leaderRaces(), volumeRaces(), snapshotRaces(), cloneRaces(), retireRaces(), newLogRaces(), copyRaces(), moveRaces(),
-		hostRaces(), renameRaces(), blockSizeRaces(), outageRaces(), schemaRaces(), waitingCloneRaces(), snapshotChangeRaces())
+		hostRaces(), renameRaces(), blockSizeRaces(), outageRaces(), schemaRaces(), waitingCloneRaces(), snapshotChangeRaces(), volumeAdoptionRaces())
 }
 
 func (r *race) title() string {

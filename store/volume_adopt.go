@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -158,13 +159,20 @@ func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreatio
 	if c.cmps = append(c.cmps, unknown...); err != nil || !v.rec.onDisks() {
 		return err
 	}
-	found := s.view.unlistedOf(id)
+	daemons, found, err := s.remaining(ctx, s.view.unlistedOf(id))
 	switch {
+	case err != nil:
+		return err
 	case len(found) == 0:
 		return fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
 	case len(found) > maxCopies:
 		return &worded{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
 			id, len(found), describeCopies(found), maxCopies)}
+	}
+	for _, d := range daemons { // origins share daemons, and etcd limits the comparisons of a transaction
+		if !slices.ContainsFunc(c.cmps, func(have clientv3.Cmp) bool { return bytes.Equal(have.KeyBytes(), d.KeyBytes()) }) {
+			c.cmps = append(c.cmps, d)
+		}
 	}
 	for _, one := range found {
 		c.cmps = append(c.cmps, entry{key: unneededKey(one.DaemonID, one.CopyID)}.unchanged())
