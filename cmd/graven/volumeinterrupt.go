@@ -26,6 +26,7 @@ var afterInterruption = map[string]string{
 	"volume rm":                "repeat the command if `graven volume ls` still lists the volume: a deletion that has begun can't be undone",
 	"volume resize":            "repeat the command: the disk has the old size or the new one, and what lies beyond a smaller one may be lost already",
 	"volume recover":           "repeat the command, without --new-log if it has replaced the log already",
+	"volume adopt":             "repeat the command",
 	"volume upgrade":           "repeat the command",
 	"volume snapshot create":   "the snapshot may have been taken: repeat the command, which says so",
 	"volume snapshot rm":       "repeat the command for the snapshots that `graven volume snapshot ls` still lists",

@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -76,5 +78,40 @@ func TestExportOutlastsGateway(t *testing.T) {
 		if status := p.exit(t); status != exitOK || err != nil || !bytes.Equal(got, want[1:]) {
 			t.Errorf("status %d, %d bytes, %v: %s", status, len(got), err, p.stderr())
 		}
+	}
+}
+
+// A command that is interrupted while it opens the log has learned nothing about the daemons, and must not advise a recovery, which loses data.
+func TestInterruptedOpen(t *testing.T) {
+	skipShort(t)
+	h := newIdleSite(t)
+	h.written("v1", 4096)
+	for _, a := range h.Agents() {
+		h.ok(a.Stop())
+	}
+	p := start(t, nil, "volume", "snapshot", "create", "v1@a", "--api", h.api)
+	eventually(t, p.stderr, func() bool { return strings.Contains(p.stderr(), "waiting for them") })
+	p.signal(t, syscall.SIGINT)
+	status := p.exit(t)
+	if _, hint, _ := strings.Cut(p.stderr(), "hint: "); status != exitFailed || !strings.Contains(hint, afterInterruption["volume snapshot create"]) {
+		t.Errorf("status %d: %s", status, p.stderr())
+	}
+}
+
+func TestInterruptedAdoption(t *testing.T) {
+	asked := make(chan struct{}, 1)
+	api := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		select {
+		case asked <- struct{}{}:
+		default:
+		}
+		<-r.Context().Done()
+	}))
+	t.Cleanup(api.Close)
+	p := start(t, nil, "volume", "adopt", "--all", "--yes", "--api", api.URL)
+	eventually(t, p.stderr, func() bool { return len(asked) > 0 })
+	p.signal(t, syscall.SIGHUP)
+	if status := p.exit(t); status != exitFailed || !strings.Contains(p.stderr(), "repeat the command") {
+		t.Errorf("status %d: %s", status, p.stderr())
 	}
 }

@@ -60,6 +60,8 @@ func (g *gateway) openLog(ctx context.Context) error {
 	switch {
 	case errors.Is(err, replog.ErrInUse):
 		return g.inUse(ctx, err)
+	case lacksReplicas(err) && g.brief && errors.Is(context.Cause(ctx), errSignal): // the replicas may have had no time to answer
+		return context.Cause(ctx)
 	case lacksReplicas(err):
 		return withHint(err, "restart those daemons; if too many are lost for good, run `graven volume recover %s`, and add --new-log if all are", g.record.Name)
 	}
