@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/google/uuid"
@@ -114,6 +115,7 @@ func (r *volumeAdoption) run(ctx context.Context, picks []adoption.Pick) error {
 	if err != nil {
 		return err
 	}
+	r.warnOfOtherStores(c, &known, store)
 	plan, err := c.Plan(picks, r.all)
 	if err == nil {
 		err = r.confirmPlan(ctx, plan)
@@ -139,6 +141,26 @@ func (r *volumeAdoption) run(ctx context.Context, picks []adoption.Pick) error {
 		return fmt.Errorf("%s not adopted, for the reasons above", count(uint64(len(plan.Left)), "volume"))
 	}
 	return nil
+}
+
+// warnOfOtherStores names the volumes in a folder or a bucket that the cluster uses in another store. A move can leave objects in both stores, and the
+// cluster may have the older ones.
+func (r *volumeAdoption) warnOfOtherStores(c *adoption.Catalog, known *openapi.VolumeList, store openapi.VolumeStore) {
+	if store.URL == clusterStore {
+		return
+	}
+	for _, v := range c.Volumes() {
+		i := slices.IndexFunc(known.Items, func(k openapi.Volume) bool { return k.VolumeID == v.ID })
+		if i < 0 {
+			continue
+		}
+		k := &known.Items[i]
+		if !slices.ContainsFunc(k.Stores, func(s openapi.VolumeStore) bool { return s.StoreID == store.StoreID }) &&
+			!slices.ContainsFunc(k.FormerStores, func(s openapi.FormerStore) bool { return s.StoreID == store.StoreID }) {
+			note(r.err, "warning: the cluster uses volume %s in %s, but %s also has objects of that volume. If the volume was last moved to %[3]s, the cluster has outdated data.",
+				k.Name, k.Stores[0].URL, r.store)
+		}
+	}
 }
 
 // adoptionFailed adds what to do when a volume could not be adopted. Those before it stay adopted.

@@ -279,3 +279,19 @@ func TestAdoptAfterARestore(t *testing.T) {
 	h.has("base", f.content["base"])
 	h.has("clone", f.content["clone"])
 }
+
+// A move can leave a volume's objects in two stores. If the older ones were adopted first, the command must not pass over the newer ones in silence.
+func TestAdoptVolumeOfAnotherStore(t *testing.T) {
+	m := newImports(t)
+	here, there := t.TempDir(), t.TempDir()
+	m.must("create v1 --store " + here + " --from " + m.file("image", randomBytes(1, 4096)))
+	m.must("create v2 --size 4MiB --store " + there)
+	id := m.volume("v1").VolumeID
+	if err := os.CopyFS(filepath.Join(there, id), os.DirFS(filepath.Join(here, id))); err != nil {
+		t.Fatal(err)
+	}
+	m.run(nil, "adopt --all --yes --store "+there, exitOK, "warning: ", "volume v1", here)
+	if _, said := m.run(nil, "adopt --all --yes --store "+here, exitOK); strings.Contains(said, "warning") {
+		t.Errorf("the volume's own store: %s", said)
+	}
+}
