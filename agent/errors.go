@@ -62,7 +62,7 @@ const (
 var advice = map[openapi.ProblemType]string{
 	openapi.ProblemStaleIncarnation: "another process with this ID and pool was started later: keep the one with the newest data, stop the other and delete its pool",
 	openapi.ProblemPoolCloned:       "another process serves a copy of this pool under the same ID: keep the one with the newest data, stop the other and delete its pool",
-	openapi.ProblemPoolWiped:        "start it with the pool that the ID is bound to, or under a new ID; if that pool is lost for good, remove the daemon (`graven daemon rm`) first",
+	openapi.ProblemPoolWiped:        "start it with the pool that the ID is bound to, or under a new ID; if that pool is permanently lost, remove the daemon (`graven daemon rm`) first",
 	openapi.ProblemPoolMismatch:     "start it under the ID that this pool is bound to",
 	openapi.ProblemIncarnationAhead: "the pool's superblock is damaged, or another program wrote to it: check the pool (`graven pool check`), or " + asNewDaemon,
 	openapi.ProblemPoolRolledBack:   "the pool is an older copy and may lack acknowledged records: restore the newest one, or remove this daemon (`graven daemon rm`) and " + asNewDaemon,

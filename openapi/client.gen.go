@@ -141,10 +141,10 @@ type ClientInterface interface {
 	// Corresponds with PUT /v1/daemons/{daemon_id} (the `RegisterDaemon` operationId).
 	RegisterDaemon(ctx context.Context, daemonID DaemonRef, body RegisterDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// DrainDaemon Drain a daemon, which moves its replicas away and places no new ones on it
+	// DrainDaemon Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 	//
-	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
-	// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
+	// its copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
 	// changes nothing.
 	//
 	// Corresponds with POST /v1/daemons/{daemon_id}/drain (the `DrainDaemon` operationId).
@@ -192,8 +192,8 @@ type ClientInterface interface {
 
 	// RemoveStoredCopy Have a daemon remove a copy of a volume that no volume lists
 	//
-	// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
-	// are never removed unasked. The daemon removes the copy after its next report.
+	// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was unavailable while its volume was deleted, and
+	// are removed only on request. The daemon removes the copy after its next report.
 	//
 	// Corresponds with DELETE /v1/daemons/{daemon_id}/store/copies/{copy_id} (the `RemoveStoredCopy` operationId).
 	RemoveStoredCopy(ctx context.Context, daemonID DaemonRef, copyID UUID, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -227,9 +227,9 @@ type ClientInterface interface {
 
 	// GetHistory Show the appends and the stores' lag of the last hour
 	//
-	// The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
-	// logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
-	// releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+	// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
+	// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+	// keeps the history in memory, so it begins at the server's start. It ends up to a minute
 	// before now, because later reports are still under way.
 	//
 	// Corresponds with GET /v1/history (the `GetHistory` operationId).
@@ -361,20 +361,20 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/logs/{log}/open (the `OpenLog` operationId).
 	OpenLog(ctx context.Context, log LogRef, params *OpenLogParams, body OpenLogJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// SetLogOwnerWithBody Change to which client and groups a log or volume belongs
+	// SetLogOwnerWithBody Change the owner and the groups of a log or volume
 	//
-	// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-	// has the log open, nobody can lose rights: groups can only be added.
+	// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+	// has the log open, no client can lose rights: groups can only be added.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with PUT /v1/logs/{log}/owner (the `SetLogOwner` operationId).
 	SetLogOwnerWithBody(ctx context.Context, log LogRef, params *SetLogOwnerParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// SetLogOwner Change to which client and groups a log or volume belongs
+	// SetLogOwner Change the owner and the groups of a log or volume
 	//
-	// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-	// has the log open, nobody can lose rights: groups can only be added.
+	// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+	// has the log open, no client can lose rights: groups can only be added.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -548,10 +548,10 @@ type ClientInterface interface {
 
 	// CreateVolumeWithBody Create a volume and its log
 	//
-	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor one of a volume that a command of an older release has open.
+	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 	//
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -563,10 +563,10 @@ type ClientInterface interface {
 
 	// CreateVolume Create a volume and its log
 	//
-	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor one of a volume that a command of an older release has open.
+	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 	//
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -583,8 +583,8 @@ type ClientInterface interface {
 	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
 	// Both are refused while a gateway runs on the target of a live migration.
 	//
-	// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
-	// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+	// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
+	// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 	// which the same holds.
 	//
 	// Corresponds with DELETE /v1/volumes/{volume} (the `DeleteVolume` operationId).
@@ -595,20 +595,20 @@ type ClientInterface interface {
 	// Corresponds with GET /v1/volumes/{volume} (the `GetVolume` operationId).
 	GetVolume(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// VolumeArrivedWithBody Say that a volume has arrived in the store to which it moves
+	// VolumeArrivedWithBody Report that a volume has been copied completely to its new store
 	//
-	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-	// sends it again when that one has been emptied.
+	// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+	// gateway repeats the request when it has emptied the former store.
 	//
 	// Takes any type of body and a specified content type.
 	//
 	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
 	VolumeArrivedWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// VolumeArrived Say that a volume has arrived in the store to which it moves
+	// VolumeArrived Report that a volume has been copied completely to its new store
 	//
-	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-	// sends it again when that one has been emptied.
+	// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+	// gateway repeats the request when it has emptied the former store.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -617,9 +617,10 @@ type ClientInterface interface {
 
 	// ChangeCopiesWithBody Get access to a volume's copies on the cluster's own disks, and change their list
 	//
-	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+	// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+	// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+	// from
 	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes any type of body and a specified content type.
@@ -629,9 +630,10 @@ type ClientInterface interface {
 
 	// ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
 	//
-	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+	// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+	// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+	// from
 	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes a body of the `application/json` content type.
@@ -649,7 +651,7 @@ type ClientInterface interface {
 	// ListHostWithBody Put a host into a volume's list
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -659,7 +661,7 @@ type ClientInterface interface {
 	// ListHost Put a host into a volume's list
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -673,7 +675,7 @@ type ClientInterface interface {
 	// Corresponds with DELETE /v1/volumes/{volume}/hosts/{entry_id} (the `ReleaseHost` operationId).
 	ReleaseHost(ctx context.Context, volume VolumeRef, entryID UUID, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// AnnounceGatewayWithBody Say how the gateway of a listed host is reached
+	// AnnounceGatewayWithBody Register the address of a listed host's gateway
 	//
 	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 	//
@@ -682,7 +684,7 @@ type ClientInterface interface {
 	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
 	AnnounceGatewayWithBody(ctx context.Context, volume VolumeRef, entryID UUID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// AnnounceGateway Say how the gateway of a listed host is reached
+	// AnnounceGateway Register the address of a listed host's gateway
 	//
 	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 	//
@@ -693,8 +695,9 @@ type ClientInterface interface {
 
 	// ReplaceVolumeLogWithBody Give a volume a new, empty log
 	//
-	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+	// their daemons remove them.
+	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 	//
 	// Takes any type of body and a specified content type.
@@ -704,8 +707,9 @@ type ClientInterface interface {
 
 	// ReplaceVolumeLog Give a volume a new, empty log
 	//
-	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+	// their daemons remove them.
+	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 	//
 	// Takes a body of the `application/json` content type.
@@ -715,9 +719,9 @@ type ClientInterface interface {
 
 	// MoveVolumeWithBody Move a volume to another store while it is used
 	//
-	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-	// move back. A volume that was cloned, or has clones, can't be moved.
+	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+	// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -726,9 +730,9 @@ type ClientInterface interface {
 
 	// MoveVolume Move a volume to another store while it is used
 	//
-	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-	// move back. A volume that was cloned, or has clones, can't be moved.
+	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+	// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -774,7 +778,7 @@ type ClientInterface interface {
 	// ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -787,7 +791,7 @@ type ClientInterface interface {
 	// ResizeVolume Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -810,7 +814,7 @@ type ClientInterface interface {
 	//
 	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	// request. A task whose result is not reported is handed out again; tasks are idempotent.
 	//
 	// Takes any type of body and a specified content type.
 	//
@@ -821,7 +825,7 @@ type ClientInterface interface {
 	//
 	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	// request. A task whose result is not reported is handed out again; tasks are idempotent.
 	//
 	// Takes a body of the `application/json` content type.
 	//
@@ -830,7 +834,7 @@ type ClientInterface interface {
 
 	// ListSnapshots List the snapshots of a volume, the oldest first
 	//
-	// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+	// The snapshots are listed as the volume's gateway last reported them. The answer is not paginated, because a volume has at most 1024.
 	//
 	// Corresponds with GET /v1/volumes/{volume}/snapshots (the `ListSnapshots` operationId).
 	ListSnapshots(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
@@ -1006,10 +1010,10 @@ func (c *Client) RegisterDaemon(ctx context.Context, daemonID DaemonRef, body Re
 	return c.Client.Do(req)
 }
 
-// DrainDaemon Drain a daemon, which moves its replicas away and places no new ones on it
+// DrainDaemon Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 //
-// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
-// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
+// its copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
 // changes nothing.
 //
 // Corresponds with POST /v1/daemons/{daemon_id}/drain (the `DrainDaemon` operationId).
@@ -1107,8 +1111,8 @@ func (c *Client) ReportStore(ctx context.Context, daemonID DaemonRef, body Repor
 
 // RemoveStoredCopy Have a daemon remove a copy of a volume that no volume lists
 //
-// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
-// are never removed unasked. The daemon removes the copy after its next report.
+// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was unavailable while its volume was deleted, and
+// are removed only on request. The daemon removes the copy after its next report.
 //
 // Corresponds with DELETE /v1/daemons/{daemon_id}/store/copies/{copy_id} (the `RemoveStoredCopy` operationId).
 func (c *Client) RemoveStoredCopy(ctx context.Context, daemonID DaemonRef, copyID UUID, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -1172,9 +1176,9 @@ func (c *Client) GetEvents(ctx context.Context, params *GetEventsParams, reqEdit
 
 // GetHistory Show the appends and the stores' lag of the last hour
 //
-// The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
-// logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
-// releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
+// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+// keeps the history in memory, so it begins at the server's start. It ends up to a minute
 // before now, because later reports are still under way.
 //
 // Corresponds with GET /v1/history (the `GetHistory` operationId).
@@ -1486,10 +1490,10 @@ func (c *Client) OpenLog(ctx context.Context, log LogRef, params *OpenLogParams,
 	return c.Client.Do(req)
 }
 
-// SetLogOwnerWithBody Change to which client and groups a log or volume belongs
+// SetLogOwnerWithBody Change the owner and the groups of a log or volume
 //
-// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-// has the log open, nobody can lose rights: groups can only be added.
+// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+// has the log open, no client can lose rights: groups can only be added.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1506,10 +1510,10 @@ func (c *Client) SetLogOwnerWithBody(ctx context.Context, log LogRef, params *Se
 	return c.Client.Do(req)
 }
 
-// SetLogOwner Change to which client and groups a log or volume belongs
+// SetLogOwner Change the owner and the groups of a log or volume
 //
-// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-// has the log open, nobody can lose rights: groups can only be added.
+// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+// has the log open, no client can lose rights: groups can only be added.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -1873,10 +1877,10 @@ func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, req
 
 // CreateVolumeWithBody Create a volume and its log
 //
-// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor one of a volume that a command of an older release has open.
+// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 //
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -1898,10 +1902,10 @@ func (c *Client) CreateVolumeWithBody(ctx context.Context, params *CreateVolumeP
 
 // CreateVolume Create a volume and its log
 //
-// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor one of a volume that a command of an older release has open.
+// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 //
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -1928,8 +1932,8 @@ func (c *Client) CreateVolume(ctx context.Context, params *CreateVolumeParams, b
 // with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
 // Both are refused while a gateway runs on the target of a live migration.
 //
-// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
-// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
+// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 // which the same holds.
 //
 // Corresponds with DELETE /v1/volumes/{volume} (the `DeleteVolume` operationId).
@@ -1960,10 +1964,10 @@ func (c *Client) GetVolume(ctx context.Context, volume VolumeRef, reqEditors ...
 	return c.Client.Do(req)
 }
 
-// VolumeArrivedWithBody Say that a volume has arrived in the store to which it moves
+// VolumeArrivedWithBody Report that a volume has been copied completely to its new store
 //
-// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-// sends it again when that one has been emptied.
+// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+// gateway repeats the request when it has emptied the former store.
 //
 // Takes any type of body and a specified content type.
 //
@@ -1980,10 +1984,10 @@ func (c *Client) VolumeArrivedWithBody(ctx context.Context, volume VolumeRef, co
 	return c.Client.Do(req)
 }
 
-// VolumeArrived Say that a volume has arrived in the store to which it moves
+// VolumeArrived Report that a volume has been copied completely to its new store
 //
-// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-// sends it again when that one has been emptied.
+// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+// gateway repeats the request when it has emptied the former store.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2002,9 +2006,10 @@ func (c *Client) VolumeArrived(ctx context.Context, volume VolumeRef, body Volum
 
 // ChangeCopiesWithBody Get access to a volume's copies on the cluster's own disks, and change their list
 //
-// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+// from
 // daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes any type of body and a specified content type.
@@ -2024,9 +2029,10 @@ func (c *Client) ChangeCopiesWithBody(ctx context.Context, volume VolumeRef, con
 
 // ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
 //
-// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+// from
 // daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes a body of the `application/json` content type.
@@ -2064,7 +2070,7 @@ func (c *Client) GetVolumeHosts(ctx context.Context, volume VolumeRef, params *G
 // ListHostWithBody Put a host into a volume's list
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
 // Takes any type of body and a specified content type.
 //
@@ -2084,7 +2090,7 @@ func (c *Client) ListHostWithBody(ctx context.Context, volume VolumeRef, content
 // ListHost Put a host into a volume's list
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2118,7 +2124,7 @@ func (c *Client) ReleaseHost(ctx context.Context, volume VolumeRef, entryID UUID
 	return c.Client.Do(req)
 }
 
-// AnnounceGatewayWithBody Say how the gateway of a listed host is reached
+// AnnounceGatewayWithBody Register the address of a listed host's gateway
 //
 // While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 //
@@ -2137,7 +2143,7 @@ func (c *Client) AnnounceGatewayWithBody(ctx context.Context, volume VolumeRef, 
 	return c.Client.Do(req)
 }
 
-// AnnounceGateway Say how the gateway of a listed host is reached
+// AnnounceGateway Register the address of a listed host's gateway
 //
 // While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 //
@@ -2158,8 +2164,9 @@ func (c *Client) AnnounceGateway(ctx context.Context, volume VolumeRef, entryID 
 
 // ReplaceVolumeLogWithBody Give a volume a new, empty log
 //
-// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+// their daemons remove them.
+// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 //
 // Takes any type of body and a specified content type.
@@ -2179,8 +2186,9 @@ func (c *Client) ReplaceVolumeLogWithBody(ctx context.Context, volume VolumeRef,
 
 // ReplaceVolumeLog Give a volume a new, empty log
 //
-// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+// their daemons remove them.
+// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 //
 // Takes a body of the `application/json` content type.
@@ -2200,9 +2208,9 @@ func (c *Client) ReplaceVolumeLog(ctx context.Context, volume VolumeRef, params 
 
 // MoveVolumeWithBody Move a volume to another store while it is used
 //
-// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-// move back. A volume that was cloned, or has clones, can't be moved.
+// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 //
 // Takes any type of body and a specified content type.
 //
@@ -2221,9 +2229,9 @@ func (c *Client) MoveVolumeWithBody(ctx context.Context, volume VolumeRef, conte
 
 // MoveVolume Move a volume to another store while it is used
 //
-// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-// move back. A volume that was cloned, or has clones, can't be moved.
+// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2319,7 +2327,7 @@ func (c *Client) ReportVolume(ctx context.Context, volume VolumeRef, body Report
 // ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -2342,7 +2350,7 @@ func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, con
 // ResizeVolume Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -2385,7 +2393,7 @@ func (c *Client) RetireVolume(ctx context.Context, volume VolumeRef, params *Ret
 //
 // The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 // deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+// request. A task whose result is not reported is handed out again; tasks are idempotent.
 //
 // Takes any type of body and a specified content type.
 //
@@ -2406,7 +2414,7 @@ func (c *Client) NextSnapshotTaskWithBody(ctx context.Context, volume VolumeRef,
 //
 // The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 // deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+// request. A task whose result is not reported is handed out again; tasks are idempotent.
 //
 // Takes a body of the `application/json` content type.
 //
@@ -2425,7 +2433,7 @@ func (c *Client) NextSnapshotTask(ctx context.Context, volume VolumeRef, body Ne
 
 // ListSnapshots List the snapshots of a volume, the oldest first
 //
-// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+// The snapshots are listed as the volume's gateway last reported them. The answer is not paginated, because a volume has at most 1024.
 //
 // Corresponds with GET /v1/volumes/{volume}/snapshots (the `ListSnapshots` operationId).
 func (c *Client) ListSnapshots(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
@@ -5912,10 +5920,10 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PUT /v1/daemons/{daemon_id} (the `RegisterDaemon` operationId).
 	RegisterDaemonWithResponse(ctx context.Context, daemonID DaemonRef, body RegisterDaemonJSONRequestBody, reqEditors ...RequestEditorFn) (*RegisterDaemonResponse, error)
 
-	// DrainDaemonWithResponse Drain a daemon, which moves its replicas away and places no new ones on it
+	// DrainDaemonWithResponse Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 	//
-	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
-	// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+	// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
+	// its copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
 	// changes nothing.
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -5965,8 +5973,8 @@ type ClientWithResponsesInterface interface {
 
 	// RemoveStoredCopyWithResponse Have a daemon remove a copy of a volume that no volume lists
 	//
-	// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
-	// are never removed unasked. The daemon removes the copy after its next report.
+	// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was unavailable while its volume was deleted, and
+	// are removed only on request. The daemon removes the copy after its next report.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -6006,9 +6014,9 @@ type ClientWithResponsesInterface interface {
 
 	// GetHistoryWithResponse Show the appends and the stores' lag of the last hour
 	//
-	// The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
-	// logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
-	// releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+	// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
+	// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+	// keeps the history in memory, so it begins at the server's start. It ends up to a minute
 	// before now, because later reports are still under way.
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -6156,20 +6164,20 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/logs/{log}/open (the `OpenLog` operationId).
 	OpenLogWithResponse(ctx context.Context, log LogRef, params *OpenLogParams, body OpenLogJSONRequestBody, reqEditors ...RequestEditorFn) (*OpenLogResponse, error)
 
-	// SetLogOwnerWithBodyWithResponse Change to which client and groups a log or volume belongs
+	// SetLogOwnerWithBodyWithResponse Change the owner and the groups of a log or volume
 	//
-	// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-	// has the log open, nobody can lose rights: groups can only be added.
+	// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+	// has the log open, no client can lose rights: groups can only be added.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with PUT /v1/logs/{log}/owner (the `SetLogOwner` operationId).
 	SetLogOwnerWithBodyWithResponse(ctx context.Context, log LogRef, params *SetLogOwnerParams, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetLogOwnerResponse, error)
 
-	// SetLogOwnerWithResponse Change to which client and groups a log or volume belongs
+	// SetLogOwnerWithResponse Change the owner and the groups of a log or volume
 	//
-	// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-	// has the log open, nobody can lose rights: groups can only be added.
+	// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+	// has the log open, no client can lose rights: groups can only be added.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6363,10 +6371,10 @@ type ClientWithResponsesInterface interface {
 
 	// CreateVolumeWithBodyWithResponse Create a volume and its log
 	//
-	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor one of a volume that a command of an older release has open.
+	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 	//
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -6378,10 +6386,10 @@ type ClientWithResponsesInterface interface {
 
 	// CreateVolumeWithResponse Create a volume and its log
 	//
-	// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-	// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-	// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-	// can't be cloned (409), nor one of a volume that a command of an older release has open.
+	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+	// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 	//
 	// With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 	// knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -6398,8 +6406,8 @@ type ClientWithResponsesInterface interface {
 	// with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
 	// Both are refused while a gateway runs on the target of a live migration.
 	//
-	// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
-	// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+	// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
+	// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 	// which the same holds.
 	//
 	// Returns a wrapper object for the known response body format(s).
@@ -6414,20 +6422,20 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with GET /v1/volumes/{volume} (the `GetVolume` operationId).
 	GetVolumeWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeResponse, error)
 
-	// VolumeArrivedWithBodyWithResponse Say that a volume has arrived in the store to which it moves
+	// VolumeArrivedWithBodyWithResponse Report that a volume has been copied completely to its new store
 	//
-	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-	// sends it again when that one has been emptied.
+	// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+	// gateway repeats the request when it has emptied the former store.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
 	// Corresponds with POST /v1/volumes/{volume}/arrived (the `VolumeArrived` operationId).
 	VolumeArrivedWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*VolumeArrivedResponse, error)
 
-	// VolumeArrivedWithResponse Say that a volume has arrived in the store to which it moves
+	// VolumeArrivedWithResponse Report that a volume has been copied completely to its new store
 	//
-	// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-	// sends it again when that one has been emptied.
+	// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+	// gateway repeats the request when it has emptied the former store.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6436,9 +6444,10 @@ type ClientWithResponsesInterface interface {
 
 	// ChangeCopiesWithBodyWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
 	//
-	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+	// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+	// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+	// from
 	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -6448,9 +6457,10 @@ type ClientWithResponsesInterface interface {
 
 	// ChangeCopiesWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
 	//
-	// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-	// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-	// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+	// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+	// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+	// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+	// from
 	// daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -6470,7 +6480,7 @@ type ClientWithResponsesInterface interface {
 	// ListHostWithBodyWithResponse Put a host into a volume's list
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6480,7 +6490,7 @@ type ClientWithResponsesInterface interface {
 	// ListHostWithResponse Put a host into a volume's list
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-	// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6496,7 +6506,7 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with DELETE /v1/volumes/{volume}/hosts/{entry_id} (the `ReleaseHost` operationId).
 	ReleaseHostWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, reqEditors ...RequestEditorFn) (*ReleaseHostResponse, error)
 
-	// AnnounceGatewayWithBodyWithResponse Say how the gateway of a listed host is reached
+	// AnnounceGatewayWithBodyWithResponse Register the address of a listed host's gateway
 	//
 	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 	//
@@ -6505,7 +6515,7 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PUT /v1/volumes/{volume}/hosts/{entry_id} (the `AnnounceGateway` operationId).
 	AnnounceGatewayWithBodyWithResponse(ctx context.Context, volume VolumeRef, entryID UUID, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AnnounceGatewayResponse, error)
 
-	// AnnounceGatewayWithResponse Say how the gateway of a listed host is reached
+	// AnnounceGatewayWithResponse Register the address of a listed host's gateway
 	//
 	// While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 	//
@@ -6516,8 +6526,9 @@ type ClientWithResponsesInterface interface {
 
 	// ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
 	//
-	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+	// their daemons remove them.
+	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -6527,8 +6538,9 @@ type ClientWithResponsesInterface interface {
 
 	// ReplaceVolumeLogWithResponse Give a volume a new, empty log
 	//
-	// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-	// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+	// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+	// their daemons remove them.
+	// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 	// that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -6538,9 +6550,9 @@ type ClientWithResponsesInterface interface {
 
 	// MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
 	//
-	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-	// move back. A volume that was cloned, or has clones, can't be moved.
+	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+	// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6549,9 +6561,9 @@ type ClientWithResponsesInterface interface {
 
 	// MoveVolumeWithResponse Move a volume to another store while it is used
 	//
-	// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-	// move back. A volume that was cloned, or has clones, can't be moved.
+	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+	// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6597,7 +6609,7 @@ type ClientWithResponsesInterface interface {
 	// ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -6610,7 +6622,7 @@ type ClientWithResponsesInterface interface {
 	// ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-	// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
 	//
 	// With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -6635,7 +6647,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	// request. A task whose result is not reported is handed out again; tasks are idempotent.
 	//
 	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6646,7 +6658,7 @@ type ClientWithResponsesInterface interface {
 	//
 	// The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 	// deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-	// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+	// request. A task whose result is not reported is handed out again; tasks are idempotent.
 	//
 	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 	//
@@ -6655,7 +6667,7 @@ type ClientWithResponsesInterface interface {
 
 	// ListSnapshotsWithResponse List the snapshots of a volume, the oldest first
 	//
-	// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+	// The snapshots are listed as the volume's gateway last reported them. The answer is not paginated, because a volume has at most 1024.
 	//
 	// Returns a wrapper object for the known response body format(s).
 	//
@@ -11439,10 +11451,10 @@ func (c *ClientWithResponses) RegisterDaemonWithResponse(ctx context.Context, da
 	return ParseRegisterDaemonResponse(rsp)
 }
 
-// DrainDaemonWithResponse Drain a daemon, which moves its replicas away and places no new ones on it
+// DrainDaemonWithResponse Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 //
-// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
-// volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+// The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
+// its copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
 // changes nothing.
 //
 // Returns a wrapper object for the known response body format(s).
@@ -11522,8 +11534,8 @@ func (c *ClientWithResponses) ReportStoreWithResponse(ctx context.Context, daemo
 
 // RemoveStoredCopyWithResponse Have a daemon remove a copy of a volume that no volume lists
 //
-// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
-// are never removed unasked. The daemon removes the copy after its next report.
+// Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was unavailable while its volume was deleted, and
+// are removed only on request. The daemon removes the copy after its next report.
 //
 // Returns a wrapper object for the known response body format(s).
 //
@@ -11581,9 +11593,9 @@ func (c *ClientWithResponses) GetEventsWithResponse(ctx context.Context, params 
 
 // GetHistoryWithResponse Show the appends and the stores' lag of the last hour
 //
-// The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
-// logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
-// releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+// The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
+// logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+// keeps the history in memory, so it begins at the server's start. It ends up to a minute
 // before now, because later reports are still under way.
 //
 // Returns a wrapper object for the known response body format(s).
@@ -11839,10 +11851,10 @@ func (c *ClientWithResponses) OpenLogWithResponse(ctx context.Context, log LogRe
 	return ParseOpenLogResponse(rsp)
 }
 
-// SetLogOwnerWithBodyWithResponse Change to which client and groups a log or volume belongs
+// SetLogOwnerWithBodyWithResponse Change the owner and the groups of a log or volume
 //
-// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-// has the log open, nobody can lose rights: groups can only be added.
+// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+// has the log open, no client can lose rights: groups can only be added.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -11855,10 +11867,10 @@ func (c *ClientWithResponses) SetLogOwnerWithBodyWithResponse(ctx context.Contex
 	return ParseSetLogOwnerResponse(rsp)
 }
 
-// SetLogOwnerWithResponse Change to which client and groups a log or volume belongs
+// SetLogOwnerWithResponse Change the owner and the groups of a log or volume
 //
-// Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-// has the log open, nobody can lose rights: groups can only be added.
+// Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+// has the log open, no client can lose rights: groups can only be added.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12166,10 +12178,10 @@ func (c *ClientWithResponses) ListVolumesWithResponse(ctx context.Context, param
 
 // CreateVolumeWithBodyWithResponse Create a volume and its log
 //
-// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor one of a volume that a command of an older release has open.
+// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 //
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -12187,10 +12199,10 @@ func (c *ClientWithResponses) CreateVolumeWithBodyWithResponse(ctx context.Conte
 
 // CreateVolumeWithResponse Create a volume and its log
 //
-// With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-// to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-// let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-// can't be cloned (409), nor one of a volume that a command of an older release has open.
+// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+// can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 //
 // With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
 // knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -12213,8 +12225,8 @@ func (c *ClientWithResponses) CreateVolumeWithResponse(ctx context.Context, para
 // with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
 // Both are refused while a gateway runs on the target of a live migration.
 //
-// A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
-// those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+// If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
+// objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
 // which the same holds.
 //
 // Returns a wrapper object for the known response body format(s).
@@ -12241,10 +12253,10 @@ func (c *ClientWithResponses) GetVolumeWithResponse(ctx context.Context, volume 
 	return ParseGetVolumeResponse(rsp)
 }
 
-// VolumeArrivedWithBodyWithResponse Say that a volume has arrived in the store to which it moves
+// VolumeArrivedWithBodyWithResponse Report that a volume has been copied completely to its new store
 //
-// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-// sends it again when that one has been emptied.
+// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+// gateway repeats the request when it has emptied the former store.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12257,10 +12269,10 @@ func (c *ClientWithResponses) VolumeArrivedWithBodyWithResponse(ctx context.Cont
 	return ParseVolumeArrivedResponse(rsp)
 }
 
-// VolumeArrivedWithResponse Say that a volume has arrived in the store to which it moves
+// VolumeArrivedWithResponse Report that a volume has been copied completely to its new store
 //
-// The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-// sends it again when that one has been emptied.
+// The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+// gateway repeats the request when it has emptied the former store.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12275,9 +12287,10 @@ func (c *ClientWithResponses) VolumeArrivedWithResponse(ctx context.Context, vol
 
 // ChangeCopiesWithBodyWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
 //
-// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+// from
 // daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -12293,9 +12306,10 @@ func (c *ClientWithResponses) ChangeCopiesWithBodyWithResponse(ctx context.Conte
 
 // ChangeCopiesWithResponse Get access to a volume's copies on the cluster's own disks, and change their list
 //
-// The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-// log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-// delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+// The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+// volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+// also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+// from
 // daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -12327,7 +12341,7 @@ func (c *ClientWithResponses) GetVolumeHostsWithResponse(ctx context.Context, vo
 // ListHostWithBodyWithResponse Put a host into a volume's list
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12343,7 +12357,7 @@ func (c *ClientWithResponses) ListHostWithBodyWithResponse(ctx context.Context, 
 // ListHostWithResponse Put a host into a volume's list
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-// guest's first write. If it has had no gateway for a minute, another one can join in its place.
+// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12371,7 +12385,7 @@ func (c *ClientWithResponses) ReleaseHostWithResponse(ctx context.Context, volum
 	return ParseReleaseHostResponse(rsp)
 }
 
-// AnnounceGatewayWithBodyWithResponse Say how the gateway of a listed host is reached
+// AnnounceGatewayWithBodyWithResponse Register the address of a listed host's gateway
 //
 // While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 //
@@ -12386,7 +12400,7 @@ func (c *ClientWithResponses) AnnounceGatewayWithBodyWithResponse(ctx context.Co
 	return ParseAnnounceGatewayResponse(rsp)
 }
 
-// AnnounceGatewayWithResponse Say how the gateway of a listed host is reached
+// AnnounceGatewayWithResponse Register the address of a listed host's gateway
 //
 // While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
 //
@@ -12403,8 +12417,9 @@ func (c *ClientWithResponses) AnnounceGatewayWithResponse(ctx context.Context, v
 
 // ReplaceVolumeLogWithBodyWithResponse Give a volume a new, empty log
 //
-// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+// their daemons remove them.
+// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
@@ -12420,8 +12435,9 @@ func (c *ClientWithResponses) ReplaceVolumeLogWithBodyWithResponse(ctx context.C
 
 // ReplaceVolumeLogWithResponse Give a volume a new, empty log
 //
-// For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-// The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+// Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+// their daemons remove them.
+// The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
 // that command without `--new-log` loses less. The new log's epochs follow those of the old one.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
@@ -12437,9 +12453,9 @@ func (c *ClientWithResponses) ReplaceVolumeLogWithResponse(ctx context.Context, 
 
 // MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
 //
-// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-// move back. A volume that was cloned, or has clones, can't be moved.
+// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12454,9 +12470,9 @@ func (c *ClientWithResponses) MoveVolumeWithBodyWithResponse(ctx context.Context
 
 // MoveVolumeWithResponse Move a volume to another store while it is used
 //
-// From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-// move back. A volume that was cloned, or has clones, can't be moved.
+// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+// can only be moved back. A volume that was cloned, or has clones, can't be moved.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12532,7 +12548,7 @@ func (c *ClientWithResponses) ReportVolumeWithResponse(ctx context.Context, volu
 // ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -12551,7 +12567,7 @@ func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Conte
 // ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-// new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
 //
 // With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -12588,7 +12604,7 @@ func (c *ClientWithResponses) RetireVolumeWithResponse(ctx context.Context, volu
 //
 // The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 // deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+// request. A task whose result is not reported is handed out again; tasks are idempotent.
 //
 // Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12605,7 +12621,7 @@ func (c *ClientWithResponses) NextSnapshotTaskWithBodyWithResponse(ctx context.C
 //
 // The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
 // deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-// request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+// request. A task whose result is not reported is handed out again; tasks are idempotent.
 //
 // Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
 //
@@ -12620,7 +12636,7 @@ func (c *ClientWithResponses) NextSnapshotTaskWithResponse(ctx context.Context, 
 
 // ListSnapshotsWithResponse List the snapshots of a volume, the oldest first
 //
-// As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+// The snapshots are listed as the volume's gateway last reported them. The answer is not paginated, because a volume has at most 1024.
 //
 // Returns a wrapper object for the known response body format(s).
 //

@@ -282,11 +282,11 @@ paths:
     post:
       operationId: drainDaemon
       tags: [daemons]
-      summary: Drain a daemon, which moves its replicas away and places no new ones on it
+      summary: Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
       x-roles: [admin]
       description: |
-        The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
-        volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+        The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
+        its copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
         changes nothing.
       parameters:
         - $ref: '#/components/parameters/IfMatch'
@@ -374,8 +374,8 @@ paths:
       tags: [daemons]
       summary: Have a daemon remove a copy of a volume that no volume lists
       description: |
-        Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
-        are never removed unasked. The daemon removes the copy after its next report.
+        Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was unavailable while its volume was deleted, and
+        are removed only on request. The daemon removes the copy after its next report.
       responses:
         '204':
           description: The daemon has to remove it.
@@ -572,7 +572,7 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
           description: |
-            A writer has the log open, the log belongs to a volume, that is on another host, the log was changed at the same time, or its
+            A writer has the log open, the log belongs to a volume, its volume is on another host, the log was changed at the same time, or its
             replicas name a newer replica set than etcd and some members of that set have not been found.
           x-problem-types: [log-in-use, log-of-volume, other-host, conflict, set-behind]
           content: *problem
@@ -612,10 +612,10 @@ paths:
       operationId: setLogOwner
       x-roles: [client]
       tags: [logs]
-      summary: Change to which client and groups a log or volume belongs
+      summary: Change the owner and the groups of a log or volume
       description: |
-        Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-        has the log open, nobody can lose rights: groups can only be added.
+        Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+        has the log open, no client can lose rights: groups can only be added.
       parameters:
         - $ref: '#/components/parameters/IfMatch'
       requestBody:
@@ -629,7 +629,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
-          description: Somebody would lose rights while a writer has the log open, or the log was changed at the same time.
+          description: A client would lose rights while a writer has the log open, or the log was changed at the same time.
           x-problem-types: [log-in-use, conflict]
           content: *problem
         '412': {$ref: '#/components/responses/PreconditionFailed'}
@@ -861,7 +861,7 @@ paths:
         - name: unlisted
           in: query
           x-go-type-skip-optional-pointer: false
-          description: The answer also has `unlisted` and `retired`, which say what can be adopted.
+          description: The answer also has `unlisted` and `retired`, which list the volumes that can be adopted.
           schema: {type: boolean}
         - $ref: '#/components/parameters/SearchFilter'
         - $ref: '#/components/parameters/TroubledFilter'
@@ -884,10 +884,10 @@ paths:
       tags: [volumes]
       summary: Create a volume and its log
       description: |
-        With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-        to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-        let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-        can't be cloned (409), nor one of a volume that a command of an older release has open.
+        With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+        the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+        let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+        can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
 
         With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
         knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -952,8 +952,8 @@ paths:
         with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
         Both are refused while a gateway runs on the target of a live migration.
 
-        A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
-        those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+        If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
+        objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
         which the same holds.
       parameters:
         - $ref: '#/components/parameters/IfMatch'
@@ -964,8 +964,8 @@ paths:
         - name: emptied_origin
           in: query
           description: |
-            The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. It has to be
-            `deleting`, and stays so. Not together with `emptied`.
+            The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. This volume has to
+            be `deleting`, and stays in that state. The parameter can't be combined with `emptied`.
           x-go-type-skip-optional-pointer: false
           schema: {$ref: '#/components/schemas/UUID'}
       responses:
@@ -1057,8 +1057,9 @@ paths:
       tags: [volumes]
       summary: Give a volume a new, empty log
       description: |
-        For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-        The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+        Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+        their daemons remove them.
+        The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
         that command without `--new-log` loses less. The new log's epochs follow those of the old one.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -1085,7 +1086,7 @@ paths:
           x-problem-types: [log-in-use, no-placement, set-behind, conflict]
           content: *problem
         '412':
-          description: The volume has another log than `log_id`, for example because that one has been replaced.
+          description: The volume has another log than `log_id`, for example because that log has been replaced.
           x-problem-types: [precondition-failed]
           content: *problem
         '422': {$ref: '#/components/responses/IdempotencyMismatch'}
@@ -1134,9 +1135,10 @@ paths:
       tags: [volumes]
       summary: Get access to a volume's copies on the cluster's own disks, and change their list
       description: |
-        The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-        log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-        delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+        The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+        volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+        also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+        from
         daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
       requestBody:
         required: true
@@ -1172,9 +1174,9 @@ paths:
       tags: [volumes]
       summary: Move a volume to another store while it is used
       description: |
-        From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-        waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-        move back. A volume that was cloned, or has clones, can't be moved.
+        From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+        waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+        can only be moved back. A volume that was cloned, or has clones, can't be moved.
       requestBody:
         required: true
         content:
@@ -1202,10 +1204,10 @@ paths:
       x-audit: refusals
       x-roles: [client, daemon]
       tags: [volumes]
-      summary: Say that a volume has arrived in the store to which it moves
+      summary: Report that a volume has been copied completely to its new store
       description: |
-        The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-        sends it again when that one has been emptied.
+        The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+        gateway repeats the request when it has emptied the former store.
       requestBody:
         required: true
         content:
@@ -1220,7 +1222,7 @@ paths:
           x-problem-types: [not-found, lease-expired]
           content: *problem
         '409':
-          description: Another gateway has opened the volume since (superseded), or it shall be in another store by now (conflict).
+          description: Another gateway has opened the volume since (superseded), or the volume is now to move to another store (conflict).
           x-problem-types: [superseded, conflict]
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1235,7 +1237,7 @@ paths:
       summary: Make a served volume larger, or change the block size of an idle one
       description: |
         The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-        new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+        new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
         and use `graven volume resize --shrink`.
 
         With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -1292,7 +1294,7 @@ paths:
       parameters:
         - name: known
           in: query
-          description: A `version` that the client has. The server waits for another one, for up to 20 seconds.
+          description: A `version` that the client has. The server waits for a different version, for up to 20 seconds.
           schema: {type: string, maxLength: 64}
       responses:
         '200':
@@ -1312,7 +1314,7 @@ paths:
       summary: Put a host into a volume's list
       description: |
         Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-        guest's first write. If it has had no gateway for a minute, another one can join in its place.
+        guest's first write. If it has had no gateway for a minute, another host can join in its place.
       requestBody:
         required: true
         content:
@@ -1349,7 +1351,7 @@ paths:
       x-audit: refusals
       x-roles: [client]
       tags: [volumes]
-      summary: Say how the gateway of a listed host is reached
+      summary: Register the address of a listed host's gateway
       description: While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
       requestBody:
         required: true
@@ -1358,7 +1360,7 @@ paths:
             schema: {$ref: '#/components/schemas/AnnounceGatewayRequest'}
       responses:
         '204':
-          description: It is on record.
+          description: The address is registered.
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
@@ -1392,7 +1394,7 @@ paths:
       x-roles: [viewer, client, daemon]
       tags: [volumes]
       summary: List the snapshots of a volume, the oldest first
-      description: As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+      description: The snapshots are listed as the volume's gateway last reported them. The answer is not paginated, because a volume has at most 1024.
       responses:
         '200':
           description: The snapshots.
@@ -1472,7 +1474,7 @@ paths:
       description: |
         The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
         deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-        request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+        request. A task whose result is not reported is handed out again; tasks are idempotent.
       requestBody:
         required: true
         content:
@@ -1749,9 +1751,9 @@ paths:
       tags: [cluster]
       summary: Show the appends and the stores' lag of the last hour
       description: |
-        The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
-        logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
-        releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+        The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
+        logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+        keeps the history in memory, so it begins at the server's start. It ends up to a minute
         before now, because later reports are still under way.
       parameters:
         - name: log
@@ -2556,7 +2558,7 @@ components:
     DaemonState:
       type: string
       description: |
-        `up`: the daemon has a valid lease. `draining`: it has one, but its replicas are being moved away and it gets no new
+        `up`: the daemon has a valid lease. `draining`: it has a lease, but its replicas are being moved to other daemons and it gets no new
         ones. `down`: it has no lease.
       enum: [up, down, draining]
       x-enum-varnames: [DaemonUp, DaemonDown, DaemonDraining]
@@ -2659,7 +2661,7 @@ components:
           type: integer
           format: int64
           description: >-
-            The replica is being created, and so many of its bytes are still to be written. Absent once it is whole.
+            The replica is being created, and this number of bytes is still to be written. Absent once the replica is complete.
           minimum: 0
           maximum: 1125899906842624
     ReportedReplica:
@@ -2911,7 +2913,7 @@ components:
         good_seconds:
           type: number
           format: double
-          description: For how long a reader can start with this grant, in seconds; at least.
+          description: The minimum time for which a reader can start with this grant, in seconds.
           minimum: 0
     ReplicaVerdict:
       type: object
@@ -3164,13 +3166,13 @@ components:
           type: array
           description: |
             The daemon's replicas of new logs that it has not reported whole, at most 32. It creates them before a writer needs
-            them, at a pace that leaves its medium to others.
+            them, at a rate that does not slow down other logs.
           items: {$ref: '#/components/schemas/NewReplica'}
         untried:
           type: array
           description: |
             Daemons that can't dial their own address, at most 8. This daemon connects to them, as only others can tell whether
-            writers will reach them. They notice it; it is not reported.
+            writers will reach them. Those daemons notice the connection, so this daemon reports nothing.
           items: {$ref: '#/components/schemas/UntriedDaemon'}
         audit_round:
           type: integer
@@ -3323,7 +3325,7 @@ components:
         volume_count:
           type: integer
           format: int32
-          description: How many volumes have a copy there on record. Before the daemon can be removed, they get other copies.
+          description: How many volumes have a registered copy on the disk. Before the daemon can be removed, they get other copies.
           minimum: 0
         unlisted_count:
           type: integer
@@ -3432,7 +3434,7 @@ components:
         missing_sum:
           type: integer
           format: int64
-          description: A checksum of the names of the missing objects. Copies with the same one can't repair each other.
+          description: A checksum of the names of the missing objects. Copies with the same checksum can't repair each other.
           minimum: 0
         audited:
           type: integer
@@ -3501,8 +3503,8 @@ components:
         tend:
           type: array
           description: |
-            Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
-            any client. A volume that was deleted before its clones has no log to open.
+            Idle volumes whose copies need repair. The daemon keeps each volume open until its copies are complete, and yields to any client. A volume
+            that was deleted before its clones has no log to open.
           items: {$ref: '#/components/schemas/UUID'}
         test:
           type: array
@@ -3603,7 +3605,7 @@ components:
         labels: {$ref: '#/components/schemas/Labels'}
         exclude:
           type: array
-          description: Daemons that are not chosen now. They may be later, when a replica or a copy has to be replaced.
+          description: Daemons to exclude from the first placement. They may be chosen later, when a replica or a copy has to be replaced.
           maxItems: 64
           items: {$ref: '#/components/schemas/ID'}
     Log:
@@ -3719,13 +3721,13 @@ components:
     VolumeState:
       type: string
       description: |
-        `served`: a gateway has the volume open. `idle`: nobody has. `deleting`: its deletion has begun, and no gateway can open
+        `served`: a gateway has the volume open. `idle`: no gateway has it open. `deleting`: its deletion has begun, and no gateway can open
         it. The volume's log has a state of its own.
       enum: [idle, served, deleting]
       x-enum-varnames: [VolumeIdle, VolumeServed, VolumeDeleting]
     VolumeStore:
       type: object
-      description: Where a volume keeps what its log no longer has. Keys of an S3 store are known only to the gateways.
+      description: The place that holds all of a volume's data except the newest writes. Keys of an S3 store are known only to the gateways.
       required: &volumeStoreRequired [store_id, url]
       properties: &volumeStore
         store_id:
@@ -3747,7 +3749,7 @@ components:
         <<: *volumeStore
         emptied:
           type: boolean
-          description: Nothing of the volume is left there. Otherwise its gateway removes that.
+          description: The store has no objects of the volume any more. Until then, the volume's gateway removes them.
     NewVolumeStore:
       type: object
       x-go-type: VolumeStore
@@ -3788,7 +3790,7 @@ components:
             - $ref: '#/components/schemas/BlockSize'
         stores:
           type: array
-          description: One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's.
+          description: One store; later versions may take more. Required without `from`, and refused with it, because a clone uses its origin's store.
           minItems: 1
           maxItems: 1
           items: {$ref: '#/components/schemas/NewVolumeStore'}
@@ -3819,8 +3821,8 @@ components:
           type: integer
           format: int32
           description: |
-            With the store `cluster://`: how many copies must have a write before the log forgets it, while no other host has room for a second one. 1,
-            the default, goes on with an alarm; 2 lets writes wait.
+            With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+            With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
           minimum: 1
           maximum: 2
         for_import:
@@ -3841,7 +3843,7 @@ components:
       additionalProperties: false
       properties:
         log_id:
-          description: The log that is to be replaced, so that a new one never is by mistake.
+          description: The log to replace. Naming it prevents a repeated request from replacing the new log.
           allOf:
             - $ref: '#/components/schemas/UUID'
         replicas:
@@ -3905,7 +3907,7 @@ components:
           items: {$ref: '#/components/schemas/AdoptedOrigin'}
     AdoptedOrigin:
       type: object
-      description: The snapshot as which an adopted volume, or the origin before this one, began.
+      description: The snapshot from which the adopted volume, or the previous origin in the list, was cloned.
       required: [volume_id, snapshot_id, volume, snapshot]
       additionalProperties: false
       properties:
@@ -3947,7 +3949,7 @@ components:
           description: Whether the volume's gateway keeps the snapshot for the clone. The first gateway of the clone waits for that.
         error:
           type: string
-          description: Why it can't. A clone that no gateway has opened has to be deleted then.
+          description: Why the gateway can't hold the snapshot. A clone that no gateway has opened has to be deleted then.
         retired: {$ref: '#/components/schemas/RetiredVolume'}
     RetiredVolume:
       type: object
@@ -4000,8 +4002,9 @@ components:
         former_stores:
           type: array
           description: |
-            Folders and buckets that the volume has left, or gave up on its way there. It can't be moved to them again, because a gateway that was
-            stopped while it removed the volume's objects there may go on later.
+            Folders and buckets that the volume has left, or to which a move was cancelled. It can't be moved to them again, because a gateway that
+            was
+            stopped while it removed the volume's objects there may resume that later.
           items: {$ref: '#/components/schemas/FormerStore'}
         log:
           description: The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's.
@@ -4061,7 +4064,7 @@ components:
           type: string
           format: date-time
           x-go-type-skip-optional-pointer: false
-          description: Since when it is gone; absent if that is not known.
+          description: Since when the gateway has been lost; absent if that is not known.
         stopped:
           type: boolean
           description: It was stopped while clients were connected.
@@ -4107,7 +4110,7 @@ components:
       properties:
         version:
           type: string
-          description: Differs if anything else does, except for `rewritten` and `socket`.
+          description: Changes whenever another member changes, except for `rewritten` and `socket`.
         generation:
           type: integer
           format: int64
@@ -4166,7 +4169,7 @@ components:
         key: *gatewayKey
         ending:
           type: boolean
-          description: The gateway ends under its clients, which wait for the next one on this host.
+          description: The gateway is stopping while it has clients, which wait for the next gateway on this host.
     RenameVolumeRequest:
       type: object
       required: [name]
@@ -4176,7 +4179,8 @@ components:
     VolumeCopyState:
       type: string
       description: |
-        `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved, since the daemon is drained or its disk is nearly full. `down`: the daemon has no lease. `failed`:
+        `ok`: the daemon is up and its disk works. `draining`: the disk works, but the copy will be moved, because the daemon is drained or its disk
+        is nearly full. `down`: the daemon has no lease. `failed`:
         its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
       enum: [ok, draining, down, failed, lost]
       x-enum-varnames: [CopyOK, CopyDraining, CopyDown, CopyFailed, CopyLost]
@@ -4249,8 +4253,8 @@ components:
         incomplete:
           type: array
           description: |
-            Copies that lack something from now on. Each such change gives the list another number, also if they are incomplete already: then an
-            earlier request to call one complete can't take effect any more.
+            Copies to register as incomplete. Each such change gives the list a new number, even if the copies are already incomplete, so that a
+            delayed request to register a copy as complete can't take effect.
           maxItems: 3
           items: {$ref: '#/components/schemas/UUID'}
         complete:
@@ -4288,7 +4292,7 @@ components:
         min_copies:
           type: integer
           format: int32
-          description: How many copies must have a write before the log forgets it, also while no other host has room.
+          description: How many copies must have a write before the log drops it, even while no other host has room.
           minimum: 1
         copies:
           type: array
@@ -4351,8 +4355,8 @@ components:
         checkpoint: &checkpoint
           type: string
           description: |
-            Names the newest checkpoint in the store. If the volume's log is lost, this is what the disk can be recovered from, so
-            the gateway deletes nothing that it needs until a newer one is on record.
+            Names the newest checkpoint in the store. If the volume's log is lost, the disk is recovered from this checkpoint, so the gateway deletes
+            no object that the checkpoint needs until a newer checkpoint is registered.
           maxLength: 64
           pattern: ^[0-9a-f-]*$
         last_segment: &lastSegment
@@ -4365,8 +4369,8 @@ components:
           type: integer
           format: int32
           description: |
-            The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
-            which nothing is needed are deleted; `graven volume upgrade` changes that.
+            The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+            objects without live blocks; `graven volume upgrade` changes that.
           minimum: 0
         uncopied_bytes: &uncopied
           type: integer
@@ -4382,11 +4386,11 @@ components:
           minimum: 0
         copy_error: &copyError
           type: string
-          description: Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again.
+          description: Why the move of the volume, or the filling of a copy, is stalled; absent if it is making progress. The gateway retries.
           maxLength: 512
         waits_for: &waitsFor
           type: string
-          description: What writes have been waiting for since a few seconds or more; absent if they don't wait.
+          description: The reason why writes have been waiting for several seconds; absent if writes are not waiting.
           maxLength: 512
         writes_fail: &writesFail
           type: boolean
@@ -4474,7 +4478,7 @@ components:
         alone_bytes: &alone
           type: integer
           format: int64
-          description: What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
+          description: The space that only this snapshot holds, and that its deletion would free. Objects that a clone may need don't count.
           minimum: 0
     SnapshotList:
       type: object
@@ -4500,7 +4504,7 @@ components:
         age_seconds:
           type: integer
           format: int64
-          description: How long ago it was taken. Of a snapshot that is on record already, the server keeps the time.
+          description: How long ago the snapshot was taken. If the snapshot is already registered, the server keeps the registered time.
           minimum: 0
           maximum: 4294967295
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
@@ -4553,12 +4557,12 @@ components:
           description: Hand out no task of the kind `release`. The last one has failed, and others should not wait for it.
         result:
           x-go-type-skip-optional-pointer: false
-          description: What became of the task that the gateway got last; absent if it got none.
+          description: The result of the gateway's previous task; absent if it got none.
           allOf:
             - $ref: '#/components/schemas/SnapshotTaskResult'
     SnapshotTaskResult:
       type: object
-      description: What became of the task that the gateway got last.
+      description: The result of the gateway's previous task.
       required: [task_id]
       additionalProperties: false
       properties:
@@ -4577,7 +4581,8 @@ components:
     SnapshotTaskKind:
       type: string
       description: |
-        `create` and `delete` a snapshot, `resize` the disk, `move` the volume as `stores` on record say; `hold` a snapshot for a clone, of which `task_id` is the volume ID, and
+        `create` and `delete` a snapshot, `resize` the disk, `move` the volume as its registered `stores` say; `hold` a snapshot for a clone, of which
+        `task_id` is the volume ID, and
         `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
       enum: [create, delete, resize, move, hold, release]
       x-enum-varnames: [SnapshotTaskCreate, SnapshotTaskDelete, SnapshotTaskResize, SnapshotTaskMove, SnapshotTaskHold, SnapshotTaskRelease]
@@ -4891,14 +4896,14 @@ components:
         | `log-created`, `log-deleted` | a log was created or deleted |
         | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
         | `volume-store-moved` | a volume's store has another address or path |
-        | `volume-log-replaced` | a volume got a new, empty log; what only the old one had is lost |
+        | `volume-log-replaced` | a volume got a new, empty log; writes that only the old log had are lost |
         | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
         | `volume-resized` | a volume's disk has another size; `detail` has both |
         | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
         | `volume-renamed` | a volume has another name; `detail` has both |
-        | `volume-hosts-changed` | a host has got a volume that no other one had, has joined one for a live migration, or has left one |
+        | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
         | `volume-taken-over` | a host has taken a volume from another one |
-        | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
+        | `volume-rolled-back` | a volume was rolled back to a snapshot; later writes are lost unless another snapshot has them |
         | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
         | `log-opened` | a writer opened a log, in the next epoch |
         | `log-taken-over` | a writer opened a log that another writer had open; the replicas refuse the old writer |
@@ -5051,8 +5056,8 @@ components:
         older_servers:
           type: array
           description: |
-            API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: one from
-            before volumes lets commands for logs destroy them, and one from before clones keeps volumes from being cloned.
+            API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
+            destroy volumes, and a server older than 0.4.0 prevents clones.
           items: {type: string}
         ready:
           type: boolean
@@ -5243,7 +5248,7 @@ components:
       properties:
         names:
           type: array
-          description: The first 20, those that are hit hardest first.
+          description: The first 20, the most severely affected first.
           maxItems: 20
           items: {type: string}
         count: {type: integer, minimum: 0}

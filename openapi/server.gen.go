@@ -36,7 +36,7 @@ type ServerInterface interface {
 	// RegisterDaemon Register a daemon, or register it again after a restart or an expired lease
 	// (PUT /v1/daemons/{daemon_id})
 	RegisterDaemon(w http.ResponseWriter, r *http.Request, daemonID DaemonRef)
-	// DrainDaemon Drain a daemon, which moves its replicas away and places no new ones on it
+	// DrainDaemon Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 	// (POST /v1/daemons/{daemon_id}/drain)
 	DrainDaemon(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, params DrainDaemonParams)
 	// HeartbeatDaemon Renew a daemon's lease, report its state, and fetch its tasks
@@ -93,7 +93,7 @@ type ServerInterface interface {
 	// OpenLog Open a log for writing, in the next epoch
 	// (POST /v1/logs/{log}/open)
 	OpenLog(w http.ResponseWriter, r *http.Request, log LogRef, params OpenLogParams)
-	// SetLogOwner Change to which client and groups a log or volume belongs
+	// SetLogOwner Change the owner and the groups of a log or volume
 	// (PUT /v1/logs/{log}/owner)
 	SetLogOwner(w http.ResponseWriter, r *http.Request, log LogRef, params SetLogOwnerParams)
 	// RenewLog Renew the writer's lease and fetch the daemons' current addresses
@@ -147,7 +147,7 @@ type ServerInterface interface {
 	// GetVolume Show a volume
 	// (GET /v1/volumes/{volume})
 	GetVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
-	// VolumeArrived Say that a volume has arrived in the store to which it moves
+	// VolumeArrived Report that a volume has been copied completely to its new store
 	// (POST /v1/volumes/{volume}/arrived)
 	VolumeArrived(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
@@ -162,7 +162,7 @@ type ServerInterface interface {
 	// ReleaseHost Remove a host from a volume's list
 	// (DELETE /v1/volumes/{volume}/hosts/{entry_id})
 	ReleaseHost(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID)
-	// AnnounceGateway Say how the gateway of a listed host is reached
+	// AnnounceGateway Register the address of a listed host's gateway
 	// (PUT /v1/volumes/{volume}/hosts/{entry_id})
 	AnnounceGateway(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID)
 	// ReplaceVolumeLog Give a volume a new, empty log
@@ -240,7 +240,7 @@ func (_ Unimplemented) RegisterDaemon(w http.ResponseWriter, r *http.Request, da
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// DrainDaemon Drain a daemon, which moves its replicas away and places no new ones on it
+// DrainDaemon Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 // (POST /v1/daemons/{daemon_id}/drain)
 func (_ Unimplemented) DrainDaemon(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, params DrainDaemonParams) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -354,7 +354,7 @@ func (_ Unimplemented) OpenLog(w http.ResponseWriter, r *http.Request, log LogRe
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// SetLogOwner Change to which client and groups a log or volume belongs
+// SetLogOwner Change the owner and the groups of a log or volume
 // (PUT /v1/logs/{log}/owner)
 func (_ Unimplemented) SetLogOwner(w http.ResponseWriter, r *http.Request, log LogRef, params SetLogOwnerParams) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -462,7 +462,7 @@ func (_ Unimplemented) GetVolume(w http.ResponseWriter, r *http.Request, volume 
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// VolumeArrived Say that a volume has arrived in the store to which it moves
+// VolumeArrived Report that a volume has been copied completely to its new store
 // (POST /v1/volumes/{volume}/arrived)
 func (_ Unimplemented) VolumeArrived(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -492,7 +492,7 @@ func (_ Unimplemented) ReleaseHost(w http.ResponseWriter, r *http.Request, volum
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// AnnounceGateway Say how the gateway of a listed host is reached
+// AnnounceGateway Register the address of a listed host's gateway
 // (PUT /v1/volumes/{volume}/hosts/{entry_id})
 func (_ Unimplemented) AnnounceGateway(w http.ResponseWriter, r *http.Request, volume VolumeRef, entryID UUID) {
 	w.WriteHeader(http.StatusNotImplemented)
@@ -9035,7 +9035,7 @@ type StrictServerInterface interface {
 	// RegisterDaemon Register a daemon, or register it again after a restart or an expired lease
 	// (PUT /v1/daemons/{daemon_id})
 	RegisterDaemon(ctx context.Context, request RegisterDaemonRequestObject) (RegisterDaemonResponseObject, error)
-	// DrainDaemon Drain a daemon, which moves its replicas away and places no new ones on it
+	// DrainDaemon Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
 	// (POST /v1/daemons/{daemon_id}/drain)
 	DrainDaemon(ctx context.Context, request DrainDaemonRequestObject) (DrainDaemonResponseObject, error)
 	// HeartbeatDaemon Renew a daemon's lease, report its state, and fetch its tasks
@@ -9092,7 +9092,7 @@ type StrictServerInterface interface {
 	// OpenLog Open a log for writing, in the next epoch
 	// (POST /v1/logs/{log}/open)
 	OpenLog(ctx context.Context, request OpenLogRequestObject) (OpenLogResponseObject, error)
-	// SetLogOwner Change to which client and groups a log or volume belongs
+	// SetLogOwner Change the owner and the groups of a log or volume
 	// (PUT /v1/logs/{log}/owner)
 	SetLogOwner(ctx context.Context, request SetLogOwnerRequestObject) (SetLogOwnerResponseObject, error)
 	// RenewLog Renew the writer's lease and fetch the daemons' current addresses
@@ -9146,7 +9146,7 @@ type StrictServerInterface interface {
 	// GetVolume Show a volume
 	// (GET /v1/volumes/{volume})
 	GetVolume(ctx context.Context, request GetVolumeRequestObject) (GetVolumeResponseObject, error)
-	// VolumeArrived Say that a volume has arrived in the store to which it moves
+	// VolumeArrived Report that a volume has been copied completely to its new store
 	// (POST /v1/volumes/{volume}/arrived)
 	VolumeArrived(ctx context.Context, request VolumeArrivedRequestObject) (VolumeArrivedResponseObject, error)
 	// ChangeCopies Get access to a volume's copies on the cluster's own disks, and change their list
@@ -9161,7 +9161,7 @@ type StrictServerInterface interface {
 	// ReleaseHost Remove a host from a volume's list
 	// (DELETE /v1/volumes/{volume}/hosts/{entry_id})
 	ReleaseHost(ctx context.Context, request ReleaseHostRequestObject) (ReleaseHostResponseObject, error)
-	// AnnounceGateway Say how the gateway of a listed host is reached
+	// AnnounceGateway Register the address of a listed host's gateway
 	// (PUT /v1/volumes/{volume}/hosts/{entry_id})
 	AnnounceGateway(ctx context.Context, request AnnounceGatewayRequestObject) (AnnounceGatewayResponseObject, error)
 	// ReplaceVolumeLog Give a volume a new, empty log

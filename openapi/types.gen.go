@@ -955,7 +955,7 @@ func (e VolumeState) Valid() bool {
 	}
 }
 
-// AdoptedOrigin The snapshot as which an adopted volume, or the origin before this one, began.
+// AdoptedOrigin The snapshot from which the adopted volume, or the previous origin in the list, was cloned.
 type AdoptedOrigin struct {
 	// Checkpoint Only for a deleted volume. Its last checkpoint, which keeps the snapshot for the clone.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
@@ -1037,7 +1037,7 @@ type AnnounceGatewayRequest struct {
 	// Example: 10.0.0.1:7100
 	Address string `json:"address,omitempty,omitzero"`
 
-	// Ending The gateway ends under its clients, which wait for the next one on this host.
+	// Ending The gateway is stopping while it has clients, which wait for the next gateway on this host.
 	Ending bool `json:"ending,omitempty,omitzero"`
 
 	// Key The key by which the other gateway of a live migration recognizes this one.
@@ -1077,8 +1077,8 @@ type ChangeCopiesRequest struct {
 	// Example: 3
 	Epoch Epoch `json:"epoch,omitempty,omitzero"`
 
-	// Incomplete Copies that lack something from now on. Each such change gives the list another number, also if they are incomplete already: then an
-	// earlier request to call one complete can't take effect any more.
+	// Incomplete Copies to register as incomplete. Each such change gives the list a new number, even if the copies are already incomplete, so that a
+	// delayed request to register a copy as complete can't take effect.
 	Incomplete []UUID `json:"incomplete,omitempty,omitzero"`
 
 	// Nonce Distinguishes two opens with the same epoch, which can happen after etcd was restored from a backup.
@@ -1157,7 +1157,7 @@ type Clone struct {
 
 // ClonedFrom The snapshot as which a clone began.
 type ClonedFrom struct {
-	// Error Why it can't. A clone that no gateway has opened has to be deleted then.
+	// Error Why the gateway can't hold the snapshot. A clone that no gateway has opened has to be deleted then.
 	Error string `json:"error,omitempty,omitzero"`
 
 	// Held Whether the volume's gateway keeps the snapshot for the clone. The first gateway of the clone waits for that.
@@ -1224,7 +1224,7 @@ type CopySet struct {
 	// Grant JSON Web Token, signed with Ed25519, that the client presents to the daemons.
 	Grant string `json:"grant"`
 
-	// MinCopies How many copies must have a write before the log forgets it, also while no other host has room.
+	// MinCopies How many copies must have a write before the log drops it, even while no other host has room.
 	MinCopies int32 `json:"min_copies"`
 
 	// NoDisk Why no copy was added although one is wanted.
@@ -1289,8 +1289,8 @@ type CreateVolumeRequest struct {
 	// If absent, it is 268435456 (256 MiB).
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
 
-	// MinCopies With the store `cluster://`: how many copies must have a write before the log forgets it, while no other host has room for a second one. 1,
-	// the default, goes on with an alarm; 2 lets writes wait.
+	// MinCopies With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+	// With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
 	MinCopies int32 `json:"min_copies,omitempty,omitzero"`
 
 	// Name An ID or name.
@@ -1305,7 +1305,7 @@ type CreateVolumeRequest struct {
 	// SizeBytes Required without `from`, and refused with it. A clone has the snapshot's size, and can be resized.
 	SizeBytes VolumeSize `json:"size_bytes,omitempty,omitzero"`
 
-	// Stores One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's.
+	// Stores One store; later versions may take more. Required without `from`, and refused with it, because a clone uses its origin's store.
 	Stores []NewVolumeStore `json:"stores,omitempty,omitzero"`
 }
 
@@ -1404,7 +1404,7 @@ type DaemonList struct {
 	Items    []Daemon `json:"items"`
 }
 
-// DaemonState `up`: the daemon has a valid lease. `draining`: it has one, but its replicas are being moved away and it gets no new
+// DaemonState `up`: the daemon has a valid lease. `draining`: it has a lease, but its replicas are being moved to other daemons and it gets no new
 // ones. `down`: it has no lease.
 type DaemonState string
 
@@ -1462,7 +1462,7 @@ type DaemonStore struct {
 	// Volatile Whether it is lost when the host restarts.
 	Volatile bool `json:"volatile,omitempty,omitzero"`
 
-	// VolumeCount How many volumes have a copy there on record. Before the daemon can be removed, they get other copies.
+	// VolumeCount How many volumes have a registered copy on the disk. Before the daemon can be removed, they get other copies.
 	VolumeCount int32 `json:"volume_count,omitempty,omitzero"`
 }
 
@@ -1558,7 +1558,7 @@ type FlushMode string
 
 // FormerStore defines model for FormerStore.
 type FormerStore struct {
-	// Emptied Nothing of the volume is left there. Otherwise its gateway removes that.
+	// Emptied The store has no objects of the volume any more. Until then, the volume's gateway removes them.
 	Emptied bool `json:"emptied"`
 
 	// StoreID The UUID in the store's marker `graven-store`, by which a gateway recognizes the store.
@@ -1679,7 +1679,7 @@ type HeartbeatAnswer struct {
 	LeaseTTLSeconds int64 `json:"lease_ttl_seconds"`
 
 	// NewReplicas The daemon's replicas of new logs that it has not reported whole, at most 32. It creates them before a writer needs
-	// them, at a pace that leaves its medium to others.
+	// them, at a rate that does not slow down other logs.
 	NewReplicas []NewReplica `json:"new_replicas,omitempty,omitzero"`
 	Operators   []Operator   `json:"operators"`
 
@@ -1687,7 +1687,7 @@ type HeartbeatAnswer struct {
 	RenewEverySeconds float64 `json:"renew_every_seconds"`
 
 	// Untried Daemons that can't dial their own address, at most 8. This daemon connects to them, as only others can tell whether
-	// writers will reach them. They notice it; it is not reported.
+	// writers will reach them. Those daemons notice the connection, so this daemon reports nothing.
 	Untried []UntriedDaemon `json:"untried,omitempty,omitzero"`
 }
 
@@ -1823,7 +1823,7 @@ type Incident struct {
 type IncidentNames struct {
 	Count int `json:"count"`
 
-	// Names The first 20, those that are hit hardest first.
+	// Names The first 20, the most severely affected first.
 	Names []string `json:"names"`
 }
 
@@ -1903,14 +1903,14 @@ type JournalEntry struct {
 // | `log-created`, `log-deleted` | a log was created or deleted |
 // | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
 // | `volume-store-moved` | a volume's store has another address or path |
-// | `volume-log-replaced` | a volume got a new, empty log; what only the old one had is lost |
+// | `volume-log-replaced` | a volume got a new, empty log; writes that only the old log had are lost |
 // | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
 // | `volume-resized` | a volume's disk has another size; `detail` has both |
 // | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
 // | `volume-renamed` | a volume has another name; `detail` has both |
-// | `volume-hosts-changed` | a host has got a volume that no other one had, has joined one for a live migration, or has left one |
+// | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
 // | `volume-taken-over` | a host has taken a volume from another one |
-// | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
+// | `volume-rolled-back` | a volume was rolled back to a snapshot; later writes are lost unless another snapshot has them |
 // | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
 // | `log-opened` | a writer opened a log, in the next epoch |
 // | `log-taken-over` | a writer opened a log that another writer had open; the replicas refuse the old writer |
@@ -2077,7 +2077,7 @@ type LogState string
 type LostGateway struct {
 	Host string `json:"host"`
 
-	// Since Since when it is gone; absent if that is not known.
+	// Since Since when the gateway has been lost; absent if that is not known.
 	Since *time.Time `json:"since,omitempty"`
 
 	// Stopped It was stopped while clients were connected.
@@ -2142,7 +2142,7 @@ type NextSnapshotTaskRequest struct {
 	// Example: 9f86d081884c7d65
 	Nonce Nonce `json:"nonce"`
 
-	// Result What became of the task that the gateway got last; absent if it got none.
+	// Result The result of the gateway's previous task; absent if it got none.
 	Result *SnapshotTaskResult `json:"result,omitempty"`
 
 	// RolledBackTo Name of the snapshot to which the disk was rolled back just now; for the journal.
@@ -2492,7 +2492,7 @@ type PlacementProblem struct {
 
 // PlacementRules defines model for PlacementRules.
 type PlacementRules struct {
-	// Exclude Daemons that are not chosen now. They may be later, when a replica or a copy has to be replaced.
+	// Exclude Daemons to exclude from the first placement. They may be chosen later, when a replica or a copy has to be replaced.
 	Exclude []ID `json:"exclude,omitempty,omitzero"`
 
 	// FailureDomain The unit that may fail as a whole; each replica of a log is placed in another one. `daemon` allows several replicas
@@ -2560,7 +2560,7 @@ type RNICPort = int32
 
 // ReadGrant defines model for ReadGrant.
 type ReadGrant struct {
-	// GoodSeconds For how long a reader can start with this grant, in seconds; at least.
+	// GoodSeconds The minimum time for which a reader can start with this grant, in seconds.
 	GoodSeconds float64 `json:"good_seconds"`
 
 	// Grant JSON Web Token, signed with Ed25519, that the client presents to the daemons.
@@ -2760,7 +2760,7 @@ type ReplaceVolumeLogRequest struct {
 	// LogCapacityBytes Size of the log's ring.
 	LogCapacityBytes int64 `json:"log_capacity_bytes,omitempty,omitzero"`
 
-	// LogID The log that is to be replaced, so that a new one never is by mistake.
+	// LogID The log to replace. Naming it prevents a repeated request from replacing the new log.
 	LogID     UUID            `json:"log_id"`
 	Placement *PlacementRules `json:"placement,omitempty"`
 
@@ -2885,7 +2885,7 @@ type ReplicaSummary struct {
 	// Example: 1048576
 	TrimLSN LSN `json:"trim_lsn"`
 
-	// UnwrittenBytes The replica is being created, and so many of its bytes are still to be written. Absent once it is whole.
+	// UnwrittenBytes The replica is being created, and this number of bytes is still to be written. Absent once the replica is complete.
 	UnwrittenBytes int64 `json:"unwritten_bytes,omitempty,omitzero"`
 }
 
@@ -2970,11 +2970,11 @@ type ReportStoreRequest struct {
 
 // ReportVolumeRequest defines model for ReportVolumeRequest.
 type ReportVolumeRequest struct {
-	// Checkpoint Names the newest checkpoint in the store. If the volume's log is lost, this is what the disk can be recovered from, so
-	// the gateway deletes nothing that it needs until a newer one is on record.
+	// Checkpoint Names the newest checkpoint in the store. If the volume's log is lost, the disk is recovered from this checkpoint, so the gateway deletes
+	// no object that the checkpoint needs until a newer checkpoint is registered.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
 
-	// CopyError Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again.
+	// CopyError Why the move of the volume, or the filling of a copy, is stalled; absent if it is making progress. The gateway retries.
 	CopyError string `json:"copy_error,omitempty,omitzero"`
 
 	// Damage What is damaged or missing in the store; absent if nothing was found. Either the first such object, whose blocks can't
@@ -2986,8 +2986,8 @@ type ReportVolumeRequest struct {
 	// Example: 3
 	Epoch Epoch `json:"epoch"`
 
-	// FormatVersion The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
-	// which nothing is needed are deleted; `graven volume upgrade` changes that.
+	// FormatVersion The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+	// objects without live blocks; `graven volume upgrade` changes that.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
@@ -3026,7 +3026,7 @@ type ReportVolumeRequest struct {
 	// WaitingSeconds For how long writes have been waiting or failing; 0 if they don't.
 	WaitingSeconds int64 `json:"waiting_seconds,omitempty,omitzero"`
 
-	// WaitsFor What writes have been waiting for since a few seconds or more; absent if they don't wait.
+	// WaitsFor The reason why writes have been waiting for several seconds; absent if writes are not waiting.
 	WaitsFor string `json:"waits_for,omitempty,omitzero"`
 
 	// WriterID ID that the server gives a writer when it opens the log.
@@ -3049,10 +3049,10 @@ type ReportedReplica = ReplicaSummary
 
 // ReportedSnapshot A snapshot as the gateway knows it.
 type ReportedSnapshot struct {
-	// AgeSeconds How long ago it was taken. Of a snapshot that is on record already, the server keeps the time.
+	// AgeSeconds How long ago the snapshot was taken. If the snapshot is already registered, the server keeps the registered time.
 	AgeSeconds int64 `json:"age_seconds"`
 
-	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
+	// AloneBytes The space that only this snapshot holds, and that its deletion would free. Objects that a clone may need don't count.
 	AloneBytes int64 `json:"alone_bytes"`
 
 	// Name Name of a snapshot, unique in its volume. It must not be a UUID, because snapshot IDs are UUIDs.
@@ -3114,7 +3114,7 @@ type Severity string
 
 // Snapshot What a volume's disk was at one moment.
 type Snapshot struct {
-	// AloneBytes What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
+	// AloneBytes The space that only this snapshot holds, and that its deletion would free. Objects that a clone may need don't count.
 	AloneBytes int64     `json:"alone_bytes"`
 	CreatedAt  time.Time `json:"created_at"`
 
@@ -3183,11 +3183,12 @@ type SnapshotTask struct {
 	TaskID UUID `json:"task_id"`
 }
 
-// SnapshotTaskKind `create` and `delete` a snapshot, `resize` the disk, `move` the volume as `stores` on record say; `hold` a snapshot for a clone, of which `task_id` is the volume ID, and
+// SnapshotTaskKind `create` and `delete` a snapshot, `resize` the disk, `move` the volume as its registered `stores` say; `hold` a snapshot for a clone, of which
+// `task_id` is the volume ID, and
 // `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
 type SnapshotTaskKind string
 
-// SnapshotTaskResult What became of the task that the gateway got last.
+// SnapshotTaskResult The result of the gateway's previous task.
 type SnapshotTaskResult struct {
 	// Error Why the gateway could not carry out the task; absent if it did.
 	Error string `json:"error,omitempty,omitzero"`
@@ -3242,8 +3243,8 @@ type Status struct {
 	Incidents []Incident `json:"incidents,omitempty,omitzero"`
 	Logs      LogCounts  `json:"logs"`
 
-	// OlderServers API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: one from
-	// before volumes lets commands for logs destroy them, and one from before clones keeps volumes from being cloned.
+	// OlderServers API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
+	// destroy volumes, and a server older than 0.4.0 prevents clones.
 	OlderServers []string       `json:"older_servers,omitempty,omitzero"`
 	Operators    OperatorCounts `json:"operators"`
 
@@ -3370,8 +3371,8 @@ type StoreTasks struct {
 	Remove             []UUID  `json:"remove"`
 	ReportEverySeconds float64 `json:"report_every_seconds"`
 
-	// Tend Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
-	// any client. A volume that was deleted before its clones has no log to open.
+	// Tend Idle volumes whose copies need repair. The daemon keeps each volume open until its copies are complete, and yields to any client. A volume
+	// that was deleted before its clones has no log to open.
 	Tend []UUID `json:"tend"`
 
 	// Test Disks of other daemons. The daemon connects to each, to find out whether other hosts can, and its next reports name those that it
@@ -3401,7 +3402,7 @@ type StoredCopy struct {
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
 	Missing int32 `json:"missing,omitempty,omitzero"`
 
-	// MissingSum A checksum of the names of the missing objects. Copies with the same one can't repair each other.
+	// MissingSum A checksum of the names of the missing objects. Copies with the same checksum can't repair each other.
 	MissingSum int64 `json:"missing_sum,omitempty,omitzero"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
@@ -3493,8 +3494,9 @@ type Volume struct {
 	Copies    []VolumeCopy `json:"copies,omitempty,omitzero"`
 	CreatedAt time.Time    `json:"created_at"`
 
-	// FormerStores Folders and buckets that the volume has left, or gave up on its way there. It can't be moved to them again, because a gateway that was
-	// stopped while it removed the volume's objects there may go on later.
+	// FormerStores Folders and buckets that the volume has left, or to which a move was cancelled. It can't be moved to them again, because a gateway that
+	// was
+	// stopped while it removed the volume's objects there may resume that later.
 	FormerStores []FormerStore `json:"former_stores,omitempty,omitzero"`
 
 	// Hosts The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
@@ -3617,7 +3619,8 @@ type VolumeCopy struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
-// VolumeCopyState `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved, since the daemon is drained or its disk is nearly full. `down`: the daemon has no lease. `failed`:
+// VolumeCopyState `ok`: the daemon is up and its disk works. `draining`: the disk works, but the copy will be moved, because the daemon is drained or its disk
+// is nearly full. `down`: the daemon has no lease. `failed`:
 // its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
 type VolumeCopyState string
 
@@ -3670,7 +3673,7 @@ type VolumeHosts struct {
 	// Example: 10737418240
 	SizeBytes VolumeSize `json:"size_bytes"`
 
-	// Version Differs if anything else does, except for `rewritten` and `socket`.
+	// Version Changes whenever another member changes, except for `rewritten` and `socket`.
 	Version string `json:"version"`
 
 	// Writer The process that has the lease of the volume's log; absent if none has.
@@ -3698,19 +3701,19 @@ type VolumeList struct {
 type VolumeReport struct {
 	At time.Time `json:"at"`
 
-	// Checkpoint Names the newest checkpoint in the store. If the volume's log is lost, this is what the disk can be recovered from, so
-	// the gateway deletes nothing that it needs until a newer one is on record.
+	// Checkpoint Names the newest checkpoint in the store. If the volume's log is lost, the disk is recovered from this checkpoint, so the gateway deletes
+	// no object that the checkpoint needs until a newer checkpoint is registered.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
 
-	// CopyError Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again.
+	// CopyError Why the move of the volume, or the filling of a copy, is stalled; absent if it is making progress. The gateway retries.
 	CopyError string `json:"copy_error,omitempty,omitzero"`
 
 	// Damage What is damaged or missing in the store; absent if nothing was found. Either the first such object, whose blocks can't
 	// be read, or why the volume can't be opened.
 	Damage string `json:"damage,omitempty,omitzero"`
 
-	// FormatVersion The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
-	// which nothing is needed are deleted; `graven volume upgrade` changes that.
+	// FormatVersion The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+	// objects without live blocks; `graven volume upgrade` changes that.
 	FormatVersion int32 `json:"format_version,omitempty,omitzero"`
 
 	// FreeingBytes The part of `stored_bytes` that the disk no longer needs and that is about to be deleted, as far as is known.
@@ -3744,7 +3747,7 @@ type VolumeReport struct {
 	// WaitingSince Since when writes wait or fail; absent if they don't.
 	WaitingSince *time.Time `json:"waiting_since,omitempty"`
 
-	// WaitsFor What writes have been waiting for since a few seconds or more; absent if they don't wait.
+	// WaitsFor The reason why writes have been waiting for several seconds; absent if writes are not waiting.
 	WaitsFor string `json:"waits_for,omitempty,omitzero"`
 
 	// WritesFail The store and the log are full, so that writes fail.
@@ -3756,11 +3759,11 @@ type VolumeReport struct {
 // Example: 10737418240
 type VolumeSize = int64
 
-// VolumeState `served`: a gateway has the volume open. `idle`: nobody has. `deleting`: its deletion has begun, and no gateway can open
+// VolumeState `served`: a gateway has the volume open. `idle`: no gateway has it open. `deleting`: its deletion has begun, and no gateway can open
 // it. The volume's log has a state of its own.
 type VolumeState string
 
-// VolumeStore Where a volume keeps what its log no longer has. Keys of an S3 store are known only to the gateways.
+// VolumeStore The place that holds all of a volume's data except the newest writes. Keys of an S3 store are known only to the gateways.
 type VolumeStore struct {
 	// StoreID The UUID in the store's marker `graven-store`, by which a gateway recognizes the store.
 	StoreID UUID `json:"store_id"`
@@ -4177,7 +4180,7 @@ type GetPlacementParams struct {
 
 // ListVolumesParams defines parameters for ListVolumes.
 type ListVolumesParams struct {
-	// Unlisted The answer also has `unlisted` and `retired`, which say what can be adopted.
+	// Unlisted The answer also has `unlisted` and `retired`, which list the volumes that can be adopted.
 	Unlisted *bool `form:"unlisted,omitempty" json:"unlisted,omitempty"`
 
 	// Search Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
@@ -4206,8 +4209,8 @@ type DeleteVolumeParams struct {
 	// Emptied The volume's objects have been removed from its store, or are to stay there.
 	Emptied bool `form:"emptied,omitempty" json:"emptied,omitempty,omitzero"`
 
-	// EmptiedOrigin The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. It has to be
-	// `deleting`, and stays so. Not together with `emptied`.
+	// EmptiedOrigin The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. This volume has to
+	// be `deleting`, and stays in that state. The parameter can't be combined with `emptied`.
 	EmptiedOrigin *UUID `form:"emptied_origin,omitempty" json:"emptied_origin,omitempty"`
 
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
@@ -4217,7 +4220,7 @@ type DeleteVolumeParams struct {
 
 // GetVolumeHostsParams defines parameters for GetVolumeHosts.
 type GetVolumeHostsParams struct {
-	// Known A `version` that the client has. The server waits for another one, for up to 20 seconds.
+	// Known A `version` that the client has. The server waits for a different version, for up to 20 seconds.
 	Known string `form:"known,omitempty" json:"known,omitempty,omitzero"`
 }
 

@@ -41,8 +41,8 @@ type (
 // alarmKinds is read-only. A kind comes after those that it follows from.
 var alarmKinds = []alarmRules{
 	{
-		kind: openapi.AlarmNotReady, severity: critical, one: "this API server has no current data from etcd: all else here may be out of date, and open logs go on",
-		steps: steps{do("graven doctor server", "on its host: checks the way to etcd"), do("etcdctl endpoint health --cluster", "etcd needs a majority of its members")},
+		kind: openapi.AlarmNotReady, severity: critical, one: "this API server has no current data from etcd: this status may be out of date, and open logs keep working",
+		steps: steps{do("graven doctor server", "on its host: checks the connection to etcd"), do("etcdctl endpoint health --cluster", "etcd needs a majority of its members")},
 	},
 	{kind: openapi.AlarmEtcdNoSpace, severity: critical, steps: steps{do("etcdctl endpoint status -w table", "then compact, defragment and disarm the alarm")}},
 	{kind: openapi.AlarmEtcdCorrupt, severity: critical, steps: steps{do("etcdctl endpoint hashkv --cluster", "shows the member that differs: remove it, and add it again")}},
@@ -83,13 +83,13 @@ var alarmKinds = []alarmRules{
 	{
 		kind: openapi.AlarmVolumeStore, severity: warning, effect: unstored, follows: alarmKindList{openapi.AlarmVolumeWritesFail, openapi.AlarmVolumeUnavailable},
 		one: "requests to the store have been failing", many: "requests to the store have been failing",
-		steps: steps{do("graven volume show {volume}", "shows how much only its log has; make the store reachable, or free space there")},
+		steps: steps{do("graven volume show {volume}", "shows how much data is waiting for the store; make the store reachable, or free space there")},
 	},
 	{
 		kind: openapi.AlarmVolumeWritesWait, severity: critical, effect: stalled,
 		follows: alarmKindList{openapi.AlarmLogUnavailable, openapi.AlarmVolumeUnavailable, openapi.AlarmVolumeStore},
 		one:     "writes to volume {volume} have been waiting", many: "writes to {n} volumes have been waiting",
-		steps: steps{do("graven doctor", "on the host of volume {volume}: checks the way to each daemon")},
+		steps: steps{do("graven doctor", "on the host of volume {volume}: checks the connection to each daemon")},
 	},
 	{
 		kind: openapi.AlarmReplicaMissing, severity: warning, effect: degraded, follows: alarmKindList{openapi.AlarmLogUnavailable}, many: "daemons can't find {n} of their replicas",
@@ -110,10 +110,10 @@ var alarmKinds = []alarmRules{
 	{
 		kind: openapi.AlarmVolumeUnstored, severity: warning,
 		one: "volume {volume} has had no gateway to store its newest writes", many: "{n} volumes have had no gateway to store their newest writes",
-		steps: steps{do("graven volume serve {volume}", "stores what only the log has; stop it afterwards if no guest needs the volume")},
+		steps: steps{do("graven volume serve {volume}", "moves the log's writes to the store; stop the gateway afterwards if no guest needs the volume")},
 	},
 	{
-		kind: openapi.AlarmDaemonFlapping, severity: warning, many: "{n} daemons come and go",
+		kind: openapi.AlarmDaemonFlapping, severity: warning, many: "{n} daemons are flapping",
 		steps: steps{do("graven events ls --daemon {daemon}", "shows when"), do("journalctl -u graven-agent", "on its host: shows why")},
 	},
 	{
@@ -122,7 +122,7 @@ var alarmKinds = []alarmRules{
 	},
 	{
 		kind: openapi.AlarmOperatorsBraked, severity: warning,
-		steps: steps{do("graven operator limits", "shows --max-down: raise it if these daemons are gone for good")},
+		steps: steps{do("graven operator limits", "shows --max-down: raise it if these daemons are permanently lost")},
 	},
 	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{do("etcdctl endpoint status -w table", "then compact and defragment")}},
 	{kind: openapi.AlarmCertificate, severity: warning, steps: steps{do("graven doctor server", "on its host: names the files")}},

@@ -155,7 +155,7 @@ func flappingAlarm(d *store.Daemon, now time.Time) []alarm {
 	if !d.Flapping(now) {
 		return nil
 	}
-	return []alarm{daemonAlarm(openapi.AlarmDaemonFlapping, d, fmt.Sprintf("daemon %s comes and goes: it has come back %d times or more within %.0f minutes, without having been stopped",
+	return []alarm{daemonAlarm(openapi.AlarmDaemonFlapping, d, fmt.Sprintf("daemon %s is flapping: it has come back %d times or more within %.0f minutes, without having been stopped",
 		d.DaemonID, store.FlapReturns, store.FlapWindow.Minutes()))}
 }
 

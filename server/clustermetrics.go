@@ -21,7 +21,7 @@ func newAlarmCollector(s *Server) *alarmCollector {
 		server:    s,
 		alarms:    prometheus.NewDesc("graven_alarms", "Alarms by kind, with the kind's severity.", []string{"kind", "severity"}, nil),
 		incidents: prometheus.NewDesc("graven_incidents", "Causes of alarms, by the severity of what follows from them.", []string{"severity"}, nil),
-		hosts:     prometheus.NewDesc("graven_hosts", "Hosts by state; one is down if all its daemons are.", []string{"state"}, nil),
+		hosts:     prometheus.NewDesc("graven_hosts", "Hosts by state; a host is down if all its daemons are down.", []string{"state"}, nil),
 		volumes:   prometheus.NewDesc("graven_volumes", "Volumes by state.", []string{"state"}, nil),
 		pool:      prometheus.NewDesc("graven_pool_bytes", "Space for replicas of logs in all pools: capacity, reserved, and free on daemons that are up.", []string{"kind"}, nil),
 	}
@@ -93,8 +93,8 @@ func newVolumeCollector(st *store.Store) *volumeCollector {
 		state:   desc("state", "1 for the state of each volume: served, idle, deleting, or lost if it should have a gateway and has none.", "state"),
 		size:    desc("size_bytes", "Size of the disk."),
 		appends: desc("reported_appends_per_second", "Appends to the volume's log, in the newest step of its history."),
-		bytes:   desc("reported_bytes_per_second", "Bytes of these appends."),
-		append:  desc("reported_append_seconds", "Mean time of these appends; absent without any."),
+		bytes:   desc("reported_bytes_per_second", "Bytes appended to the volume's log in a second."),
+		append:  desc("reported_append_seconds", "Mean time of the appends to the volume's log; absent without appends."),
 		reported: []reportedMetric{
 			{desc("reported_timestamp_seconds", "Time of the last report, in seconds since 1970. A gateway reports only changes."), func(_ *volume, r *report) float64 { return float64(r.At.Unix()) }},
 			{desc("reported_used_bytes", "Data on the disk."), func(_ *volume, r *report) float64 { return float64(r.UsedBytes) }},

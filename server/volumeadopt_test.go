@@ -39,7 +39,7 @@ func TestAdoptionNeedsAnAdmin(t *testing.T) {
 		t.Errorf("an admin reads: %d %s", a.status, a.body)
 	}
 	origin := fmt.Sprintf(`,"origins":[{"volume_id":%q,"snapshot_id":%q,"volume":"base","snapshot":"s"}]`, uuid.NewString(), uuid.NewString())
-	if a := admin.do(http.MethodPost, "/v1/volumes", adoptBody("v2", uuid.NewString(), origin)); a.status != http.StatusConflict || !strings.Contains(string(a.body), "adopt that one first") {
+	if a := admin.do(http.MethodPost, "/v1/volumes", adoptBody("v2", uuid.NewString(), origin)); a.status != http.StatusConflict || !strings.Contains(string(a.body), "adopt the origin first") {
 		t.Errorf("a clone before its origin: %d %s", a.status, a.body)
 	}
 	if a := admin.do(http.MethodPost, "/v1/volumes", adopt); a.status != http.StatusCreated {

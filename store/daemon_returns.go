@@ -60,7 +60,7 @@ func (s *Store) noteArrival(ctx context.Context, g *registering, next *daemonRec
 	}
 	text := "its agent ended without being stopped, and is back"
 	if flapping(next.Returns, next.RegisteredAt) {
-		text += "; while it comes and goes, its next restarts get no entry"
+		text += "; while it is flapping, its next restarts get no entry"
 	}
 	told, err := s.daemonEntry(ctx, JournalDaemonRestarted, r.DaemonID, "%s", text)
 	return []clientv3.Op{told}, err

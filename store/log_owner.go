@@ -109,7 +109,7 @@ func (l *logEntries) mayGiveAway(ctx context.Context) error {
 		return l.foreign(p)
 	}
 	if l.rec.Owner == "" {
-		return fmt.Errorf("%w: only admins may change to whom log %s belongs, because it has no owner", ErrForeignLog, l.rec.Name)
+		return fmt.Errorf("%w: only admins may set the owner of log %s, because it has no owner", ErrForeignLog, l.rec.Name)
 	}
-	return fmt.Errorf("%w: only %q, who owns log %s, and admins may change to whom it belongs, not all members of its groups", ErrForeignLog, l.rec.Owner, l.rec.Name)
+	return fmt.Errorf("%w: only %q, who owns log %s, and admins may change its owner; the members of its groups may not", ErrForeignLog, l.rec.Owner, l.rec.Name)
 }

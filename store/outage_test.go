@@ -259,7 +259,7 @@ func TestFlapping(t *testing.T) {
 	for range 5 {
 		register(true, true)
 	}
-	if all, _ := s.view.Journal(JournalFilter{Daemon: r.DaemonID, Kinds: []JournalKind{JournalDaemonRestarted}}); len(all) != 2 || !strings.Contains(all[0].Detail, "comes and goes") {
+	if all, _ := s.view.Journal(JournalFilter{Daemon: r.DaemonID, Kinds: []JournalKind{JournalDaemonRestarted}}); len(all) != 2 || !strings.Contains(all[0].Detail, "is flapping") {
 		t.Errorf("%+v", all)
 	}
 }

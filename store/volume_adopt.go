@@ -135,7 +135,7 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) 
 			return c.cmps, c.ops, err
 		}
 		if o.Checkpoint == "" || len(o.Checkpoint) > maxCheckpoint {
-			return nil, nil, &worded{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt that one first", o.VolumeID, name)}
+			return nil, nil, &worded{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)}
 		}
 		left := retiredRecord{version: current(), RetiredVolume: RetiredVolume{o.Checkpoint, []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
 		if i+1 < len(v.adopt.Origins) {

@@ -160,7 +160,7 @@ func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error)
 			one, err = m.v.pages(r, []format.Ref{ref})
 		}
 		if errors.Is(err, ErrDamaged) {
-			m.v.opts.Logger.Error("a page of the map is lost for good: the blocks that it named can't be read until they are written again", "page", ref, "err", err)
+			m.v.opts.Logger.Error("a page of the map is permanently lost: the blocks that it named can't be read until they are written again", "page", ref, "err", err)
 			one, err = []*format.Page{damagedPage()}, nil
 		}
 		if err != nil {

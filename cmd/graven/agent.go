@@ -70,10 +70,10 @@ The pool stores the daemon's ID. At its first start, the agent creates a pool
 in --dir. A pool that --pool names must exist: create it with
 ` + "`graven pool format`" + `.
 
-With --store-dir, the agent also keeps copies of volumes. It creates only a
-folder in --dir. A disk that is mounted elsewhere must be prepared once, with
-` + "`graven store format`" + `. If the disk fails or is not mounted later, the agent
-serves its pool all the same.`,
+With --store-dir, the agent also keeps copies of volumes. It creates that folder
+only if the folder is inside --dir. A disk that is mounted elsewhere must be
+prepared once, with ` + "`graven store format`" + `. If the disk fails or is not mounted
+later, the agent still serves its pool.`,
 		Example: `  graven agent --id d1 --dir /var/lib/graven --listen 10.0.0.1:7071 \
     --api http://10.0.0.9:7070 --label host=h1 --label zone=z1
   graven agent --id d2 --dir /var/lib/graven --listen 10.0.0.2:7071 \

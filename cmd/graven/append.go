@@ -214,7 +214,7 @@ func appendFailed(name string, err error, s *appendSummary) error {
 	case errors.Is(err, replog.ErrNoQuorum):
 		return withHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err),
 			"restart those daemons, then run `graven log recover %s`: the log has all records reported as committed, and possibly "+
-				"some that were under way; if the daemons are lost for good, see `graven log recover --help`", name)
+				"some that were under way; if the daemons are permanently lost, see `graven log recover --help`", name)
 	default:
 		return fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err)
 	}

@@ -17,7 +17,7 @@ type question struct {
 
 // confirm makes the user type the name or ID of what will be deleted.
 func (a *app) confirm(ctx context.Context, what, want string) error {
-	return a.confirmTo(ctx, "delete it for good", "deleted", what, want)
+	return a.confirmTo(ctx, "delete it permanently", "deleted", what, want)
 }
 
 // confirmTo makes the user type the name or ID of what will be changed for good. done is what was not done without that.

@@ -30,13 +30,13 @@ func newCSIController(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "controller",
 		Short: "Make and publish volumes and snapshots for Kubernetes",
-		Long: `Make volumes and snapshots for Kubernetes, and publish them to nodes. This
+		Long: `Create volumes and snapshots for Kubernetes, and publish them to nodes. This
 process must reach the API, the agents and the volumes' stores. It keeps no
 state.
 
 With --lost-after, it marks a node as out of service when neither Kubernetes nor
-Graven hears of it, so that its pods start elsewhere. It leaves a node alone
-that has volumes of other drivers.`,
+Graven can reach the node, so that its pods start elsewhere. It does not mark a
+node that has volumes of other drivers.`,
 		Example: `  graven csi controller --endpoint /csi/csi.sock --lost-after 1m`,
 		Args:    exactly(),
 	}

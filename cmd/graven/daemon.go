@@ -195,17 +195,16 @@ func newDaemonRm(a *app) *cobra.Command {
 		Short: "Remove a daemon that is down and empty",
 		Long: `Remove a daemon. First drain it, and stop its agent when it is empty.
 
---lost removes a daemon whose host is lost for good, and starts to replace its
-replicas and copies of volumes on other daemons. It is refused if that would
+--lost removes a daemon whose host is permanently lost, and starts to replace
+its replicas and copies of volumes on other daemons. It is refused if that would
 make a log unavailable, or if the daemon may have the only complete copy of a
-volume. The daemons with the other copies first check that these have every
-object that the volumes need, which takes some seconds.
-If the host returns after all, its agent stops, and its pool stays as it is.`,
+volume. The remaining copies are audited first, which takes some seconds. If the
+host returns, its agent stops and leaves its pool unchanged.`,
 		Example: `  graven daemon rm d4
-  graven daemon rm d4 --lost  # its host is lost for good`,
+  graven daemon rm d4 --lost  # its host is permanently lost`,
 		Args: exactly("DAEMON"),
 	}
-	cmd.Flags().BoolVar(&lost, "lost", false, "the host is lost for good: give up its replicas and copies; their logs are degraded until the replicas are replaced")
+	cmd.Flags().BoolVar(&lost, "lost", false, "the host is permanently lost: give up its replicas and copies; their logs are degraded until the replicas are replaced")
 	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "with --lost: give up a copy although the remaining copy has damaged or missing objects")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if acceptLoss && !lost {
@@ -218,7 +217,7 @@ If the host returns after all, its agent stops, and its pool stays as it is.`,
 		err = a.removeDaemon(cmd.Context(), api, args[0], &openapi.DeleteDaemonParams{Lost: optional(lost), AcceptDataLoss: optional(acceptLoss)})
 		switch {
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost && isDown(cmd.Context(), api, args[0]):
-			return withHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is lost for good, use `graven daemon rm %[1]s --lost`", args[0])
+			return withHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is permanently lost, use `graven daemon rm %[1]s --lost`", args[0])
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost:
 			return withHint(err, "empty it with `graven daemon drain %s --wait`, then stop its agent", args[0])
 		case err != nil:

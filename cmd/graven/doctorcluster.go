@@ -132,7 +132,7 @@ func (d *doctor) daemon(of *openapi.Daemon, err error) {
 		d.ok(check, "answers at %s", daemonAddress(of))
 	case of.State == openapi.DaemonDown:
 		d.fail(check, fmt.Errorf("is down, and does not answer at %s: %w", daemonAddress(of), err),
-			"start its agent; if its host is lost for good, give it up with `graven daemon rm "+of.DaemonID+" --lost`")
+			"start its agent; if its host is permanently lost, give it up with `graven daemon rm "+of.DaemonID+" --lost`")
 	default:
 		d.fail(check, fmt.Errorf("can't be used at %s: %w", daemonAddress(of), err),
 			"start its agent if it does not run; or correct its --advertise, its certificate, or the network and firewall between this host and it")

@@ -16,11 +16,11 @@ func newDaemonDrain(a *app) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
 		Use:   "drain DAEMON",
-		Short: "Move everything off a daemon, and give it nothing new",
-		Long: `Drain a daemon: it gets no new replicas and copies of volumes, and those that it
-has move to other daemons, a few at a time. Logs and volumes stay available. The
-daemon keeps draining until ` + "`graven daemon undrain`" + `, even if this command has
-ended.
+		Short: "Move all replicas and copies off a daemon",
+		Long: `Drain a daemon: it gets no new replicas or copies of volumes, and its existing
+replicas and copies move to other daemons, a few at a time. Logs and volumes
+stay available. The daemon keeps draining until ` + "`graven daemon undrain`" + `, even if
+this command has ended.
 
 --wait waits until the daemon has no replicas, no space to free, and no copies
 that volumes need.`,

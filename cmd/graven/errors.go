@@ -134,7 +134,7 @@ func problemHint(p *openapi.Problem) string {
 	case openapi.ProblemReplacementInProgress:
 		return "check its progress with `graven log show NAME`, or cancel it with `graven log replace NAME --abandon`"
 	case openapi.ProblemDaemonInUse:
-		return "stop its agent first; if its host is lost for good, give up its replicas with --lost"
+		return "stop its agent first; if its host is permanently lost, give up its replicas with --lost"
 	case openapi.ProblemConflict:
 		return "the object has changed in the meantime: check it, and repeat the command"
 	case openapi.ProblemEtcdNoSpace:
@@ -148,7 +148,7 @@ func problemHint(p *openapi.Problem) string {
 	case openapi.ProblemForbidden:
 		return "ask an administrator, or use a certificate or token with that role"
 	case openapi.ProblemForeignLog:
-		return "its owner or an administrator can share it, or give it away: `graven volume set NAME --group GROUP`, or `graven log set`"
+		return "its owner or an administrator can share it, or transfer it: `graven volume set NAME --group GROUP`, or `graven log set`"
 	case openapi.ProblemForeignDaemon:
 		return "use the certificate that the daemon first registered with"
 	case openapi.ProblemRateLimited:

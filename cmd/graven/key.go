@@ -146,9 +146,9 @@ func newKeyRetire(a *app) *cobra.Command {
 		Use:   "retire KEY",
 		Short: "Invalidate an old key, such as one that has leaked",
 		Long: `Invalidate an old key, such as one that has leaked: daemons refuse new writers
-whose grants it has signed. Writers that a daemon already serves can go on and
-reconnect. All others get a new grant within seconds, when they renew their
-lease.`,
+whose grants it has signed. Writers that a daemon already serves can continue
+and reconnect. All other writers get a new grant within seconds, when they renew
+their lease.`,
 		Example: `  graven key retire 9f86d081884c7d65`,
 		Args:    exactly("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {

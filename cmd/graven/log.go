@@ -226,7 +226,7 @@ func newLogRm(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm NAME",
 		Short: "Delete a log and its data",
-		Long: `Delete a log and its data for good. At a terminal, the command first asks for
+		Long: `Delete a log and its data permanently. At a terminal, the command first asks for
 the log's name.`,
 		Example: "  graven log rm l1\n  graven log rm l1 --yes  # in a script",
 		Args:    exactly("NAME"),

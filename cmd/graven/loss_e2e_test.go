@@ -164,7 +164,7 @@ func TestLostPoolIsReplaced(t *testing.T) {
 	c.wipe("d1")
 	_, command := c.agent("d1")
 	out, errs, status := graven(t, nil, command...)
-	if status == 0 || !strings.Contains(errs, "pool-wiped") || !strings.Contains(errs, "if that pool is lost for good") {
+	if status == 0 || !strings.Contains(errs, "pool-wiped") || !strings.Contains(errs, "if that pool is permanently lost") {
 		t.Errorf("an agent without its pool: exit status %d\n%s%s", status, out, errs)
 	}
 	pour(t, p, in, data[first:second], first)
@@ -316,7 +316,7 @@ func TestAcceptDataLoss(t *testing.T) {
 	}
 	unasked := c.log("l1")
 	if out, errs, status := answering(t, "no\n", args...); status != 1 || out != "" ||
-		!strings.Contains(errs, "Type the log's name to give up this data for good:") || !strings.Contains(errs, "nothing was changed") {
+		!strings.Contains(errs, "Type the log's name to give up this data permanently:") || !strings.Contains(errs, "nothing was changed") {
 		t.Errorf("answering no: exit status %d\n%s%s", status, out, errs)
 	}
 	if l := c.log("l1"); l.SetVersion != unasked.SetVersion || len(l.Replicas) != 3 || l.Writer != nil {

@@ -53,7 +53,7 @@ func openFailed(err error) error {
 	case errors.Is(err, rdmaio.ErrLane):
 		return withHint(err, laneHint)
 	case lacksReplicas(err):
-		return withHint(err, "restart those daemons; if they are lost for good, see `graven log recover --help`")
+		return withHint(err, "restart those daemons; if they are permanently lost, see `graven log recover --help`")
 	}
 	return err
 }

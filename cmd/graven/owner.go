@@ -17,8 +17,8 @@ type ownerFlags struct {
 }
 
 func (fl *ownerFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&fl.owner, "owner", "", "`CLIENT` to which it shall belong: the name in a certificate or token")
-	f.StringSliceVar(&fl.groups, "group", nil, "`GROUP` whose members shall have the owner's rights, in place of the present groups; repeatable; \"\" for none")
+	f.StringVar(&fl.owner, "owner", "", "`CLIENT` that becomes the owner: the name in a certificate or token")
+	f.StringSliceVar(&fl.groups, "group", nil, "`GROUP` whose members get the owner's rights, replacing the present groups; repeatable; \"\" for none")
 }
 
 // request returns the request for the flags that are set, or nil if none is.
@@ -62,9 +62,9 @@ func newLogSet(a *app) *cobra.Command {
 	var fl ownerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Change to whom a log belongs",
-		Long: `Change the client and the groups to which a log belongs. Only its owner and
-admins may do that. While a writer has the log open, groups can only be added.`,
+		Short: "Change a log's owner and groups",
+		Long: `Change the client and the groups that own a log. Only its owner and admins may
+do that. While a writer has the log open, groups can only be added.`,
 		Example: `  graven log set l1 --owner vm-h2
   graven log set l1 --group team-a --group team-b`,
 		Args: exactly("NAME"),

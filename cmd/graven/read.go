@@ -29,7 +29,7 @@ func newLogRead(a *app) *cobra.Command {
 separators.
 
 If the log has no live writer, the command first opens and recovers it. Another
-writer can take the log over at any time; the read goes on. If the log has a
+writer can take the log over at any time; the read continues. If the log has a
 live writer, the command reads up to a commit LSN that the replicas prove;
 --takeover fences the writer instead.`,
 		Example: `  graven log read l1 > FILE
@@ -41,7 +41,7 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 	f.Uint64Var(&from, "from", 0, "read from this `LSN`, at which a record must begin (default the trim LSN)")
 	f.BoolVar(&takeover, "takeover", false, "fence a live writer first")
 	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/logs.md)")
-	f.BoolVarP(&follow, "follow", "f", false, "go on with new records as they are committed, until interrupted")
+	f.BoolVarP(&follow, "follow", "f", false, "continue with new records as they are committed, until interrupted")
 	timeoutFlag(f, &timeout)
 	by.register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

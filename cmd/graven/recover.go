@@ -34,9 +34,10 @@ records, wait until its replicas are up to date, report the result, and close
 it.
 
 A log opens only if fewer replicas than its ack quorum are unavailable, lost or
-damaged: only then do the others have all acknowledged records. If more are
-lost for good, --accept-data-loss continues with the best replica that answers.
-It first shows which data may be lost, and asks for the log's name.
+damaged: only then do the remaining replicas have all acknowledged records. If
+more replicas are permanently lost, --accept-data-loss continues with the best
+replica that answers. It first shows which data may be lost, and asks for the
+log's name.
 
 Records that only the other replicas had are then lost, even if these replicas
 return, and an earlier writer can no longer commit anything. The journal
@@ -111,7 +112,7 @@ func (a *app) recoverLog(ctx context.Context, name string, fl recoverFlags) erro
 	}
 	if l.Volume != "" {
 		return withHint(fmt.Errorf("log %s belongs to volume %s, whose gateway recovers it when it opens the volume", l.Name, l.Volume),
-			"run `graven volume serve %s`; if too many replicas are lost for good, `graven volume recover %s`", l.Volume, l.Volume)
+			"run `graven volume serve %s`; if too many replicas are permanently lost, `graven volume recover %s`", l.Volume, l.Volume)
 	}
 	r := &recovery{app: a, recoverFlags: fl, api: api, log: l.Name}
 	r.names.addLog(&l)
@@ -158,7 +159,7 @@ func (r *recovery) open(ctx context.Context) (*replog.Writer, error) {
 	}
 	w, err := r.openLog(ctx, o)
 	if lacksReplicas(err) && !r.acceptLoss {
-		return nil, withHint(err, "restart those daemons; if too many are lost for good, --accept-data-loss continues with the best replica "+
+		return nil, withHint(err, "restart those daemons; if too many are permanently lost, --accept-data-loss continues with the best replica "+
 			"that answers, and gives up the records that only the others had")
 	}
 	return w, err

@@ -43,7 +43,7 @@ func TestDataIsGivenUpOnlyByName(t *testing.T) {
 		agreed bool
 		says   string
 	}{
-		"the name":            {"l1\n", false, loss, true, "for good: confirmed; waiting"},
+		"the name":            {"l1\n", false, loss, true, "permanently: confirmed; waiting"},
 		"from a DOS terminal": {"l1\r\n", false, loss, true, ""},
 		"no":                  {"no\n", false, loss, false, ""},
 		"yes":                 {"yes\n", false, loss, false, ""},

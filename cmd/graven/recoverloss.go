@@ -50,7 +50,7 @@ func (q *lossQuestion) answer(ctx context.Context) (text string, ok bool) {
 	if q.person == nil {
 		q.person = &question{in: q.in, out: q.err}
 	}
-	return q.person.ask(ctx, "Type the log's name to give up this data for good: ")
+	return q.person.ask(ctx, "Type the log's name to give up this data permanently: ")
 }
 
 // givenUp describes the data that a recovery gives up.

@@ -17,11 +17,11 @@ func newSnapshotCreate(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create VOLUME@SNAPSHOT",
 		Short: "Take a snapshot of a volume",
-		Long: `Take a snapshot: what the volume's disk is now, with every write that has been
+		Long: `Take a snapshot: a read-only image of the volume, with every write that has been
 acknowledged. It takes a moment, and no space until the disk changes.
 
-While a guest uses the disk, the snapshot is what the disk would have after a
-power cut. Sync or freeze its file systems first to have more.
+While a guest uses the disk, the snapshot is crash-consistent, like a disk after
+a power cut. For clean file systems, freeze them first.
 
 A volume that no gateway serves is opened for this, so its store must be
 reachable from this host. The command then waits until the store has the
@@ -59,10 +59,10 @@ func newSnapshotLs(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls VOLUME",
 		Short: "List the snapshots of a volume, the oldest first",
-		Long: `List the snapshots of a volume, the oldest first. FREES is what the store keeps
-for a snapshot alone, so deleting it frees that. What two snapshots share is
-freed with the second. Objects that a clone needs stay whole, so before a
-snapshot with clones, FREES is what is freed at least.`,
+		Long: `List the snapshots of a volume, the oldest first. FREES is the space that only
+this snapshot holds, and that its deletion would free. Space that two snapshots
+share is freed when both are deleted. Objects that a clone needs stay whole, so
+FREES is a lower bound for a snapshot that precedes a snapshot with clones.`,
 		Example: `  graven volume snapshot ls v1`,
 		Args:    exactly("VOLUME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -100,8 +100,8 @@ func newSnapshotRm(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm VOLUME@SNAPSHOT...",
 		Short: "Delete snapshots",
-		Long: `Delete snapshots permanently, without a question. The disk, the other
-snapshots and all clones stay as they are. The store's space is freed soon
+		Long: `Delete snapshots permanently, without asking for confirmation. The disk, the
+other snapshots and all clones stay as they are. The store's space is freed soon
 afterwards, except for what clones need.
 
 A volume that no gateway serves is opened for this, so its store must be
@@ -154,15 +154,15 @@ func newSnapshotRollback(a *app) *cobra.Command {
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "rollback VOLUME@SNAPSHOT",
-		Short: "Make a volume's disk what it was at a snapshot",
-		Long: `Make a volume's disk what it was when a snapshot was taken. What was written
-since is lost, unless another snapshot has it. All snapshots stay, newer ones,
-too: take one first to be able to return.
+		Short: "Roll a volume back to a snapshot",
+		Long: `Roll a volume back to a snapshot. All later writes are lost, unless another
+snapshot has them. All snapshots stay, including newer snapshots. To be able to
+undo the rollback, take a snapshot first.
 
-Stop the guest and then the volume's gateway first: a guest that goes on has
-parts of the newer disk in memory, and damages its file systems. The command
-refuses while a guest or an attached disk on any host may wait for a gateway.
-If that host is lost, run ` + "`graven volume release`" + ` for it first.`,
+Stop the guest and then the volume's gateway first: a running guest has parts of
+the newer disk in its caches, and would corrupt its file systems. The command
+refuses while a guest or an attached disk on any host may wait for a gateway. If
+that host is lost, run ` + "`graven volume release`" + ` for it first.`,
 		Example: `  graven volume snapshot create v1@before
   graven volume snapshot rollback v1@monday
   graven volume snapshot rollback v1@monday --yes  # in a script`,
@@ -191,7 +191,7 @@ If that host is lost, run ` + "`graven volume release`" + ` for it first.`,
 			if !isTerminal(a.in) {
 				return usagef("rolling a volume back needs a confirmation: run the command at a terminal, or with --yes")
 			}
-			note(a.err, "This makes the disk %s what it was at %s. What was written since is lost, unless another snapshot has it.",
+			note(a.err, "This makes the disk %s what it was at %s. All later writes are lost, unless another snapshot has them.",
 				c.volume.Name, stampIn(to.CreatedAt, a.zone()))
 			if err := a.confirmTo(ctx, "roll it back", "changed", "volume's name", c.volume.Name); err != nil {
 				return err
@@ -200,7 +200,7 @@ If that host is lost, run ` + "`graven volume release`" + ` for it first.`,
 		if err := c.rollBack(ctx, to); err != nil {
 			return err
 		}
-		note(a.err, "All snapshots are still there, newer ones, too. Start the volume's gateway again, and then the guest.")
+		note(a.err, "All snapshots are still there, including newer snapshots. Start the volume's gateway again, and then the guest.")
 		return a.showValue(map[string]any{"volume": c.volume.Name, "rolled_back_to": to.Name}, func(t *table) {
 			t.row("volume", c.volume.Name)
 			t.row("rolled back to", to.Name)

@@ -195,7 +195,7 @@ func (c *snapshots) free(ctx context.Context, g *gateway) {
 	stop := g.showWhile(func() string { return "freeing space in the store: " + humanSize(g.vol.Stats().Freeing) + " left" })
 	defer stop()
 	if err := g.vol.Tidy(ctx, g.report.Record); err != nil {
-		g.log.Debug("not all space is freed; the next command or gateway goes on", "err", err)
+		g.log.Debug("not all space is freed; the next command or gateway frees the rest", "err", err)
 	}
 }
 
@@ -209,7 +209,7 @@ func (c *snapshots) explain(err error, name string) error {
 	case errors.Is(err, volume.ErrFull):
 		return withHint(err, "delete snapshots (`graven volume snapshot ls %s`) or other volumes, or give the store more room; then repeat the command", v)
 	case errors.Is(err, volume.ErrSnapshotExists), openapi.IsProblem(err, openapi.ProblemNameTaken):
-		return withHint(fmt.Errorf("volume %s has a snapshot %s already", v, name), "choose another name, or delete that one with `graven volume snapshot rm %s@%s`", v, name)
+		return withHint(fmt.Errorf("volume %s has a snapshot %s already", v, name), "choose another name, or delete the existing snapshot with `graven volume snapshot rm %s@%s`", v, name)
 	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
 		return withHint(err, "if its gateway, or the API server that the gateway uses, is older than 0.4.0, upgrade and restart it; if the gateway has crashed, repeat the command when its lease has expired")
 	case old && (openapi.IsProblem(err, openapi.ProblemConflict) || errors.Is(err, volume.ErrSnapshots)):

@@ -18,11 +18,12 @@ func newStatus(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of the cluster",
 		Long: `Show the state of the cluster. If something is wrong, the output begins with
-each cause: since when, what follows from it, and what to do next.
+each cause: when it began, what it affects, what to do next, and its entry in
+the troubleshooting guide.
 
 The exit status is 1 if the server is not ready, if a log is unavailable (too
-few replicas have its acknowledged records), or if a volume is (none of its
-complete copies can be read). Other alarms do not change the exit status.`,
+few replicas have its acknowledged records), or if a volume is unavailable (none
+of its complete copies can be read). Other alarms do not change the exit status.`,
 		Example: `  graven status
   graven status --alarms`,
 		Args: exactly(),

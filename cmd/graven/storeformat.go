@@ -18,11 +18,12 @@ func newStoreCommand(a *app) *cobra.Command {
 func newStoreRelease(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "release DIR",
-		Short: "Let another agent have the disk of a lost one, with its copies",
-		Long: `Let another agent have the disk of a lost one. The copies of volumes stay on it,
-and gateways find them there when that agent has started with --store-dir.
+		Short: "Release a lost daemon's store disk for use by another agent",
+		Long: `Release the store disk of a lost daemon, so that another agent can use it. The
+copies of volumes stay on the disk, and gateways find them when the new agent
+has started with --store-dir.
 
-Use the disk itself: an older image of it lacks what was written since.`,
+Use the disk itself: an older image of the disk lacks the newer writes.`,
 		Example: `  graven store release /mnt/disk1`,
 		Args:    exactly("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -50,14 +51,14 @@ func (a *app) showDisk(d storeDisk) error {
 func newStoreFormat(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "format DIR",
-		Short: "Make an empty folder a disk for copies of volumes",
-		Long: `Make an empty folder a disk for copies of volumes. An agent uses it with
---store-dir. The folder should be on a file system of its own, which is mounted
-there. Then the agent notices when it is not mounted, and writes nothing to the
-disk below.
+		Short: "Prepare an empty folder as a store disk",
+		Long: `Prepare an empty folder as a store disk, in which an agent with --store-dir
+keeps copies of volumes. Mount a dedicated file system at the folder. The agent
+then notices when that file system is not mounted, and does not write to the
+underlying disk.
 
-Run it as the user that runs the agent. A folder with something in it is never
-changed.`,
+Run the command as the agent's user. It never changes a folder that is not
+empty.`,
 		Example: `  graven store format /var/lib/graven/store
   sudo -u graven graven store format /mnt/disk1`,
 		Args: exactly("DIR"),
@@ -89,7 +90,7 @@ type storeDiskFlags struct {
 
 func (fl *storeDiskFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&fl.dir, "store-dir", "", "`FOLDER` for copies of volumes (default none)")
-	f.Var(&fl.size, "store-size", "what the copies of volumes may take (default what the file system has)")
+	f.Var(&fl.size, "store-size", "maximum space for copies of volumes (default the size of the file system)")
 	f.StringVar(&fl.listen, "store-listen", "", "`HOST:PORT` to serve copies of volumes on (default the host of --listen, port "+agent.DefaultStorePort+")")
 	f.StringVar(&fl.advertise, "store-advertise", "", "`HOST` or HOST:PORT at which gateways reach the copies of volumes (default that of --advertise)")
 }

@@ -25,7 +25,7 @@ const listPatience = 5 * time.Second
 func newStoreLs(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls [PLACE]",
-		Short: "List the volumes that a store has, also without etcd",
+		Short: "List the volumes in a store, even without etcd",
 		Long: `List the volumes that a store has, as their objects describe them.
 ` + "`graven volume adopt`" + ` takes those that the cluster does not know.
 

@@ -13,10 +13,10 @@ func newStoreRemove(a *app) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "remove DAEMON COPY",
-		Short: "Have an agent remove a copy that no volume lists",
+		Short: "Remove a copy that no volume lists",
 		Long: `Have an agent remove a copy that no volume lists, with all its data.
-` + "`graven daemon show`" + ` lists such copies. They are left when etcd was restored,
-or when a disk was away while its volume was deleted.
+` + "`graven daemon show`" + ` lists such copies. They are left when etcd was restored, or
+when a disk was unavailable while its volume was deleted.
 
 Such a copy may be all that is left of a volume: ` + "`graven store ls`" + ` names the
 volumes, and ` + "`graven volume adopt`" + ` takes them back. The command asks for the

@@ -33,7 +33,7 @@ disturbs the log's writer.`,
 	}
 	f := cmd.Flags()
 	f.IntVarP(&records, "records", "n", 10, "how many records, 1 to 1000")
-	f.BoolVarP(&follow, "follow", "f", false, "go on with new records as they are committed, until interrupted")
+	f.BoolVarP(&follow, "follow", "f", false, "continue with new records as they are committed, until interrupted")
 	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/logs.md)")
 	timeoutFlag(f, &timeout)
 	by.register(f, verbs.TCP)

@@ -187,9 +187,9 @@ tasks.`,
 }
 
 func newTaskPause(a *app) *cobra.Command {
-	return newTaskSwitch(a, "pause", "Start no new tasks", `Start no new tasks until `+"`graven operator resume`"+`. Running tasks go on; you can
-cancel them. Replicas of deleted logs are still removed, and replacements that a
-user or a writer requests are still made.`,
+	return newTaskSwitch(a, "pause", "Start no new tasks", `Start no new tasks until `+"`graven operator resume`"+`. Running tasks continue; you
+can cancel them. Replicas of deleted logs are still removed, and replacements
+that a user or a writer requests are still made.`,
 		func(ctx context.Context, api *openapi.ClientWithResponses) (openapi.Response, error) {
 			return api.PauseOperatorsWithResponse(ctx)
 		})

@@ -48,18 +48,18 @@ from AWS_ENDPOINT_URL and AWS_REGION. The keys come from AWS_ACCESS_KEY_ID and
 AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials. A volume is as safe as its store:
 a folder on this host's disk is lost with it.
 
-With --from, the volume is a clone: its disk begins as a snapshot, in the same
-store, and nothing is copied. It takes a moment, whatever the size. The snapshot
-and the other volume can be deleted first: the store keeps what the clone needs.
-This host must reach the store.
+With --from, the volume is a copy-on-write clone: it starts from a snapshot, in
+the same store, and no data is copied. It takes a moment, whatever the size. The
+snapshot and the origin can be deleted before the clone: the store keeps what
+the clone needs. This host must reach the store.
 
 --from also takes a disk image, or - for one on the standard input, and copies
-it to the new disk. Raw images, and what ` + "`graven volume export`" + ` has written, are
-read directly, others by qemu-img. The disk is as large as the image, unless
---size makes it larger. The command says which format it has found, and refuses
-what ` + "`graven volume import`" + ` refuses. Name the format with --format if a guest
-could have written the beginning of the file. If the copy fails, the volume is
-deleted; if the command is killed, repeat it.`,
+it to the new disk. Raw images and files from ` + "`graven volume export`" + ` are read
+directly; other formats need qemu-img. The disk is as large as the image, unless
+--size makes it larger. The command says which format it has found, and checks
+the image as ` + "`graven volume import`" + ` does. Name the format with --format if a
+guest could have written the beginning of the file. If the copy fails, the
+volume is deleted; if the command is killed, repeat it.`,
 		Example: `  graven volume create v1 --size 10GiB
   graven volume create v1 --size 1TiB --store s3://volumes
   graven volume create v1 --size 1TiB --store /mnt/nfs/volumes
@@ -75,7 +75,7 @@ deleted; if the command is killed, repeat it.`,
 	source.register(f)
 	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
 	f.Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096 (default 512, or that of a clone's origin)")
-	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: how many copies must have a write while no other host has room for one; 2 lets writes wait")
+	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: the minimum number of copies of a write; with 2, writes wait while no host has room for a second copy")
 	f.Int32Var(&replicas, "replicas", replicas, "number of the log's replicas, 1 to 7, each on another daemon")
 	f.Int32Var(&ack, "ack", 0, "ack quorum: how many replicas must persist a write before it is acknowledged, from a majority (the default) to all")
 	f.Var(&capacity, "capacity", "size of the log's ring, 64MiB or more; the gateway needs as much memory")
@@ -224,7 +224,7 @@ func parseStore(text string) (objects.Location, objects.Place, error) {
 	}
 	place, err := objects.Describe(where) // if that fails, opening the store says more
 	if err == nil && place.Kind == objects.KindLies {
-		return where, place, withHint(fmt.Errorf("%s is on %s, which says that data are stored before they are: the volume would lose writes", where.Dir, place.Text),
+		return where, place, withHint(fmt.Errorf("%s is on %s, which acknowledges writes before they are durable: the volume would lose writes", where.Dir, place.Text),
 			"name the bucket itself as --store s3://BUCKET, or a folder on another file system")
 	}
 	return where, place, nil
@@ -256,7 +256,7 @@ func storeText(p objects.Place) string {
 	case objects.KindVolatile:
 		return p.Text + ": the volume does not survive a restart of this host"
 	case objects.KindUnproven:
-		return p.Text + ". Whether it keeps written data in a cache that can be lost can't be seen from here:\n" +
+		return p.Text + ". Graven can't tell whether it has a volatile write cache:\n" +
 			"make sure that a sync returns only when the data are safe"
 	}
 	return p.Text + ": the volume is as safe as that"

@@ -32,18 +32,19 @@ func newVolumeAdopt(a *app) *cobra.Command {
 	r := &volumeAdoption{app: a, serveFlags: serveFlags{replaceAfter: defaultReplaceAfter}}
 	cmd := &cobra.Command{
 		Use:   "adopt [VOLUME[=NAME]...]",
-		Short: "Take volumes from a store that the cluster does not know",
+		Short: "Adopt volumes that are in a store but unknown to the cluster",
 		Long: `Adopt volumes that are in a store and that the cluster does not know: etcd was
 lost, or restored from a backup that is older than they are. ` + "`graven store ls`" + `
 lists them. The command needs the rights of an admin.
 
-Each volume gets a new log, and its disk is what the newest checkpoint and the
-segments after it have. Writes that only the old log had are lost. Snapshots
-stay, and a volume's origins and clones are adopted with it.
+Each volume gets a new log, and its data is recovered from the store. Writes
+that only the old log had are lost. Snapshots stay, and a volume's origins and
+clones are adopted with it.
 
 VOLUME is a name or an ID, of which the first 8 characters are enough. =NAME
 gives the volume another name. Releases before 0.7.0 stored no names: such a
-volume needs =NAME, and is called volume-ID if it comes with a relative.
+volume needs =NAME, and is called volume-ID if it is adopted as an origin or a
+clone.
 
 Stop the volumes' gateways first, and start all agents with store disks. Never
 adopt a volume that another cluster still uses: both would damage it. If the

@@ -75,17 +75,17 @@ func newVolumeAttach(a *app) *cobra.Command {
 	var foreground bool
 	cmd := &cobra.Command{
 		Use:   "attach NAME",
-		Short: "Make a volume a disk of this host, such as /dev/ublkb0",
-		Long: `Make a volume a disk of this host's kernel, and print its device. File systems
-on it go on when the gateway is killed, upgraded or replaced: their requests
-wait for the next one. Run it as root.
+		Short: "Attach a volume to this host as a block device",
+		Long: `Attach a volume to this host as a block device, and print the device. File
+systems on the device survive a crash, an upgrade or a replacement of the
+gateway: their requests wait for the next gateway. Run the command as root.
 
 The command starts the services graven-volume@NAME and graven-disk@NAME. If
 you have started the gateway by hand, it starts a process in the background
 instead, which keeps the disk.
 
-For a volume that is attached, it prints the device again, and gives that the
-volume's present size.`,
+If the volume is already attached, the command updates the device to the
+volume's size, and prints the device again.`,
 		Example: `  graven volume attach v1
   mkfs.ext4 "$(graven volume attach v1)"
   graven volume attach v1 --driver nbd

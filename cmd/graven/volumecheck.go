@@ -36,17 +36,17 @@ type damagedCopy struct {
 func newVolumeCheck(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check NAME",
-		Short: "Read all that a volume's store has, and list what is damaged",
-		Long: `Read all that a volume's store has, its snapshots too, and list objects
-that are damaged or missing. It can run while guests use the volume, on any
-host that reaches the store; it takes as long as reading the store takes. Of a
-clone, it also reads what that needs of other volumes.
+		Short: "Read all of a volume's objects, and list the damaged ones",
+		Long: `Read all of a volume's objects, including those of its snapshots, and list the
+objects that are damaged or missing. The command can run while guests use the
+volume, on any host that can reach the store. For a clone, it also reads the
+objects that the clone shares with its origins.
 
 On the cluster's own disks, it reads every complete copy. An object that is bad
 in one copy is listed with that copy's daemon, and is then repaired from the
 other copy, usually within a minute. Nothing else is changed.
 
-The exit status is 1 if something is damaged or missing, also in only one copy.`,
+The exit status is 1 if something is damaged or missing, even in only one copy.`,
 		Example: `  graven volume check v1`,
 		Args:    exactly("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -185,7 +185,7 @@ func damagedHint(v *openapi.Volume, damaged []damagedObject) error {
 			damaged[i].Place, v.Name)
 	}
 	if inCluster(v) {
-		return withHint(err, "no copy at hand has them intact: start the daemons of the others; blocks that are written again are whole, too")
+		return withHint(err, "no available copy has them intact: start the daemons with the other copies; overwriting a block also repairs it")
 	}
-	return withHint(err, "put them back from the store's backup, such as %s; blocks that are written again are whole, too", damaged[0].Place)
+	return withHint(err, "put them back from the store's backup, such as %s; overwriting a block also repairs it", damaged[0].Place)
 }

@@ -65,7 +65,7 @@ func (g *gateway) awaitHold(ctx context.Context) error {
 			return withHint(fmt.Errorf("%w of %s@%s: %s", errNeverHeld, from.Volume, from.Snapshot, from.Error), "delete this volume with `graven volume rm %s`, and clone again", v.Name)
 		case time.Since(begun) > holdTime:
 			return withHint(fmt.Errorf("the gateway of volume %s does not keep the snapshot %s for volume %s", from.Volume, from.Snapshot, v.Name),
-				"if that gateway is older than 0.4.0, upgrade and restart it; then `graven volume serve %s` goes on", v.Name)
+				"if that gateway is older than 0.4.0, upgrade and restart it; then `graven volume serve %s` continues", v.Name)
 		}
 		if err := g.holdHere(ctx, from); err != nil {
 			return err

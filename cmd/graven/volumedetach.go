@@ -13,15 +13,15 @@ func newVolumeDetach(a *app) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "detach NAME",
-		Short: "Take a volume's disk from this host's kernel",
-		Long: `Take away the disk that ` + "`graven volume attach`" + ` has made, and stop the services
-that it has started. Unmount the disk first. It is no error if the volume is not
-attached.`,
+		Short: "Detach a volume's block device from this host",
+		Long: `Remove the block device that ` + "`graven volume attach`" + ` has created, and stop the
+services that were started for it. Unmount the disk first. It is no error if the
+volume is not attached.`,
 		Example: `  graven volume detach v1
   graven volume detach v1 --force  # its gateway will not come back`,
 		Args: exactly("NAME"),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "also if the disk is in use: its requests fail, and what was not written yet is lost")
+	cmd.Flags().BoolVar(&force, "force", false, "detach even if the disk is in use: its requests fail, and unwritten data is lost")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := t.is(args[0]); err != nil {
 			return err

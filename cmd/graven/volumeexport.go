@@ -37,16 +37,16 @@ func newVolumeExport(a *app) *cobra.Command {
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "export VOLUME@SNAPSHOT",
-		Short: "Write a snapshot, or what has changed since another, to a file",
-		Long: `Write a snapshot to standard output or a file: all that the disk holds, or with
---from only what has changed since an older snapshot. ` + "`graven volume import`" + `
-reads the file, on another cluster, too.
+		Short: "Write a full or incremental backup of a snapshot to a file",
+		Long: `Write a snapshot to standard output or a file: a full backup, or with --from an
+incremental backup of the blocks that have changed since an older snapshot.
+` + "`graven volume import`" + ` reads the file, on another cluster, too.
 
 The format is that of ` + "`rbd export-diff`" + `, which tools for Ceph read. With
 --format raw, it is a disk image.
 
 With --checked, the file ends with a checksum and the identity of its snapshots,
-so that an import refuses it if it is damaged, or the increment of another
+so that an import refuses it if it is damaged or is an increment of another
 volume. Use it unless the importer is older than 0.7.0 and therefore refuses
 such a file. ` + "`rbd import-diff`" + ` reads it, and checks nothing.
 
@@ -159,7 +159,7 @@ func (e *exporter) write(ctx context.Context, s past) error {
 	}
 	err := e.writeTo(ctx, s, out)
 	if errors.Is(err, syscall.EPIPE) {
-		return withHint(err, "the program that reads the export has ended before it: see that one's error, and repeat both")
+		return withHint(err, "the program that reads the export has exited early: see that program's error, and repeat both commands")
 	}
 	return err
 }

@@ -77,7 +77,7 @@ func (a *app) createVolume(ctx context.Context, api *openapi.ClientWithResponses
 		if left, err := c.wasLeftUnfilled(ctx); err != nil || !left {
 			return nil, taken
 		}
-		note(a.err, "Volume %s is what an interrupted command has left, without a whole image. It is deleted and created anew.", v.Name)
+		note(a.err, "Volume %s was left incomplete by an interrupted command. It is deleted and created again.", v.Name)
 		if err := a.deleteVolume(ctx, api, v, false); err != nil {
 			return nil, volumeHint(err)
 		}
@@ -166,7 +166,7 @@ func (c *cloning) finish(ctx context.Context, made *openapi.Volume) ([]byte, err
 			next = "resize " + made.Name + " " + c.size.String()
 		}
 		return nil, withHint(fmt.Errorf("volume %s was created, and its disk is not complete yet: %w", made.Name, err),
-			"`graven volume %s` goes on, and `graven volume rm %s` deletes it", next, made.Name)
+			"`graven volume %s` continues, and `graven volume rm %s` deletes it", next, made.Name)
 	}
 	rsp, err := checked(c.api.GetVolumeWithResponse(ctx, made.VolumeID))
 	if err != nil {

@@ -38,14 +38,14 @@ func newVolumeTakeover(a *app) *cobra.Command {
 	var ifFree bool
 	cmd := &cobra.Command{
 		Use:   "takeover NAME",
-		Short: "Put a volume on this host, and take it from any other",
-		Long: `Make this host the only one on which a gateway can open a volume, until
+		Short: "Pin a volume to this host, and take it from any other host",
+		Long: `Pin a volume to this host. Only a gateway on this host can open it, until
 ` + "`graven volume release`" + ` or another host's takeover. Then start the gateway
-here, unless it waits already.
+here, unless it is already waiting.
 
 Use it when the volume's host is lost. A guest that still runs there gets I/O
-errors from then on, so it can't damage the disk, also if its host comes back.
-To move a guest that runs, use ` + "`graven volume join`.",
+errors from then on, so it can't damage the disk, even if its host comes back.
+To move a running guest, use ` + "`graven volume join`.",
 		Example: `  graven volume takeover v1
   graven volume takeover v1 --if-free  # before an ordinary start of its guest`,
 		Args: exactly("NAME"),
@@ -66,13 +66,13 @@ func newVolumeJoin(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join NAME",
 		Short: "Prepare this host for a live migration of a volume's guest",
-		Long: `Make this host the second one of a volume that a gateway serves on another. Run
-it on the target of a live migration, then start the gateway there, and migrate
-the guest.
+		Long: `Add this host to the host list of a volume that is served on another host. Run
+the command on the target of a live migration, then start the gateway there, and
+migrate the guest.
 
-The gateway here reads through the other one. The guest's first write on this
-host brings the volume here, and the other host can't write from then on.
-Afterwards, stop the gateway on the host that the guest is not on, and run
+The target's gateway reads through the source's gateway. The guest's first write
+on this host brings the volume here, and the other host can't write from then
+on. Afterwards, stop the gateway on the host that the guest is not on, and run
 ` + "`graven volume release`" + ` there, whether the migration has succeeded or not.`,
 		Example: `  graven volume join v1`,
 		Args:    exactly("NAME"),
@@ -131,7 +131,7 @@ func (a *app) listHost(ctx context.Context, name, host string, action openapi.Ho
 	rsp, err := checked(api.ListHostWithResponse(apiclient.Repeatable(ctx), v.VolumeID, r))
 	switch {
 	case action == openapi.HostJoin && openapi.IsProblem(err, openapi.ProblemOtherHost):
-		return withHint(err, "wait until that has ended; if it has, stop the gateway on the host that the guest is not on, and run `graven volume release %s` there", v.Name)
+		return withHint(err, "wait until the migration has ended; then stop the gateway on the host that the guest is not on, and run `graven volume release %s` there", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemOtherHost):
 		return withHint(err, "if its guest no longer runs there, `graven volume takeover %s` brings it to this host", v.Name)
 	case openapi.IsProblem(err, openapi.ProblemNotServed):
@@ -150,7 +150,7 @@ func newVolumeRelease(a *app) *cobra.Command {
 	var host, entry string
 	cmd := &cobra.Command{
 		Use:   "release NAME",
-		Short: "Let a volume leave this host",
+		Short: "Remove this host from a volume's host list",
 		Long: `Remove this host from a volume's list of hosts, after its guest and its gateway
 were stopped here. Any host can then have the volume. It is no error if the host
 is not listed.
@@ -158,9 +158,9 @@ is not listed.
 Release a host that is lost before you roll back, import into, shrink, recover,
 rename or delete its volume.
 
-A script that may be late names the entry that ` + "`graven volume join`" + ` or
-` + "`graven volume takeover`" + ` has printed. Then the command leaves the volume alone
-if it has come back to this host since.`,
+A script that may run late should pass --entry with the ID that
+` + "`graven volume join`" + ` or ` + "`graven volume takeover`" + ` has printed. The command then
+does nothing if the volume has returned to this host in the meantime.`,
 		Example: `  graven volume release v1
   graven volume release v1 --hostname h2  # for another host`,
 		Args: exactly("NAME"),

@@ -23,7 +23,7 @@ import (
 // imageFormats are the values of --format; read-only.
 var imageFormats = []string{formatRaw, formatDiff, "qcow2", "vmdk", "vhdx", "vpc", "vdi", "qcow", "qed", "parallels", "dmg", "bochs", "cloop"}
 
-const orRaw = "if it is a whole raw disk all the same, add --format raw"
+const orRaw = "if it really is a whole raw disk, add --format raw"
 
 // recognize finds out the format of an image that is no export, unless the user has named that.
 func (im *image) recognize(ctx context.Context, begin []byte, named string) error {
@@ -101,7 +101,7 @@ func (im *image) needs(other string) error {
 		path = filepath.Join(filepath.Dir(im.path), path)
 	}
 	text := fmt.Sprintf("image %s needs another file, %s", im.name, other)
-	hint := fmt.Sprintf("if you trust both, make one of them: qemu-img convert -O qcow2 %s whole.qcow2", shellWord(im.name))
+	hint := fmt.Sprintf("if you trust both, merge them: qemu-img convert -O qcow2 %s whole.qcow2", shellWord(im.name))
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) && !strings.Contains(other, ":") { // else it may be an address
 		text, hint = text+", which does not exist", "put that file there first; then, "+hint
 	}

@@ -25,30 +25,32 @@ func newVolumeImport(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import NAME [FILE]",
 		Short: "Read an export or a disk image into a volume",
-		Long: `Read a file, or standard input for none and "-", into a volume that no gateway
-serves. It is an export, by ` + "`graven volume export` or `rbd export-diff`" + `, or a
-disk image: raw, or with qemu-img installed also qcow2, VMDK and others.
+		Long: `Read a file into a volume that no gateway serves. Without FILE, or with "-", the
+command reads standard input. The input is an export from
+` + "`graven volume export` or `rbd export-diff`" + `, or a disk image: raw, or with
+qemu-img installed also qcow2, VMDK and others.
 
-An export with all that a disk holds, and an image, replace the volume's data.
-One made with --from is applied to the snapshot that it begins with. If the disk
-has changed since, the command refuses it; with --rollback, it first rolls the
-disk back to that snapshot. That snapshot has to be an imported one, or with
---own-base one that was taken here. Only an export made with --checked shows
-whether it is the right one, and whether the export is intact.
+A full export or an image replaces the volume's data. An incremental export is
+applied to the snapshot that it is based on. If the disk has changed since, the
+command refuses it; with --rollback, it first rolls the disk back to that
+snapshot. The base snapshot must have been imported, unless you pass --own-base.
+The command can verify the base snapshot and the export's integrity only if the
+export was made with --checked.
 
-The command refuses archives, compressed files, texts, images that were cut off,
-that a guest writes to or that don't fit in the store. It checks a file before
-it changes the disk. If a pipe turns out to be wrong, it undoes the changes.
+The command refuses archives, compressed files, text files, truncated images,
+images that a guest is writing to, and images that don't fit in the store. It
+checks a file before it changes the disk. If input from a pipe turns out to be
+invalid, the command undoes its changes.
 
 Until the import has ended, the snapshot unfinished-import keeps the disk as it
 was, and no gateway serves the volume. If the command was cut off, repeat it, or
 roll the volume back. The last step takes the snapshot that was exported; from
-then on, to repeat the command changes nothing.
+then on, repeating the command changes nothing.
 
-The disk grows if the file is of a larger one, and shrinks with an increment, or
-with an export and --yes. In the end, the command frees the space that the
-volume no longer needs, also that of deleted snapshots: for up to a minute more
-than the import took.`,
+The volume grows if the input is larger. It shrinks if an incremental export is
+smaller, or with --yes if a full export is smaller. Finally, the command
+collects the volume's garbage, including deleted snapshots. That can take up to
+a minute longer than the import itself.`,
 		Example: `  graven volume import v1 monday.diff
   graven volume import v1 tuesday.diff --rollback
   graven volume import v1 debian.qcow2 --yes  # replace what the disk has
@@ -56,7 +58,7 @@ than the import took.`,
 		Args: exactly("NAME", "[FILE]"),
 	}
 	f := cmd.Flags()
-	f.BoolVar(&i.rollback, "rollback", false, "lose what was written since the snapshot that the export begins with")
+	f.BoolVar(&i.rollback, "rollback", false, "first roll the volume back to the snapshot that the export is based on")
 	f.BoolVar(&i.ownBase, "own-base", false, "apply the export to a snapshot that was taken here, not imported")
 	f.BoolVar(&i.yes, "yes", false, "replace the disk's data without a question")
 	source.register(f)
@@ -85,7 +87,7 @@ type imageFlags struct {
 }
 
 func (s *imageFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&s.format, "format", "", "`FORMAT` of the image: raw, diff for an export, or qcow2, vmdk and others as qemu-img calls them (default what it looks like)")
+	f.StringVar(&s.format, "format", "", "`FORMAT` of the image: raw, diff for an export, or qcow2, vmdk and others as qemu-img calls them (default detected from the contents)")
 	f.BoolVar(&s.noRoomCheck, "no-space-check", false, "copy the image even if the store seems to have no room for it")
 }
 

@@ -46,7 +46,7 @@ func (i *importer) findBase(ctx context.Context, v *volume.Volume, name string, 
 	again := i.base.Name != ""
 	i.base = snapshotNamed(v, name)
 	if !i.ownBase && !imported.Is(i.base.ID) {
-		return false, withHint(fmt.Errorf("%s begins with snapshot %s, and the one of volume %s was not imported: it can have other data", i.image.name, name, i.volume.Name),
+		return false, withHint(fmt.Errorf("%s begins with snapshot %s, but that snapshot of volume %s was not imported, so its data may differ", i.image.name, name, i.volume.Name),
 			"if the export was made from this volume, or from one with the same data at that snapshot, add --own-base")
 	}
 	if err := i.wantSameBase(); err != nil {
@@ -74,7 +74,7 @@ func snapshotNamed(v *volume.Volume, name string) volume.SnapshotInfo {
 func (i *importer) wantSameBase() error {
 	if c := i.image.check; c != nil && i.base.Name != "" {
 		if same, known := imported.Same(c.From, i.base.ID); known && !same {
-			return withHint(fmt.Errorf("%s has the changes since another snapshot %s than the one of volume %s", i.image.name, i.base.Name, i.volume.Name),
+			return withHint(fmt.Errorf("%s is based on a snapshot %s that differs from the snapshot of that name in volume %s", i.image.name, i.base.Name, i.volume.Name),
 				"check from which volume it was exported, or begin anew with an export without --from; if both snapshots have the same data, export without --checked")
 		}
 	}
@@ -157,7 +157,7 @@ func (i *importer) compare(ctx context.Context, v *volume.Volume, h rbddiff.Head
 	}
 	if errors.Is(err, errDiffers) {
 		return withHint(fmt.Errorf("volume %s has another snapshot %s already", i.volume.Name, h.To),
-			"delete it with `graven volume snapshot rm %s@%s`, or give snapshots names that don't come again, such as dates", i.volume.Name, h.To)
+			"delete it with `graven volume snapshot rm %s@%s`, or give snapshots unique names, such as dates", i.volume.Name, h.To)
 	}
 	return err
 }

@@ -137,7 +137,7 @@ func (i *importer) giveUpFormer(ctx context.Context, g *gateway) error {
 	if i.mark == nil || i.mark.RollbackTo == "" || len(g.vol.Snapshots()) >= volume.MaxSnapshots {
 		return nil
 	}
-	note(i.err, "note: the store has little room for both the former data and the new ones: from here on, the import can't be undone")
+	note(i.err, "note: the store has little room for both the old and the new data: from here on, the import can't be undone")
 	err := takeMark(ctx, g.vol, imported.MarkOverwrites(i.mark.Size))
 	if i.mark = unfinishedImport(g.vol); err != nil {
 		return err

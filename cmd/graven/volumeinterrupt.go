@@ -105,7 +105,7 @@ func (a *app) findAfterKilled(ctx context.Context, api *openapi.ClientWithRespon
 	}
 }
 
-const awaitCommand = "repeat this command when that one has ended; if it was killed, its lease expires within seconds"
+const awaitCommand = "repeat this command when the other command has ended; if it was killed, its lease expires within seconds"
 
 // inCommand returns the error for a volume that another command has open.
 func inCommand(v *openapi.Volume) error {

@@ -50,7 +50,7 @@ func newVolumeMetrics(name string) *volumeMetrics {
 		damage:   gauge("damaged_objects", "Objects in the store that were found to be damaged or missing."),
 
 		uncopied:     gauge("uncopied_bytes", "What is still to be copied: to a copy on the daemons' disks, or to the store to which the volume is being moved."),
-		uncopiedTime: gauge("uncopied_seconds", "How long that will take; 0 while it is not known."),
+		uncopiedTime: gauge("uncopied_seconds", "Estimated time to copy the uncopied bytes; 0 while it is not known."),
 
 		memory: prometheus.NewDesc("graven_volume_memory_bytes",
 			"Memory that the gateway holds, by its use: log (records), index (where blocks are), caches (of the map and of checksums) and buffers (objects being stored, blocks read ahead).",

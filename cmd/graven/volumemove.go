@@ -26,14 +26,15 @@ func newVolumeMove(a *app) *cobra.Command {
 		Use:   "move NAME",
 		Short: "Move a volume to another store, while it is used",
 		Long: `Move all data of a volume to another store: from a folder or S3 to the daemons'
-disks, or the other way. Guests go on, and snapshots come along. The command
-waits until the former store has nothing of the volume any more.
+disks, or in the other direction. Guests keep running, and the snapshots move,
+too. The command waits until the volume's objects have been removed from the
+former store.
 
 The volume's gateway copies the data, so it must reach both stores. If the
-command is interrupted, the gateway goes on. A volume that no gateway serves is
-opened for this; a gateway that starts meanwhile takes over and goes on.
+command is interrupted, the gateway continues. A volume that no gateway serves
+is opened for this; a gateway that starts meanwhile takes the move over.
 
-To call a move off, move the volume back. A clone, or a volume that has clones,
+To cancel a move, move the volume back. A clone, or a volume that has clones,
 can't be moved: they share objects.
 
 If the store itself has moved there, with all volumes in it, the command only
@@ -44,7 +45,7 @@ records its new place, as ` + "`graven volume set`" + ` does.`,
 		Args: exactly("NAME"),
 	}
 	f := cmd.Flags()
-	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL to which the volume shall move, or cluster:// for the daemons' disks")
+	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL to move the volume to, or cluster:// for the daemons' disks")
 	f.Var(&fl.copyRate, "copy-rate", "how fast data are copied if no gateway serves the volume, in bytes a second")
 	fl.way.register(f, verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -186,7 +187,7 @@ func (m *volumeMove) interrupted(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return withHint(err, "the volume is usable, and its move is not done: repeat the command")
 	}
-	return withHint(err, "a gateway that serves the volume goes on with the move; `graven volume show %s` says how far it is", m.name)
+	return withHint(err, "a gateway that serves the volume continues the move; `graven volume show %s` says how far it is", m.name)
 }
 
 // here moves the volume in this process, until a gateway takes over.

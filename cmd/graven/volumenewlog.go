@@ -20,7 +20,7 @@ const answerTime = 10 * time.Second
 // Why the search for a replica has ended, besides an open log.
 var (
 	errReplicaLeft = errors.New("a replica of the volume's log is left")
-	errNoneOfUse   = errors.New("the log can't go on with the replicas that are left")
+	errNoneOfUse   = errors.New("the log can't continue with the replicas that are left")
 	errNoAnswer    = errors.New("no replica answers")
 )
 
@@ -34,7 +34,7 @@ func (r *volumeRecovery) replaceLog(ctx context.Context, g *gateway) error {
 	for _, m := range members(old) {
 		daemons = append(daemons, m.DaemonID)
 	}
-	note(g.err, "The volume's log, with replicas on %s, can't be opened any more. A new log takes its place. Writes that only the old one had are lost for good, even if its replicas return.",
+	note(g.err, "The volume's log, with replicas on %s, can't be opened any more. A new log takes its place. Writes that only the old log had are permanently lost, even if its replicas return.",
 		listed(daemons))
 	if !r.yes {
 		if err := r.person.confirm(ctx, "replace its log", "changed", "volume's name", g.record.Name); err != nil {
@@ -125,5 +125,5 @@ func (g *gateway) areAway(ctx context.Context, replicas []string) error {
 		return nil
 	}
 	return withHint(fmt.Errorf("the replicas of the volume's log on %s do not answer this host, but their daemons are up: nothing was changed", listed(here)),
-		"check the network between them and this host; if these replicas are lost for good, stop their daemons")
+		"check the network between them and this host; if these replicas are permanently lost, stop their daemons")
 }

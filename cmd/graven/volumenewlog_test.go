@@ -64,7 +64,7 @@ func TestVolumeNewLog(t *testing.T) {
 	for _, id := range []string{"d4", "d5", "d6"} {
 		c.join(id)
 	}
-	if _, errs, status := graven(t, nil, "volume", "recover", "v1", "--new-log", "--yes", "--api", c.api); status != 0 || !strings.Contains(errs, "lost for good") || !strings.Contains(errs, "The store has the disk") {
+	if _, errs, status := graven(t, nil, "volume", "recover", "v1", "--new-log", "--yes", "--api", c.api); status != 0 || !strings.Contains(errs, "permanently lost") || !strings.Contains(errs, "The store has a crash-consistent image") {
 		t.Fatalf("recover: %d, %s", status, errs)
 	}
 	now := c.volume("v1").Log

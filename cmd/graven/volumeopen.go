@@ -63,7 +63,7 @@ func (g *gateway) openLog(ctx context.Context) error {
 	case lacksReplicas(err) && g.brief && errors.Is(context.Cause(ctx), errSignal): // the replicas may have had no time to answer
 		return context.Cause(ctx)
 	case lacksReplicas(err):
-		return withHint(err, "restart those daemons; if too many are lost for good, run `graven volume recover %s`, and add --new-log if all are", g.record.Name)
+		return withHint(err, "restart those daemons; if too many are permanently lost, run `graven volume recover %s`, and add --new-log if all are", g.record.Name)
 	}
 	return err
 }

@@ -79,7 +79,7 @@ func (o *origins) serve(ctx context.Context, g *gateway, who control.Gateway, id
 	o.stores[id] = store
 	o.mu.Unlock()
 	if err := keepDeleted(ctx, store); err != nil && ctx.Err() == nil {
-		g.log.Warn("the copies of a deleted volume that this one needs can't be kept up", "volume", id, "err", err)
+		g.log.Warn("the copies of a deleted volume that this clone needs can't be maintained", "volume", id, "err", err)
 	}
 }
 

@@ -23,21 +23,23 @@ func newVolumeRecover(a *app) *cobra.Command {
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "recover NAME",
-		Short: "Open a volume that has lost writes as it was before them",
+		Short: "Recover a volume from its store, losing the newest writes",
 		Long: `Recover a volume that can't be opened any more: too many replicas of its log are
-lost for good, the log lacks records, or an object that says what was written
-last is damaged in the store.
+permanently lost, the log lacks records, or the newest checkpoint or a later
+segment is damaged in the store.
 
-The store alone has the disk as it was at one moment, usually seconds before the
-loss. The command says when that was, and asks for the volume's name. What was
-written later is lost. Snapshots stay, except those of the last seconds.
+The store holds a crash-consistent image of the disk, usually from a few seconds
+before the failure. The command shows the time of that image, and asks for the
+volume's name. All later writes are lost. Snapshots stay, except those of the
+last seconds.
 
 If an object is damaged, put it back from the store's backup instead if you can:
 then nothing is lost. A volume is not recovered to a moment before one of its
 clones was made, as long as that clone exists.
 
-If all replicas of the log are lost for good, --new-log gives the volume a new
-log first. What only the old one had is lost, even if its replicas return.`,
+If all replicas of the log are permanently lost, --new-log gives the volume a
+new log first. Writes that only the old log had are lost, even if its replicas
+return.`,
 		Example: `  graven volume recover v1
   graven volume recover v1 --new-log  # no replica of its log is left`,
 		Args: exactly("NAME"),
@@ -108,11 +110,11 @@ func (r *volumeRecovery) acceptLoss(g *gateway, before func(), refuse context.Ca
 	return func(ctx context.Context, l core.Loss) bool {
 		before()
 		if l.Trim > l.Last.LSN {
-			refuse(&refusedLoss{"the replicas of the volume's log that are left end before it begins: another one is needed; nothing was changed. " +
-				"If the others are lost for good, add --new-log"})
+			refuse(&refusedLoss{"the remaining replicas of the volume's log end before the log begins: another replica is needed; nothing was changed. " +
+				"If the others are permanently lost, add --new-log"})
 			return false
 		}
-		note(g.err, "Too few replicas of the volume's log are left. Writes that only the others had are lost for good, even if these return: %s.",
+		note(g.err, "Too few replicas of the volume's log are left. Writes that only the other replicas had are permanently lost, even if those replicas return: %s.",
 			count(uint64(len(l.Unknown)), "replica"))
 		if err := r.confirm(ctx, g); err != nil {
 			refuse(&refusedLoss{err.Error()})
@@ -131,7 +133,7 @@ func (r *volumeRecovery) giveUpCopies(g *gateway) func(context.Context, []mirror
 			hosts[i] = lost[i].Daemon
 		}
 		note(g.err, "The only complete copies of the volume's data are on %s, and can't be read. Start these daemons if you can: then nothing is lost.\n"+
-			"Without them, the disk is what the other copies have. What only those had is lost for good, even if they return.", strings.Join(hosts, ", "))
+			"Without them, the disk is recovered from the other copies. Data that only the missing copies had is permanently lost, even if they return.", strings.Join(hosts, ", "))
 		if err := r.confirm(ctx, g); err != nil {
 			return err
 		}
@@ -185,7 +187,7 @@ func (r *volumeRecovery) run(ctx context.Context, g *gateway, o volume.Options) 
 	if !found.Since.IsZero() {
 		when = "all writes and snapshots up to " + stampIn(found.Since, g.zone())
 	}
-	note(g.err, "The store has the disk as it was at one moment: with %s, and with those in %s.", when, count(uint64(found.Segments), "later object"))
+	note(g.err, "The store has a crash-consistent image of the disk: with %s, and with those in %s.", when, count(uint64(found.Segments), "later object"))
 	if found.Damaged != nil {
 		note(g.err, "What came next is damaged: %v", found.Damaged)
 	}

@@ -11,7 +11,7 @@ func newVolumeRename(a *app) *cobra.Command {
 		Use:   "rename NAME NEW-NAME",
 		Short: "Give a volume another name",
 		Long: `Give a volume another name. Its snapshots and clones stay. Stop its gateway
-first, whose socket and export have the name.`,
+first, because the gateway's socket and export carry the name.`,
 		Example: `  graven volume rename v1 template`,
 		Args:    exactly("NAME", "NEW-NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -19,20 +19,20 @@ func newVolumeResize(a *app) *cobra.Command {
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "resize NAME SIZE",
-		Short: "Give a volume's disk another size",
-		Long: `Make a volume's disk larger, while it is used, too. What is new reads as zeroes.
-Then enlarge the partition and the file system in the guest.
+		Short: "Grow or shrink a volume",
+		Long: `Grow a volume, even while it is in use. The new space reads as zeroes. Then
+enlarge the partition and the file system in the guest.
 
 Clients that connect from then on see the new size. To tell a running guest, run
 the command on its host, with --qmp or --domain; a guest that libvirt has
 started with Graven's hook is found without them. Its disk must have a
-reconnect-delay, because QEMU learns a size only when it connects. A disk
-of the kernel learns it if you run this command or ` + "`graven volume attach`" + ` on its
+reconnect-delay, because QEMU learns a size only when it connects. An attached
+disk gets the new size if you run this command or ` + "`graven volume attach`" + ` on its
 host.
 
-With --shrink, the disk can become smaller: what lies beyond the new end is
-lost, except in snapshots. Shrink the file system first, and stop the guest and
-the volume's gateway.
+With --shrink, the disk can become smaller: all data beyond the new end is lost,
+except in snapshots. Shrink the file system first, and stop the guest and the
+volume's gateway.
 
 A volume that no gateway serves is opened for this, so its store must be
 reachable from this host.`,

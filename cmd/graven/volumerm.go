@@ -17,12 +17,12 @@ func newVolumeRm(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rm NAME",
 		Short: "Delete a volume and its data",
-		Long: `Delete a volume, its log, and its objects in the store, for good. At a terminal,
-the command first asks for the volume's name. If it is interrupted, repeat it.
-A volume that has snapshots is deleted only with --snapshots. Its clones stay:
-the store keeps what they need until the last one is deleted. A volume with
-clones is gone before its objects are: if the command is interrupted then, the
-rest of them goes with the last clone.`,
+		Long: `Permanently delete a volume, its log, and its objects in the store. At a
+terminal, the command first asks for the volume's name. If it is interrupted,
+repeat it. A volume that has snapshots is deleted only with --snapshots. Its
+clones stay: the store keeps what they need until the last clone is deleted. A
+volume with clones is deleted before its objects. If the command is interrupted
+in between, the remaining objects are removed with the last clone.`,
 		Example: `  graven volume rm v1
   graven volume rm v1 --yes           # in a script
   graven volume rm v1 --snapshots     # with its snapshots

@@ -26,7 +26,7 @@ const (
 var errStalled = errors.New("nothing was copied for 5 minutes")
 
 // errNotForAgents is the error of a store outside the cluster: an agent may lack its mounts and keys, and its files would belong to the agent's user.
-var errNotForAgents = errors.New("an agent repairs the copies, and does not use the other store; `graven volume move` goes on with the move")
+var errNotForAgents = errors.New("an agent repairs the copies, and does not use the other store; `graven volume move` continues the move")
 
 // notForAgents stands for opening such a store. If it has the volume, the copies are only the target of a move, and the agent can do nothing.
 func (g *gateway) notForAgents(context.Context) (objects.Store, error) {
@@ -93,6 +93,6 @@ func (g *gateway) tidy(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, tendTidy)
 	defer cancel()
 	if err := g.vol.Tidy(ctx, g.report.Record); err != nil {
-		g.log.Debug("not all space is freed; the next command or gateway goes on", "err", err)
+		g.log.Debug("not all space is freed; the next command or gateway frees the rest", "err", err)
 	}
 }

@@ -16,10 +16,10 @@ func newVolumeUpgrade(a *app) *cobra.Command {
 	fl := serveFlags{replaceAfter: defaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME",
-		Short: "Give a volume of an older release the newest format",
-		Long: `Give a volume that an older release has made the newest format. Its data stay
-where they are, and it takes a moment. From then on, all space in its store that
-the disk no longer needs is freed, and a disk of more than 1 TiB has shorter
+		Short: "Upgrade a volume to the newest format",
+		Long: `Upgrade a volume from an older release to the newest format. No data is moved,
+and the upgrade takes a moment. From then on, garbage collection also
+merges partly used objects, and a disk of more than 1 TiB has shorter
 checkpoints. Release 0.2.0 can't serve the volume any more, and releases before
 0.5.0 can't serve a disk of more than 1 TiB.
 

@@ -119,7 +119,7 @@ func writtenText(r *openapi.ReplicaSummary) string {
 
 // lostText says what to do about unavailable daemons.
 func lostText(l *openapi.Log) string {
-	const see = "see `graven daemon ls` and, if they are lost for good, "
+	const see = "see `graven daemon ls` and, if they are permanently lost, "
 	switch {
 	case l.Volume == "":
 		return "--timeout limits this; " + see + "`graven log recover --help`"

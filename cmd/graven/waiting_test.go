@@ -25,10 +25,10 @@ func TestWaitText(t *testing.T) {
 		want     string
 	}{
 		"daemons":    {200, twoAway, patience, "log l1 needs 2 of its 3 replicas, but those on d2, d3 are unavailable; waiting for them"},
-		"a volume's": {200, strings.Replace(twoAway, `"name"`, `"volume":"v1","name"`, 1), patience, "are lost for good, `graven volume recover v1`)"},
+		"a volume's": {200, strings.Replace(twoAway, `"name"`, `"volume":"v1","name"`, 1), patience, "are permanently lost, `graven volume recover v1`)"},
 		"all of a volume": {
 			200, strings.NewReplacer(`"name"`, `"volume":"v1","name"`, `"daemon_state":"up"`, `"lacks":"down"`).Replace(twoAway), patience,
-			"those on d1, d2, d3 are unavailable; waiting for them (see `graven daemon ls` and, if they are lost for good, `graven volume recover v1 --new-log`)",
+			"those on d1, d2, d3 are unavailable; waiting for them (see `graven daemon ls` and, if they are permanently lost, `graven volume recover v1 --new-log`)",
 		},
 		"new replicas":     {200, oneWhole, patience, "log l1 is new; waiting until its replicas are created: d1 40%, d2"},
 		"nothing in sight": {200, strings.ReplaceAll(twoAway, "true", "false"), patience, ""},

@@ -172,7 +172,7 @@ func (r *Reporter) Record(ctx context.Context) error {
 			r.tell(r.told)
 			return nil
 		case wait > troubleEvery/2:
-			return fmt.Errorf("volume %s: the control plane has not put checkpoint %s on record: its server may be older than 0.3.0", r.g.Volume, now.Checkpoint)
+			return fmt.Errorf("volume %s: the control plane has not registered checkpoint %s: its server may be older than 0.3.0", r.g.Volume, now.Checkpoint)
 		}
 		pause(ctx, wait)
 	}

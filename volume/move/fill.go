@@ -92,7 +92,7 @@ func (s *Store) fill(ctx context.Context, f *filling) {
 		}
 		s.mu.Lock()
 		if err != nil && s.failed == nil {
-			s.log.Warn("the volume's move to another store does not go on; retrying", "to", f.ID, "err", err)
+			s.log.Warn("the volume's move to another store is stalled; retrying", "to", f.ID, "err", err)
 		}
 		s.failed = err
 		s.mu.Unlock()

@@ -21,9 +21,9 @@ type KeptError struct {
 // Error implements error.
 func (e *KeptError) Error() string {
 	if e.Versions == 0 {
-		return fmt.Sprintf("if the bucket has versioning, it may keep versions of the removed objects, which go on taking space: %v", e.Why)
+		return fmt.Sprintf("if the bucket has versioning, it may keep versions of the removed objects, which still take space: %v", e.Why)
 	}
-	return fmt.Sprintf("the bucket keeps %d versions of the removed objects, and they go on taking space: %v", e.Versions, e.Why)
+	return fmt.Sprintf("the bucket keeps %d versions of the removed objects, and they still take space: %v", e.Versions, e.Why)
 }
 
 // Unwrap returns why.

@@ -96,9 +96,9 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Drain a daemon, which moves its replicas away and places no new ones on it
-         * @description The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the gateways of
-         *     volumes their copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
+         * Drain a daemon, which moves its replicas to other daemons and places no new replicas on it
+         * @description The daemon stays in this state until it is undrained. Tasks move its replicas one by one, within the limits, and the volumes' gateways move
+         *     its copies; the daemon is empty when its `reserved_bytes` and `store.volume_count` are 0. Draining a draining daemon
          *     changes nothing.
          */
         post: operations["drainDaemon"];
@@ -181,8 +181,8 @@ export interface paths {
         post?: never;
         /**
          * Have a daemon remove a copy of a volume that no volume lists
-         * @description Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was away while its volume was deleted, and
-         *     are never removed unasked. The daemon removes the copy after its next report.
+         * @description Such copies are in `store.unlisted`. They are left by a restore of etcd, or by a disk that was unavailable while its volume was deleted, and
+         *     are removed only on request. The daemon removes the copy after its next report.
          */
         delete: operations["removeStoredCopy"];
         options?: never;
@@ -316,9 +316,9 @@ export interface paths {
         };
         get?: never;
         /**
-         * Change to which client and groups a log or volume belongs
-         * @description Only the owner and admins may do this, not the members of its groups. A volume belongs to whom its log belongs. While a writer
-         *     has the log open, nobody can lose rights: groups can only be added.
+         * Change the owner and the groups of a log or volume
+         * @description Only the owner and admins may do this, not the members of its groups. A volume has the owners of its log. While a writer
+         *     has the log open, no client can lose rights: groups can only be added.
          */
         put: operations["setLogOwner"];
         post?: never;
@@ -488,10 +488,10 @@ export interface paths {
         put?: never;
         /**
          * Create a volume and its log
-         * @description With `from`, the disk begins as a snapshot of another volume, in the same store and without a copy. The other volume's gateway has
-         *     to keep the snapshot for it first; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
-         *     let `graven volume serve` open both. The clone stays whole if the snapshot is deleted before that. A snapshot that is being deleted
-         *     can't be cloned (409), nor one of a volume that a command of an older release has open.
+         * @description With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+         *     the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
+         *     let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
+         *     can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
          *
          *     With `adopt`, which only admins may send (403), the volume gets objects that are in the store already. The answer is 409 if the cluster
          *     knows a volume with that ID. `graven volume adopt` sends the request, and then recovers the disk from the objects.
@@ -527,8 +527,8 @@ export interface paths {
          *     with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
          *     Both are refused while a gateway runs on the target of a live migration.
          *
-         *     A clone may be the last one that needs the objects of a retired volume: the only one in `cloned_from.retired.clones`. Then remove
-         *     those objects, too, and say so with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
+         *     If a clone is the only entry in `cloned_from.retired.clones`, no other volume needs the objects of its retired origin. Then remove those
+         *     objects, too, and report that with `emptied_origin`, before `emptied=true`. Afterwards `cloned_from` may name another volume, for
          *     which the same holds.
          */
         delete: operations["deleteVolume"];
@@ -610,8 +610,9 @@ export interface paths {
         put?: never;
         /**
          * Give a volume a new, empty log
-         * @description For a volume of whose log all replicas are lost. What only they had is lost for good, even if they return: their daemons remove them.
-         *     The store keeps the disk as it was at one moment, which `graven volume recover` opens. While a replica of the log is left,
+         * @description Use this when all replicas of a volume's log are lost. Writes that only these replicas had are permanently lost, even if the replicas return:
+         *     their daemons remove them.
+         *     The store keeps a crash-consistent image of the disk, which `graven volume recover` opens. While a replica of the log is left,
          *     that command without `--new-log` loses less. The new log's epochs follow those of the old one.
          */
         post: operations["replaceVolumeLog"];
@@ -664,9 +665,10 @@ export interface paths {
         put?: never;
         /**
          * Get access to a volume's copies on the cluster's own disks, and change their list
-         * @description The volume's gateway sends it every few seconds, and is the only one that may change the list: it names the writer of the volume's
-         *     log. A client that names none gets a grant to read, or, if the volume is being deleted or was deleted before its clones, also to
-         *     delete objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and from
+         * @description The volume's gateway sends this request every few seconds. Only the gateway may change the list, and it identifies itself as the writer of the
+         *     volume's log. A client that names no writer gets a grant to read. If the volume is being deleted, or was deleted before its clones, that grant
+         *     also allows deleting objects. The ID of a volume that was deleted before its clones is accepted only from its last owners, from admins, and
+         *     from
          *     daemons that have one of its copies or repair one of its clones. They may change its list, with the writer of a clone or with none.
          */
         post: operations["changeCopies"];
@@ -693,9 +695,9 @@ export interface paths {
         put?: never;
         /**
          * Move a volume to another store while it is used
-         * @description From then on, `stores` has both until all of the volume is in the last one. The volume's gateway copies the objects, so the server
-         *     waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next one does it. On its way, a volume can only
-         *     move back. A volume that was cloned, or has clones, can't be moved.
+         * @description From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+         *     waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
+         *     can only be moved back. A volume that was cloned, or has clones, can't be moved.
          */
         post: operations["moveVolume"];
         delete?: never;
@@ -720,9 +722,9 @@ export interface paths {
         get?: never;
         put?: never;
         /**
-         * Say that a volume has arrived in the store to which it moves
-         * @description The volume's gateway sends it when all objects are in the last one of `stores`. The other one becomes one of `former_stores`. The gateway
-         *     sends it again when that one has been emptied.
+         * Report that a volume has been copied completely to its new store
+         * @description The volume's gateway sends this request when all objects are in the last store in `stores`. The other store is added to `former_stores`. The
+         *     gateway repeats the request when it has emptied the former store.
          */
         post: operations["volumeArrived"];
         delete?: never;
@@ -749,7 +751,7 @@ export interface paths {
         /**
          * Make a served volume larger, or change the block size of an idle one
          * @description The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
-         *     new size. What is new reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
+         *     new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
          *     and use `graven volume resize --shrink`.
          *
          *     With `block_size_bytes` instead of `size_bytes`, no gateway may serve the volume. Its data stays as it is, and its clones keep their block size.
@@ -809,7 +811,7 @@ export interface paths {
         /**
          * Put a host into a volume's list
          * @description Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
-         *     guest's first write. If it has had no gateway for a minute, another one can join in its place.
+         *     guest's first write. If it has had no gateway for a minute, another host can join in its place.
          */
         post: operations["listHost"];
         delete?: never;
@@ -835,7 +837,7 @@ export interface paths {
         };
         get?: never;
         /**
-         * Say how the gateway of a listed host is reached
+         * Register the address of a listed host's gateway
          * @description While two hosts are listed, their gateways repeat this every 20 seconds. The control plane keeps it for a minute.
          */
         put: operations["announceGateway"];
@@ -865,7 +867,7 @@ export interface paths {
         };
         /**
          * List the snapshots of a volume, the oldest first
-         * @description As the volume's gateway has last reported them. All are in one answer, because a volume has at most 1024.
+         * @description The snapshots are listed as the volume's gateway last reported them. The answer is not paginated, because a volume has at most 1024.
          */
         get: operations["listSnapshots"];
         put?: never;
@@ -931,7 +933,7 @@ export interface paths {
          * Report a volume's snapshots, and wait for the next task
          * @description The volume's gateway always has one such request open. The server answers when a client wants a snapshot to be taken or
          *     deleted, or the disk to grow, or after `wait_seconds`. The gateway carries out the task, and reports its result and the new list with the next
-         *     request. A task whose result is not reported is handed out again; to carry it out twice changes nothing.
+         *     request. A task whose result is not reported is handed out again; tasks are idempotent.
          */
         post: operations["nextSnapshotTask"];
         delete?: never;
@@ -1136,9 +1138,9 @@ export interface paths {
         };
         /**
          * Show the appends and the stores' lag of the last hour
-         * @description The history of one log, volume or daemon, or without a parameter that of the cluster. That of a daemon sums up the
-         *     logs that have a replica on it now. Writers report their appends when they renew their leases; those of older
-         *     releases don't. Each server keeps the history in memory, so it begins at the server's start. It ends up to a minute
+         * @description The history of one log, volume or daemon, or of the cluster if there is no parameter. A daemon's history adds up the
+         *     logs that have a replica on it now. Writers report their appends when they renew their leases; writers older than 0.4.0 don't. Each server
+         *     keeps the history in memory, so it begins at the server's start. It ends up to a minute
          *     before now, because later reports are still under way.
          */
         get: operations["getHistory"];
@@ -1440,7 +1442,7 @@ export interface components {
          */
         FailureDomain: "host" | "rack" | "zone" | "daemon";
         /**
-         * @description `up`: the daemon has a valid lease. `draining`: it has one, but its replicas are being moved away and it gets no new
+         * @description `up`: the daemon has a valid lease. `draining`: it has a lease, but its replicas are being moved to other daemons and it gets no new
          *     ones. `down`: it has no lease.
          * @enum {string}
          */
@@ -1526,7 +1528,7 @@ export interface components {
             damage?: string;
             /**
              * Format: int64
-             * @description The replica is being created, and so many of its bytes are still to be written. Absent once it is whole.
+             * @description The replica is being created, and this number of bytes is still to be written. Absent once the replica is complete.
              */
             unwritten_bytes?: number;
         };
@@ -1559,7 +1561,7 @@ export interface components {
             damage?: string;
             /**
              * Format: int64
-             * @description The replica is being created, and so many of its bytes are still to be written. Absent once it is whole.
+             * @description The replica is being created, and this number of bytes is still to be written. Absent once the replica is complete.
              */
             unwritten_bytes?: number;
         };
@@ -1765,7 +1767,7 @@ export interface components {
             grant: string;
             /**
              * Format: double
-             * @description For how long a reader can start with this grant, in seconds; at least.
+             * @description The minimum time for which a reader can start with this grant, in seconds.
              */
             good_seconds: number;
         };
@@ -1994,12 +1996,12 @@ export interface components {
             operators: components["schemas"]["Operator"][];
             /**
              * @description The daemon's replicas of new logs that it has not reported whole, at most 32. It creates them before a writer needs
-             *     them, at a pace that leaves its medium to others.
+             *     them, at a rate that does not slow down other logs.
              */
             new_replicas?: components["schemas"]["NewReplica"][];
             /**
              * @description Daemons that can't dial their own address, at most 8. This daemon connects to them, as only others can tell whether
-             *     writers will reach them. They notice it; it is not reported.
+             *     writers will reach them. Those daemons notice the connection, so this daemon reports nothing.
              */
             untried?: components["schemas"]["UntriedDaemon"][];
             /**
@@ -2122,7 +2124,7 @@ export interface components {
             copy_count: number;
             /**
              * Format: int32
-             * @description How many volumes have a copy there on record. Before the daemon can be removed, they get other copies.
+             * @description How many volumes have a registered copy on the disk. Before the daemon can be removed, they get other copies.
              */
             volume_count?: number;
             /**
@@ -2235,7 +2237,7 @@ export interface components {
             missing?: number;
             /**
              * Format: int64
-             * @description A checksum of the names of the missing objects. Copies with the same one can't repair each other.
+             * @description A checksum of the names of the missing objects. Copies with the same checksum can't repair each other.
              */
             missing_sum?: number;
             /**
@@ -2286,8 +2288,8 @@ export interface components {
             /** @description Copies that are no longer needed. The daemon removes them with all their objects. */
             remove: components["schemas"]["UUID"][];
             /**
-             * @description Volumes that no gateway serves and whose copies need one. The daemon opens each until its copies are complete, and gives way to
-             *     any client. A volume that was deleted before its clones has no log to open.
+             * @description Idle volumes whose copies need repair. The daemon keeps each volume open until its copies are complete, and yields to any client. A volume
+             *     that was deleted before its clones has no log to open.
              */
             tend: components["schemas"]["UUID"][];
             /**
@@ -2363,7 +2365,7 @@ export interface components {
             transport?: components["schemas"]["Transport"];
             media?: components["schemas"]["Media"];
             labels?: components["schemas"]["Labels"];
-            /** @description Daemons that are not chosen now. They may be later, when a replica or a copy has to be replaced. */
+            /** @description Daemons to exclude from the first placement. They may be chosen later, when a replica or a copy has to be replaced. */
             exclude?: components["schemas"]["ID"][];
         };
         Log: {
@@ -2448,12 +2450,12 @@ export interface components {
             continue?: string;
         };
         /**
-         * @description `served`: a gateway has the volume open. `idle`: nobody has. `deleting`: its deletion has begun, and no gateway can open
+         * @description `served`: a gateway has the volume open. `idle`: no gateway has it open. `deleting`: its deletion has begun, and no gateway can open
          *     it. The volume's log has a state of its own.
          * @enum {string}
          */
         VolumeState: "idle" | "served" | "deleting";
-        /** @description Where a volume keeps what its log no longer has. Keys of an S3 store are known only to the gateways. */
+        /** @description The place that holds all of a volume's data except the newest writes. Keys of an S3 store are known only to the gateways. */
         VolumeStore: {
             /** @description The UUID in the store's marker `graven-store`, by which a gateway recognizes the store. */
             store_id: components["schemas"]["UUID"];
@@ -2473,7 +2475,7 @@ export interface components {
              * @example s3://volumes/?endpoint=https://s3.example.com&region=us-east-1
              */
             url: string;
-            /** @description Nothing of the volume is left there. Otherwise its gateway removes that. */
+            /** @description The store has no objects of the volume any more. Until then, the volume's gateway removes them. */
             emptied: boolean;
         };
         /** @description A `VolumeStore` in a request, which takes no other members. */
@@ -2507,7 +2509,7 @@ export interface components {
             size_bytes?: components["schemas"]["VolumeSize"];
             /** @description If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run. */
             block_size_bytes?: components["schemas"]["BlockSize"];
-            /** @description One store; later versions may take more. Required without `from`, and refused with it, since a clone has its volume's. */
+            /** @description One store; later versions may take more. Required without `from`, and refused with it, because a clone uses its origin's store. */
             stores?: components["schemas"]["NewVolumeStore"][];
             /**
              * Format: int32
@@ -2528,8 +2530,8 @@ export interface components {
             placement?: components["schemas"]["PlacementRules"];
             /**
              * Format: int32
-             * @description With the store `cluster://`: how many copies must have a write before the log forgets it, while no other host has room for a second one. 1,
-             *     the default, goes on with an alarm; 2 lets writes wait.
+             * @description With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
+             *     With 1, the default, writes continue and an alarm is raised. With 2, writes wait.
              */
             min_copies?: number;
             /** @description The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended. */
@@ -2542,7 +2544,7 @@ export interface components {
         };
         /** @description What is absent is as in the old log. */
         ReplaceVolumeLogRequest: {
-            /** @description The log that is to be replaced, so that a new one never is by mistake. */
+            /** @description The log to replace. Naming it prevents a repeated request from replacing the new log. */
             log_id: components["schemas"]["UUID"];
             /**
              * Format: int32
@@ -2582,7 +2584,7 @@ export interface components {
              */
             origins?: components["schemas"]["AdoptedOrigin"][];
         };
-        /** @description The snapshot as which an adopted volume, or the origin before this one, began. */
+        /** @description The snapshot from which the adopted volume, or the previous origin in the list, was cloned. */
         AdoptedOrigin: {
             volume_id: components["schemas"]["UUID"];
             snapshot_id: components["schemas"]["UUID"];
@@ -2610,7 +2612,7 @@ export interface components {
             snapshot: string;
             /** @description Whether the volume's gateway keeps the snapshot for the clone. The first gateway of the clone waits for that. */
             held: boolean;
-            /** @description Why it can't. A clone that no gateway has opened has to be deleted then. */
+            /** @description Why the gateway can't hold the snapshot. A clone that no gateway has opened has to be deleted then. */
             error?: string;
             retired?: components["schemas"]["RetiredVolume"];
         };
@@ -2643,8 +2645,9 @@ export interface components {
             /** @description Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it. */
             adopting?: boolean;
             /**
-             * @description Folders and buckets that the volume has left, or gave up on its way there. It can't be moved to them again, because a gateway that was
-             *     stopped while it removed the volume's objects there may go on later.
+             * @description Folders and buckets that the volume has left, or to which a move was cancelled. It can't be moved to them again, because a gateway that
+             *     was
+             *     stopped while it removed the volume's objects there may resume that later.
              */
             former_stores?: components["schemas"]["FormerStore"][];
             /** @description The volume's log. Its writer is the gateway that serves the volume, its owner is the volume's. */
@@ -2687,7 +2690,7 @@ export interface components {
             host: string;
             /**
              * Format: date-time
-             * @description Since when it is gone; absent if that is not known.
+             * @description Since when the gateway has been lost; absent if that is not known.
              */
             since?: string;
             /** @description It was stopped while clients were connected. */
@@ -2724,7 +2727,7 @@ export interface components {
         };
         /** @description All that the gateways of a volume obey. */
         VolumeHosts: {
-            /** @description Differs if anything else does, except for `rewritten` and `socket`. */
+            /** @description Changes whenever another member changes, except for `rewritten` and `socket`. */
             version: string;
             /**
              * Format: int64
@@ -2774,14 +2777,15 @@ export interface components {
             address?: string;
             /** @description The key by which the other gateway of a live migration recognizes this one. */
             key?: components["schemas"]["ClientKey"];
-            /** @description The gateway ends under its clients, which wait for the next one on this host. */
+            /** @description The gateway is stopping while it has clients, which wait for the next gateway on this host. */
             ending?: boolean;
         };
         RenameVolumeRequest: {
             name: components["schemas"]["ID"];
         };
         /**
-         * @description `ok`: the daemon is up and its disk works. `draining`: so it is, and the copy will be moved, since the daemon is drained or its disk is nearly full. `down`: the daemon has no lease. `failed`:
+         * @description `ok`: the daemon is up and its disk works. `draining`: the disk works, but the copy will be moved, because the daemon is drained or its disk
+         *     is nearly full. `down`: the daemon has no lease. `failed`:
          *     its disk does not work at present. `lost`: the daemon was deleted, or has another disk now.
          * @enum {string}
          */
@@ -2847,8 +2851,8 @@ export interface components {
              */
             number?: number;
             /**
-             * @description Copies that lack something from now on. Each such change gives the list another number, also if they are incomplete already: then an
-             *     earlier request to call one complete can't take effect any more.
+             * @description Copies to register as incomplete. Each such change gives the list a new number, even if the copies are already incomplete, so that a
+             *     delayed request to register a copy as complete can't take effect.
              */
             incomplete?: components["schemas"]["UUID"][];
             /** @description Copies that lack nothing. */
@@ -2873,7 +2877,7 @@ export interface components {
             number: number;
             /**
              * Format: int32
-             * @description How many copies must have a write before the log forgets it, also while no other host has room.
+             * @description How many copies must have a write before the log drops it, even while no other host has room.
              */
             min_copies: number;
             copies: components["schemas"]["VolumeCopy"][];
@@ -2922,16 +2926,16 @@ export interface components {
              */
             damage?: string;
             /**
-             * @description Names the newest checkpoint in the store. If the volume's log is lost, this is what the disk can be recovered from, so
-             *     the gateway deletes nothing that it needs until a newer one is on record.
+             * @description Names the newest checkpoint in the store. If the volume's log is lost, the disk is recovered from this checkpoint, so the gateway deletes
+             *     no object that the checkpoint needs until a newer checkpoint is registered.
              */
             checkpoint?: string;
             /** @description Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have. */
             last_segment?: string;
             /**
              * Format: int32
-             * @description The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
-             *     which nothing is needed are deleted; `graven volume upgrade` changes that.
+             * @description The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+             *     objects without live blocks; `graven volume upgrade` changes that.
              */
             format_version?: number;
             /**
@@ -2945,9 +2949,9 @@ export interface components {
              * @description How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
              */
             uncopied_seconds?: number;
-            /** @description Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again. */
+            /** @description Why the move of the volume, or the filling of a copy, is stalled; absent if it is making progress. The gateway retries. */
             copy_error?: string;
-            /** @description What writes have been waiting for since a few seconds or more; absent if they don't wait. */
+            /** @description The reason why writes have been waiting for several seconds; absent if writes are not waiting. */
             waits_for?: string;
             /** @description The store and the log are full, so that writes fail. */
             writes_fail?: boolean;
@@ -2994,16 +2998,16 @@ export interface components {
              */
             damage?: string;
             /**
-             * @description Names the newest checkpoint in the store. If the volume's log is lost, this is what the disk can be recovered from, so
-             *     the gateway deletes nothing that it needs until a newer one is on record.
+             * @description Names the newest checkpoint in the store. If the volume's log is lost, the disk is recovered from this checkpoint, so the gateway deletes
+             *     no object that the checkpoint needs until a newer checkpoint is registered.
              */
             checkpoint?: string;
             /** @description Names the newest segment in the store; its number is 0 before the first. With the checkpoint, it tells daemons what a complete copy must have. */
             last_segment?: string;
             /**
              * Format: int32
-             * @description The format of the volume in its store. One of version 1 can be served by the release that made it, and only objects of
-             *     which nothing is needed are deleted; `graven volume upgrade` changes that.
+             * @description The format of the volume in its store. A volume of format 1 can be served by release 0.2.0, and garbage collection deletes only its
+             *     objects without live blocks; `graven volume upgrade` changes that.
              */
             format_version?: number;
             /**
@@ -3017,9 +3021,9 @@ export interface components {
              * @description How long the gateway will need for `uncopied_bytes`; 0 while that is not known.
              */
             uncopied_seconds?: number;
-            /** @description Why the move of the volume, or the filling of a copy, does not go on; absent if it does. The gateway tries again. */
+            /** @description Why the move of the volume, or the filling of a copy, is stalled; absent if it is making progress. The gateway retries. */
             copy_error?: string;
-            /** @description What writes have been waiting for since a few seconds or more; absent if they don't wait. */
+            /** @description The reason why writes have been waiting for several seconds; absent if writes are not waiting. */
             waits_for?: string;
             /** @description The store and the log are full, so that writes fail. */
             writes_fail?: boolean;
@@ -3062,7 +3066,7 @@ export interface components {
             size_bytes: components["schemas"]["VolumeSize"];
             /**
              * Format: int64
-             * @description What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
+             * @description The space that only this snapshot holds, and that its deletion would free. Objects that a clone may need don't count.
              */
             alone_bytes: number;
         };
@@ -3078,13 +3082,13 @@ export interface components {
             name: components["schemas"]["SnapshotName"];
             /**
              * Format: int64
-             * @description How long ago it was taken. Of a snapshot that is on record already, the server keeps the time.
+             * @description How long ago the snapshot was taken. If the snapshot is already registered, the server keeps the registered time.
              */
             age_seconds: number;
             size_bytes: components["schemas"]["VolumeSize"];
             /**
              * Format: int64
-             * @description What the store keeps for this snapshot alone; deleting it frees that. Objects that a clone may need don't count.
+             * @description The space that only this snapshot holds, and that its deletion would free. Objects that a clone may need don't count.
              */
             alone_bytes: number;
         };
@@ -3116,10 +3120,10 @@ export interface components {
             rolled_back_to?: string;
             /** @description Hand out no task of the kind `release`. The last one has failed, and others should not wait for it. */
             no_releases?: boolean;
-            /** @description What became of the task that the gateway got last; absent if it got none. */
+            /** @description The result of the gateway's previous task; absent if it got none. */
             result?: components["schemas"]["SnapshotTaskResult"];
         };
-        /** @description What became of the task that the gateway got last. */
+        /** @description The result of the gateway's previous task. */
         SnapshotTaskResult: {
             task_id: components["schemas"]["UUID"];
             /** @description The task's kind. A clone's tasks `hold` and `release` have the same ID. */
@@ -3130,7 +3134,8 @@ export interface components {
             error?: string;
         };
         /**
-         * @description `create` and `delete` a snapshot, `resize` the disk, `move` the volume as `stores` on record say; `hold` a snapshot for a clone, of which `task_id` is the volume ID, and
+         * @description `create` and `delete` a snapshot, `resize` the disk, `move` the volume as its registered `stores` say; `hold` a snapshot for a clone, of which
+         *     `task_id` is the volume ID, and
          *     `release` it when the clone is deleted. Before the gateway reports that it holds a snapshot, it reports the checkpoint that says so.
          * @enum {string}
          */
@@ -3393,14 +3398,14 @@ export interface components {
          *     | `log-created`, `log-deleted` | a log was created or deleted |
          *     | `volume-created`, `volume-deleting`, `volume-deleted` | a volume was created with its log, its deletion has begun, or it was deleted with its log |
          *     | `volume-store-moved` | a volume's store has another address or path |
-         *     | `volume-log-replaced` | a volume got a new, empty log; what only the old one had is lost |
+         *     | `volume-log-replaced` | a volume got a new, empty log; writes that only the old log had are lost |
          *     | `volume-snapshot-created`, `volume-snapshot-deleted` | a snapshot of a volume was taken or deleted; `detail` has its name |
          *     | `volume-resized` | a volume's disk has another size; `detail` has both |
          *     | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
          *     | `volume-renamed` | a volume has another name; `detail` has both |
-         *     | `volume-hosts-changed` | a host has got a volume that no other one had, has joined one for a live migration, or has left one |
+         *     | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
          *     | `volume-taken-over` | a host has taken a volume from another one |
-         *     | `volume-rolled-back` | a volume's disk became again what it was at a snapshot; what was written since is lost unless another snapshot has it |
+         *     | `volume-rolled-back` | a volume was rolled back to a snapshot; later writes are lost unless another snapshot has them |
          *     | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
          *     | `log-opened` | a writer opened a log, in the next epoch |
          *     | `log-taken-over` | a writer opened a log that another writer had open; the replicas refuse the old writer |
@@ -3509,8 +3514,8 @@ export interface components {
             /** @description Version of the server's program. */
             version: string;
             /**
-             * @description API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: one from
-             *     before volumes lets commands for logs destroy them, and one from before clones keeps volumes from being cloned.
+             * @description API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
+             *     destroy volumes, and a server older than 0.4.0 prevents clones.
              */
             older_servers?: string[];
             /** @description Whether `/readyz` answers 200. */
@@ -3648,7 +3653,7 @@ export interface components {
         };
         /** @description What an incident touches. */
         IncidentNames: {
-            /** @description The first 20, those that are hit hardest first. */
+            /** @description The first 20, the most severely affected first. */
             names: string[];
             count: number;
         };
@@ -4649,7 +4654,7 @@ export interface operations {
             };
             404: components["responses"]["NotFound"];
             /**
-             * @description A writer has the log open, the log belongs to a volume, that is on another host, the log was changed at the same time, or its
+             * @description A writer has the log open, the log belongs to a volume, its volume is on another host, the log was changed at the same time, or its
              *     replicas name a newer replica set than etcd and some members of that set have not been found.
              */
             409: {
@@ -4734,7 +4739,7 @@ export interface operations {
             };
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
-            /** @description Somebody would lose rights while a writer has the log open, or the log was changed at the same time. */
+            /** @description A client would lose rights while a writer has the log open, or the log was changed at the same time. */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -5075,7 +5080,7 @@ export interface operations {
     listVolumes: {
         parameters: {
             query?: {
-                /** @description The answer also has `unlisted` and `retired`, which say what can be adopted. */
+                /** @description The answer also has `unlisted` and `retired`, which list the volumes that can be adopted. */
                 unlisted?: boolean;
                 /**
                  * @description Only items whose name contains this text, in upper or lower case. A log is also found by the name of its volume, and a
@@ -5195,8 +5200,8 @@ export interface operations {
                 /** @description The volume's objects have been removed from its store, or are to stay there. */
                 emptied?: boolean;
                 /**
-                 * @description The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. It has to be
-                 *     `deleting`, and stays so. Not together with `emptied`.
+                 * @description The ID of a retired volume whose objects have been removed, or are to stay there, since only this volume needed them. This volume has to
+                 *     be `deleting`, and stays in that state. The parameter can't be combined with `emptied`.
                  */
                 emptied_origin?: components["schemas"]["UUID"];
             };
@@ -5401,7 +5406,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description The volume has another log than `log_id`, for example because that one has been replaced. */
+            /** @description The volume has another log than `log_id`, for example because that log has been replaced. */
             412: {
                 headers: {
                     [name: string]: unknown;
@@ -5601,7 +5606,7 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
-            /** @description Another gateway has opened the volume since (superseded), or it shall be in another store by now (conflict). */
+            /** @description Another gateway has opened the volume since (superseded), or the volume is now to move to another store (conflict). */
             409: {
                 headers: {
                     [name: string]: unknown;
@@ -5699,7 +5704,7 @@ export interface operations {
     getVolumeHosts: {
         parameters: {
             query?: {
-                /** @description A `version` that the client has. The server waits for another one, for up to 20 seconds. */
+                /** @description A `version` that the client has. The server waits for a different version, for up to 20 seconds. */
                 known?: string;
             };
             header?: never;
@@ -5796,7 +5801,7 @@ export interface operations {
             };
         };
         responses: {
-            /** @description It is on record. */
+            /** @description The address is registered. */
             204: {
                 headers: {
                     [name: string]: unknown;
