@@ -171,7 +171,7 @@ func TestRecordLogEventGuards(t *testing.T) {
 // What another version wrote is not shown, and ends no stream.
 func TestForeignEntriesAreNotShown(t *testing.T) {
 	t.Parallel()
-	s := shared.store
+	s := startOwn(t, own(t, t.TempDir()), Options{}) // while the entry exists, nobody can read the journal
 	sub, err := s.Events(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
@@ -184,8 +184,5 @@ func TestForeignEntriesAreNotShown(t *testing.T) {
 	last := daemon(t, s).DaemonID
 	if ev := next(t, sub, id, last); ev.ID != last {
 		t.Errorf("event %+v", ev)
-	}
-	if _, err := s.client.Delete(t.Context(), prefixEvents+id); err != nil {
-		t.Fatal(err)
 	}
 }
