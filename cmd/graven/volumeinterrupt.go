@@ -18,7 +18,7 @@ const commandName = "volume command"
 
 // afterInterruption says, by command, what to do when that was interrupted and has no better advice; read-only.
 var afterInterruption = map[string]string{
-	"volume create":            "repeat the command; if it then says that the name is taken, the volume was created",
+	"volume create":            "repeat the command unless `graven volume ls` lists the volume",
 	"volume import":            "repeat the command",
 	"volume export":            "the export is incomplete, and --out has made no file: repeat the command",
 	"volume check":             "not all was read, and nothing was changed: repeat the command",
