@@ -110,7 +110,7 @@ func (s *Suite) execute(t *tree, dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.Remove(log.Name())
+	defer func() { _ = os.Remove(log.Name()) }()
 	defer log.Close()
 	cmd.Args = slices.Insert(cmd.Args, 1, "-test.testlogfile="+log.Name())
 	if err := cmd.Run(); err != nil {

@@ -18,12 +18,13 @@ func (w *world) live(seed uint64, history []string) {
 		}
 		w.drain()
 		id := format.ID{what[1], 3}
-		if what[0] == '<' {
+		switch what[0] {
+		case '<':
 			all := w.l.Snapshots()
 			w.rollbackTo(all[slices.IndexFunc(all, func(s format.Snapshot) bool { return s.ID == id })])
-		} else if what[0] == '-' {
+		case '-':
 			w.appendSnapshot(&format.SnapshotChange{ID: id, Delete: true})
-		} else {
+		default:
 			w.appendSnapshot(&format.SnapshotChange{ID: id, Name: what[1:], Size: w.head.Size})
 		}
 		w.settle(seed)
