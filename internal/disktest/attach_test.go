@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -211,9 +214,36 @@ func grows(t *testing.T, driver, device string) {
 		device = attach(t, driver, driver)
 		sh(t, "mount -t ext4 "+device+" /mnt")
 	} else {
-		sh(t, "graven volume resize nbd 400MiB")
+		sh(t, "graven volume resize nbd 360MiB")
+		growsUnderWaitingRequests(t, device)
 	}
 	sh(t, "[ $(blockdev --getsize64 "+device+") = 419430400 ] && resize2fs "+device)
+}
+
+// growsUnderWaitingRequests resizes while the kernel has no connection. Linux 6.12 would wait for the requests under the lock that the next one needs.
+func growsUnderWaitingRequests(t *testing.T, device string) {
+	const gateway = "graven-volume@nbd"
+	sh(t, "mv /run/graven/disks/nbd/control /run/graven/disks/nbd/away")
+	fails(t, "graven volume resize nbd 400MiB", "not its disk")
+	sh(t, "mv /run/graven/disks/nbd/away /run/graven/disks/nbd/control && touch /run/units/"+gateway+".hold")
+	must(t, syscall.Kill(pidOf(t, gateway), syscall.SIGKILL))
+	var all errgroup.Group
+	all.Go(func() error {
+		_, err := attempt("dd if=" + device + " of=/dev/null count=1 bs=4096 iflag=direct")
+		return err
+	})
+	for range 4 { // one of them reaches the next gateway before the kernel does
+		conn, err := net.Dial("unix", "/run/graven/disks/nbd/control")
+		must(t, err)
+		_, err = conn.Write([]byte("r")) // as `attach` does
+		must(t, err)
+		all.Go(func() error { _, err := io.ReadAll(conn); return errors.Join(err, conn.Close()) })
+	}
+	eventually(t, "cat /proc/[0-9]*/stat | grep '(dd) D'") // a request without a connection does not count as in flight
+	sh(t, "rm /run/units/"+gateway+".hold")
+	eventually(t, "grep -x 819200 /sys/block/"+filepath.Base(device)+"/size")
+	must(t, all.Wait())
+	sh(t, "grep -x 2000 /sys/block/"+filepath.Base(device)+"/queue/io_timeout")
 }
 
 // isLeftBehind has another host take the volume and give it back, while no keeper runs. The mounted file system must not write again.

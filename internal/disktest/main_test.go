@@ -72,7 +72,8 @@ func attempt(command string) (string, error) {
 
 // story is what the machine knows, for a test that has failed.
 func story() string {
-	out, _ := attempt("tail -n 8 /run/units/*.log /run/graven/disks/*/log /run/graven/disks/*/record.json; dmesg | tail -n 20")
+	out, _ := attempt("tail -n 8 /run/units/*.log /run/graven/disks/*/log /run/graven/disks/*/record.json; dmesg | tail -n 20; " +
+		"for t in $(grep -l ') D ' /proc/[0-9]*/task/*/stat); do cat ${t%stat}comm ${t%stat}stack; done")
 	return out
 }
 

@@ -1,6 +1,9 @@
 package kernel
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"testing"
 )
 
@@ -29,5 +32,32 @@ func TestMisfit(t *testing.T) {
 				t.Errorf("%v with blocks of %d: %q needs %d, want %d", c.begin, logical, what, needs, want)
 			}
 		}
+	}
+}
+
+func TestResizeWaitsUntilRequestsFlow(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		seen [][2]int // writes that are answered, and requests in flight
+		want error
+	}{
+		"idle":    {[][2]int{{5, 0}}, nil},
+		"busy":    {[][2]int{{5, 8}, {9, 8}, {13, 8}}, nil},
+		"stalled": {[][2]int{{5, 8}, {6, 7}, {6, 9}}, errStalled},
+	} {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		err := awaitFlow(ctx, func() ([]byte, error) {
+			now := c.seen[0]
+			if len(c.seen) > 1 {
+				c.seen = c.seen[1:]
+			} else {
+				cancel(errStalled)
+			}
+			return fmt.Appendf(nil, "  3 0 24 1 %d 0 40 2 %d 9 3 1 0 8 0 0 0\n", now[0], now[1]), nil
+		})
+		if !errors.Is(err, c.want) || ctx.Err() == nil {
+			t.Errorf("%s: %v, before %v", name, err, c.seen)
+		}
+		cancel(nil)
 	}
 }

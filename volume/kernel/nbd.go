@@ -26,6 +26,7 @@ const (
 	nbdIndex       = 1
 	nbdSize        = 2
 	nbdBlockSize   = 3
+	nbdTimeout     = 4
 	nbdServerFlags = 5
 	nbdSockets     = 7
 	nbdDeadTimeout = 8
@@ -181,7 +182,7 @@ func (nbdDriver) begin(s *service, link *nbd.Link) (index int, err error) {
 	if err != nil {
 		return noDevice, err
 	}
-	return index, os.WriteFile(fmt.Sprintf("/sys/block/nbd%d/queue/io_timeout", index), []byte(nbdLookAgain), 0o600)
+	return index, bePatient(index, s.token) // also if the last keeper has ended during a resize
 }
 
 // makeWritable clears the read-only flag, which a device keeps from its last disk.
@@ -221,10 +222,6 @@ func reconnect(index int, token uint64, link *nbd.Link) error {
 		return fmt.Errorf("give nbd%d a connection: %w", index, err)
 	}
 	return nil
-}
-
-func (nbdDriver) resize(_ context.Context, index int, token, size uint64) error {
-	return reconfigure(index, token, nil, func(e *netlink.AttributeEncoder) { e.Uint64(nbdSize, size) })
 }
 
 func reconfigure(index int, token uint64, link *nbd.Link, change func(*netlink.AttributeEncoder)) error {
