@@ -47,7 +47,6 @@ func (a *app) applySettings(cmd *cobra.Command, environ []string) error {
 	asSettings(root.PersistentFlags())
 	known := settingNames(root)
 	env := settings.Variables(environ)
-	a.given = map[string]settings.Value{}
 	file := a.config
 	if g, ok := env["config"]; ok && file == "" {
 		file = g.Texts[0]
@@ -57,20 +56,13 @@ func (a *app) applySettings(cmd *cobra.Command, environ []string) error {
 		exportVariables(more)
 	}
 	a.warnOfVariables(cmd, env, known)
-	if file != "" {
-		var err error
-		if a.given, err = settings.ReadFile(file, known); err != nil {
-			return usagef("%s", err)
-		}
+	given, failed := givenSettings(cmd.Flags(), env, file, known)
+	if failed != nil {
+		return usagef("%s", failed)
 	}
-	maps.Copy(a.given, env)
-	var failed error
+	a.given = given
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		g, ok := a.given[f.Name]
-		switch {
-		case f.Changed:
-			delete(a.given, f.Name)
-		case ok && isSetting(f):
+		if g, ok := given[f.Name]; ok && isSetting(f) {
 			failed = cmp.Or(failed, applySetting(g, cmd.Flags(), f))
 		}
 		if list, ok := f.Value.(pflag.SliceValue); ok && f.Changed && f.Value.Type() == "stringSlice" {
