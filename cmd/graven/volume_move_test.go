@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/miniotest"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -127,12 +126,7 @@ func TestVolumeMoveToS3(t *testing.T) { // not in parallel: it sets keys in the 
 	if testing.Short() || *guestKernel == "" {
 		t.Skip("it takes long: see `make guesttest`")
 	}
-	s3 := miniotest.Start(t)
-	s3.MakeBucket(t, "volumes")
-	for _, v := range s3.Env() {
-		name, value, _ := strings.Cut(v, "=")
-		t.Setenv(name, value)
-	}
+	s3 := startS3(t)
 	h := newCopiesLoad(t, 3, 2)
 	h.putObjects()
 	fault := func() {

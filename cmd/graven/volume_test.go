@@ -331,17 +331,24 @@ func TestVolumeFollowsItsStore(t *testing.T) {
 	}
 }
 
-// A volume on S3: created, served, its gateway killed, and the S3 server away for a while.
-func TestVolumeOnS3(t *testing.T) { // not in parallel: it sets keys in the environment
-	if testing.Short() {
-		t.Skip("runs a cluster of processes")
-	}
+// startS3 starts a server with the bucket "volumes", and sets its keys in the environment.
+func startS3(t *testing.T) *miniotest.Server {
+	t.Helper()
 	s3 := miniotest.Start(t)
 	s3.MakeBucket(t, "volumes")
 	for _, v := range s3.Env() {
 		name, value, _ := strings.Cut(v, "=")
 		t.Setenv(name, value)
 	}
+	return s3
+}
+
+// A volume on S3: created, served, its gateway killed, and the S3 server away for a while.
+func TestVolumeOnS3(t *testing.T) { // not in parallel: it sets keys in the environment
+	if testing.Short() {
+		t.Skip("runs a cluster of processes")
+	}
+	s3 := startS3(t)
 	c := volumeCluster(t)
 	if _, errs, status := graven(t, nil, "volume", "create", "v1", "--size", "1GiB", "--store", "s3://nobucket?endpoint="+s3.Endpoint, "--api", c.api); status != 1 || !strings.Contains(errs, "nobucket") {
 		t.Errorf("no bucket: %d, %s", status, errs)

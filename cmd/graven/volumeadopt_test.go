@@ -182,6 +182,17 @@ func TestAdoptAfterEtcdIsLost(t *testing.T) {
 	}
 }
 
+func TestAdoptFromABucket(t *testing.T) { // not in parallel: it sets keys in the environment
+	store := "s3://volumes/site?endpoint=" + startS3(t).Endpoint
+	f := newFamily(newIdleSite(t), store, "graven")
+	f.loseEtcd()
+	if all := f.stored(store); len(all) != 5 || all[f.ids["leaf"]].ClonedFrom != "gone@s" {
+		t.Fatalf("the list: %+v", all)
+	}
+	f.graven("volume", "adopt", "--all", "--store", store, "--yes")
+	f.check(map[string]string{"plain": "plain", "base": "base", "twin": "twin", "leaf": "leaf"})
+}
+
 // A release without descriptions has written the volumes, and its agents serve the disks.
 func TestAdoptVolumesWithoutDescriptions(t *testing.T) {
 	skipShort(t)
