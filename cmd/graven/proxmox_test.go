@@ -286,7 +286,7 @@ func TestProxmoxStorage(t *testing.T) {
 
 	n.refuses("format raw", "vdisk_alloc", "gv", 100, "qcow2", nil, 4096)
 	n.refuses("begin its name with vm-100-", "vdisk_alloc", "gv", 100, "raw", "vm-101-disk-0", 4096)
-	n.refuses("no name of a Graven disk", "vdisk_alloc", "gv", 100, "raw", "vm-100-a;b", 4096)
+	n.refuses("not a valid name for a Graven disk", "vdisk_alloc", "gv", 100, "raw", "vm-100-a;b", 4096)
 	n.refuses("shorter name", "vdisk_alloc", "gv", 100, "raw", "vm-100-"+strings.Repeat("a", 57), 4096)
 	n.refuses("can't be a snapshot's name", "volume_snapshot", "hv:vm-100-disk-0", "--help")
 	n.refuses("TPM state", "map_volume", "hv:vm-100-disk-0")

@@ -36,7 +36,7 @@ groups:
         expr: max by (job, kind, severity) (graven_alarms{kind="log-unavailable"}) > 0
         for: 1m
         annotations:
-          summary: Logs have too few complete replicas to be written
+          summary: Logs have too few up-to-date replicas to be written
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#log-unavailable
       - alert: GravenVolumeUnavailable
@@ -120,7 +120,7 @@ groups:
         expr: max by (job, kind, severity) (graven_alarms{kind="log-degraded"}) > 0
         for: 15m
         annotations:
-          summary: Logs have fewer complete replicas than they should
+          summary: Logs have fewer up-to-date replicas than they should
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#log-degraded
       - alert: GravenReplicaMissing
@@ -155,7 +155,7 @@ groups:
         expr: max by (job, kind, severity) (graven_alarms{kind="store-disk"}) > 0
         for: 10m
         annotations:
-          summary: Daemons' disks for volumes fail or are nearly full
+          summary: Store disks have failed, are slow or are nearly full
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#store-disk
       - alert: GravenEtcdNearlyFull
@@ -176,7 +176,7 @@ groups:
         expr: max by (job, kind, severity) (graven_alarms{kind="quarantine"}) > 0
         for: 1h
         annotations:
-          summary: Pools hold replicas that match no log's record
+          summary: Pools hold replicas that the control plane does not know
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#quarantine
       - alert: GravenOperatorsPaused

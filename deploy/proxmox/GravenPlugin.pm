@@ -70,7 +70,7 @@ sub disk_name {
 sub parse_volname {
     my ($class, $volname) = @_;
     my ($base, $base_vmid, $name, $kind, $vmid) = $volname =~ m{\A(?:(base-(\d+)-[\w-]+)/)?((vm|base)-(\d+)-[\w-]+)\z}a
-        or die "'$volname' is no name of a Graven disk: write vm-VMID-NAME, with letters, digits, - and _\n";
+        or die "'$volname' is not a valid name for a Graven disk: write vm-VMID-NAME, with letters, digits, - and _\n";
     return ('images', $name, $vmid, $base, $base_vmid, $kind eq 'base', 'raw');
 }
 
@@ -682,7 +682,7 @@ sub qemu_blockdev_options {
 
 sub map_volume {
     my ($class, $storeid, $scfg, $volname) = @_;
-    die "$storeid:$volname is no block device, which TPM state and containers need: move it to another storage\n";
+    die "$storeid:$volname is not a block device, which TPM state and containers need: move it to another storage\n";
 }
 
 # Snapshots
