@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -18,22 +19,25 @@ import (
 
 // docCommand is a line of the document that is run.
 type docCommand struct {
-	page  string
-	line  int
-	text  string
-	until string // what it prints in the end; "" for a command that is run once
+	page    string
+	heading string // of its section
+	line    int
+	text    string
+	until   string // what it prints in the end; "" for a command that is run once
 }
 
 // commandsOf are the lines of a document's sh blocks.
 func commandsOf(text string) (out []docCommand) {
-	inside := false
+	inside, heading := false, ""
 	for i, line := range strings.Split(text, "\n") {
 		switch {
 		case strings.HasPrefix(line, "```"):
 			inside = line == "```sh"
 		case inside:
 			command, until, _ := strings.Cut(line, " # until: ")
-			out = append(out, docCommand{line: i + 1, text: command, until: until})
+			out = append(out, docCommand{heading: heading, line: i + 1, text: command, until: until})
+		case strings.HasPrefix(line, "#"):
+			heading = strings.TrimLeft(line, "# ")
 		}
 	}
 	return out
@@ -43,19 +47,69 @@ func commandsOf(text string) (out []docCommand) {
 // starts services there.
 const hosts = `
 ssh() {
-	local host=${1#h}; shift
+	local host=${1#root@h}; shift
 	case $1 in
-	systemctl) sitectl "$2" "$3" "$host"; return ;;
-	journalctl) cat "$SITE/d$host.log"; return ;;
+	systemctl) sitectl "$2" "$3" "$host" ;;
+	journalctl) cat "$SITE/d$host.log" ;;
+	*) return 1 ;;
 	esac
-	local command="$*"
-	command=${command//\/var\/lib\/etcd/$SITE\/etcd1}
-	command=${command//\/var\/lib\/graven/$SITE\/d$host}
-	bash -euo pipefail -c "$command"
 }
 `
 
-// lostDaemon is the daemon that the document gives up as lost. When it returns, it
+// drills has the commands that run before a section's own, by its heading: they cause what the section remedies or shows. It is read-only.
+var drills = map[string]string{
+	"Check the cluster's health": `
+graven log create l1 --replicas 3 --ack 2 --capacity 1MiB
+echo "a record" | graven log append l1 -`,
+	"Drain a host": `
+ssh root@h4 systemctl start graven-agent
+graven daemon show d4 # until: state +up`,
+	"A host is down": `
+ssh root@h3 systemctl kill graven-agent
+graven status # until: daemon-down
+graven log verify l1 || true`,
+	"The journal": `
+ssh root@h5 systemctl start graven-agent
+graven daemon show d5 # until: state +up
+ssh root@h4 systemctl kill graven-agent
+graven status # until: daemon-down
+graven daemon rm d4 --lost
+graven log show l1 # until: d5 +up +present
+ssh root@h4 systemctl start graven-agent
+ssh root@h4 journalctl -u graven-agent # until: daemon-gone
+echo "another record" | graven log append l1 -`,
+}
+
+// operatingCommands are the commands of the pages about operating, with the drills between them. It leaves out
+// what needs installed packages, which deploy/package/hosts-test runs.
+func operatingCommands(t *testing.T) (commands []docCommand) {
+	t.Helper()
+	left := maps.Clone(drills)
+	for _, page := range []string{"monitoring.md", "hosts.md", "troubleshooting.md", "journal.md", "repair.md"} {
+		found := commandsOf(textOf(t, "../../docs/operate/"+page))
+		if len(found) == 0 {
+			t.Fatalf("%s has no commands", page)
+		}
+		for _, c := range found {
+			if drill, ok := left[c.heading]; ok {
+				delete(left, c.heading)
+				for _, d := range commandsOf("```sh" + drill) {
+					d.page = "the drill before " + c.heading
+					commands = append(commands, d)
+				}
+			}
+			if c.page = page; c.heading != "Add a host" {
+				commands = append(commands, c)
+			}
+		}
+	}
+	for heading := range left {
+		t.Fatalf("no section %q has commands", heading)
+	}
+	return commands
+}
+
+// lostDaemon is the daemon that a drill declares lost. When it returns, it
 // ends by itself.
 const lostDaemon = "d4"
 
@@ -76,26 +130,12 @@ func sitectl() {
 func (s *site) control() *httptest.Server {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		word := strings.Split(strings.TrimPrefix(r.URL.Path, "/"), "/")
-		p := s.Etcd()[0].Process
-		switch word[1] {
-		case "graven-agent":
-			p = s.agent("d" + word[2]).Process
-		case "graven-server":
-			p = s.Servers()[0].Process
-		}
+		p := s.agent("d" + word[2]).Process
 		start := p.Start
 		if p.Name == lostDaemon && p.Starts() > 0 {
 			start = func() error { err := p.Start(); p.Expect(); return err }
 		}
-		err := map[string]func() error{
-			"start": start, "stop": p.Stop, "kill": p.Kill,
-			"restart": func() error {
-				if err := p.Stop(); err != nil {
-					return err
-				}
-				return p.Start()
-			},
-		}[word[0]]()
+		err := map[string]func() error{"start": start, "stop": p.Stop, "kill": p.Kill}[word[0]]()
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
@@ -110,17 +150,7 @@ func TestOperations(t *testing.T) {
 		t.Skip("it takes seconds")
 	}
 	t.Parallel()
-	var commands []docCommand
-	for _, page := range []string{"monitoring.md", "hosts.md", "troubleshooting.md", "etcd.md", "upgrade.md", "repair.md", "journal.md"} {
-		found := commandsOf(textOf(t, "../../docs/operate/"+page))
-		if len(found) == 0 {
-			t.Fatalf("%s has no commands", page)
-		}
-		for _, c := range found {
-			c.page = page
-			commands = append(commands, c)
-		}
-	}
+	commands := operatingCommands(t)
 	s := newSite(t, 3)
 	for _, id := range []string{"d4", "d5"} {
 		_, err := s.AddAgent(id, 32<<20, true, "--ttl", siteTTL.String())
@@ -129,7 +159,7 @@ func TestOperations(t *testing.T) {
 	prelude := filepath.Join(s.Dir(), "hosts.sh")
 	s.ok(os.WriteFile(prelude, []byte(hosts), 0o600))
 	env := append(os.Environ(), "BASH_ENV="+prelude, "SITECTL="+s.control().URL, "SITE="+s.Dir(),
-		"ETCD="+s.Endpoints()[0], "PEER="+s.Etcd()[0].Peer, "GRAVEN_API="+s.api)
+		"ETCD="+s.Endpoints()[0], "GRAVEN_API="+s.api)
 	for _, c := range commands {
 		run := func() (string, error) {
 			cmd := exec.CommandContext(s.ctx(), "bash", "-euo", "pipefail", "-c", c.text)
