@@ -162,7 +162,7 @@ func (w *Writer) countObeying(asked []askedReplica) (obeyed, joined bool, change
 	defer w.mu.Unlock()
 	same := func(i int) bool { return i < len(asked) && w.peers[i].session == asked[i].session }
 	for i, p := range w.peers {
-		joined = joined || p.conn != nil && !same(i)
+		joined = joined || p.conn != nil && (!same(i) || asked[i].conn == nil) // a session has its number before it has a connection
 	}
 	obeyed = w.core.Phase() == core.Open && w.core.Guarded(func(i int) bool { return same(i) && asked[i].obeys })
 	return obeyed, joined, w.changed

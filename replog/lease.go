@@ -131,6 +131,7 @@ func (w *Writer) recordOnce(ctx context.Context, ids []format.ID, g Grant) error
 				c.MadePresent(i)
 			}
 		}
+		w.signalChanged() // these replicas count now
 	})
 	return err
 }

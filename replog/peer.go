@@ -118,6 +118,7 @@ func (p *peer) serve(ctx context.Context) (used bool, err error) {
 		var e core.Effect
 		if e, err = p.next(ctx); err == nil {
 			err = p.carryOut(ctx, conn, e)
+			p.w.event(func(*core.Core) { p.w.signalChanged() }) // the replica may have become a member without any effect, and askReplicas waits for that
 		}
 	}
 	if cause := context.Cause(ctx); cause != nil {

@@ -384,6 +384,44 @@ func TestAwaitQuorumWhileOneHangs(t *testing.T) {
 	}
 }
 
+// A replica that is being dialed when the others are asked counts as soon as it has connected.
+func TestAwaitQuorumWhileOneIsDialed(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, setup{proxied: true})
+	var held, hangs atomic.Bool
+	dialing, asked := make(chan struct{}), make(chan struct{})
+	isDialing, isAsked := sync.OnceFunc(func() { close(dialing) }), sync.OnceFunc(func() { close(asked) })
+	defer isAsked()
+	w := c.open(OpenRequest{}, func(o *Options) {
+		o.DialTimeout = time.Hour
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, a string, h rdmaio.Hello, ev rdmaio.Events) (rdmaio.Session, rdmaio.Welcome, error) {
+			if held.Load() && a == c.proxies[2].Addr() {
+				isDialing()
+				<-asked
+			}
+			return dial(ctx, a, h, ev)
+		}
+	}, c.wrapped(c.proxies[1].Addr(), func(s rdmaio.Session) rdmaio.Session {
+		return slowInfo{s, func(ctx context.Context) {
+			if hangs.Load() {
+				isAsked()
+				<-ctx.Done()
+			}
+		}}
+	}))
+	settle(t, w)
+	held.Store(true)
+	c.daemons[2].stop()
+	c.daemons[2].start()
+	c.proxies[2].Retarget(c.daemons[2].address())
+	<-dialing
+	hangs.Store(true)
+	if err := w.Confirm(testContext(t)); err != nil {
+		t.Error(err)
+	}
+}
+
 // One replica that still obeys is not enough: another writer has opened the log with the two others.
 func TestAwaitQuorumWithOneReplica(t *testing.T) {
 	t.Parallel()
