@@ -16,13 +16,13 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// Open opens the disk that log and store hold, or creates it if both are new. It waits while the store can't be reached.
+// Open opens the disk that log and store hold, or creates it if both are new. It waits while the store can't be reached, unless another writer takes the log.
 func Open(ctx context.Context, o Options) (*Volume, error) {
 	v, err := newVolume(o)
 	if err != nil {
 		return nil, err
 	}
-	if err := v.open(ctx); err != nil {
+	if err := v.open(v.whileLogIsOpen(ctx)); err != nil {
 		v.cancel()
 		return nil, err
 	}
@@ -50,6 +50,20 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.startMerge()
 	wake(v.wakeCut)
 	return v, nil
+}
+
+// whileLogIsOpen returns a context that also ends with the log, and with the volume.
+func (v *Volume) whileLogIsOpen(parent context.Context) context.Context {
+	ctx, cancel := context.WithCancelCause(parent)
+	v.running.Go(func() {
+		select {
+		case <-v.log.Done():
+			cancel(v.log.Err())
+		case <-v.ctx.Done():
+			cancel(nil)
+		}
+	})
+	return ctx
 }
 
 // newVolume returns a volume that does nothing yet.

@@ -2,12 +2,14 @@ package volume
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -75,6 +77,34 @@ func (s *spoiled) Tail(ctx context.Context, name string, most int64) ([]byte, er
 	b = slices.Clone(b)
 	b[len(b)-1] ^= 1
 	return b, err
+}
+
+// waitingCopies is a store whose copies can't be used, as when the control plane refuses a gateway that has been fenced.
+type waitingCopies struct{ copiesStore }
+
+func (s *waitingCopies) Begin(ctx context.Context, _ []format.ID, _ bool, _, _ func()) error {
+	<-ctx.Done()
+	return context.Cause(ctx)
+}
+
+// fencedLog is a log that another writer has opened.
+type fencedLog struct{ *ringLog }
+
+func (fencedLog) Err() error { return replog.ErrFenced }
+
+// Open stops waiting for the store when another gateway takes the volume.
+func TestOpenEndsWithTheLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk(t)
+		d.edit = func(o *Options) { o.Store, o.Log = &waitingCopies{}, fencedLog{d.log} }
+		time.AfterFunc(time.Minute, func() { close(d.log.closed) })
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if _, err := Open(ctx, d.options()); !errors.Is(err, replog.ErrFenced) {
+			t.Errorf("Open returns %v", err)
+		}
+	})
 }
 
 // What one copy has damaged is read from another one, also what a volume needs to be opened.
