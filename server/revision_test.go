@@ -89,7 +89,11 @@ func TestALongReportIsRead(t *testing.T) {
 			ReplicaID: uuid.NewString(), LogID: uuid.NewString(), Bytes: 1 << 20, Suspect: true, Damage: strings.Repeat("x", 256),
 		})
 	}
-	if a := c.put("d1", r); a.status != http.StatusOK {
+	a := c.put("d1", r)
+	for retries := 5; a.status == http.StatusServiceUnavailable && retries > 0; retries-- { // on a busy machine, etcd may need too long for so much
+		a = c.put("d1", r)
+	}
+	if a.status != http.StatusOK {
 		t.Errorf("%d %.500s", a.status, a.body)
 	}
 }

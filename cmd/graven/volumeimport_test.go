@@ -143,7 +143,7 @@ func TestImportChecksBaseAndData(t *testing.T) {
 	s.must("write -P 9 0 4k")
 	s.stop()
 	copy(mon, bytes.Repeat([]byte{9}, 4096))
-	for says, export := range map[string][]byte{"another snapshot mon": other, "checksum": changed} {
+	for says, export := range map[string][]byte{"snapshot mon that differs": other, "checksum": changed} {
 		m.run(export, "import copy --rollback", 1, says, "the disk is as before")
 		m.run(nil, "import copy --rollback --own-base "+m.file("export", export), 1, says)
 	}
@@ -157,7 +157,7 @@ func TestImportChecksBaseAndData(t *testing.T) {
 	// The identity goes along with a snapshot, also back to where it came from.
 	wed := m.day("copy", "wed", 5, 2<<20)
 	back := m.must("export copy@wed --from tue --checked")
-	m.run(back, "import web --own-base", 1, "another snapshot tue")
+	m.run(back, "import web --own-base", 1, "snapshot tue that differs")
 	m.run(back, "import db --own-base", 0)
 	m.has("db", wed)
 
