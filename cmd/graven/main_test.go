@@ -4,7 +4,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/signal"
 	"runtime"
+	"syscall"
 	"testing"
 	"time"
 
@@ -53,6 +55,9 @@ type leakChecked struct{ m *testing.M }
 
 func (l leakChecked) Run() int {
 	disk.Temp()
+	if signal.Ignored(syscall.SIGHUP) { // under nohup; the programs that tests start would inherit that
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	if parallel := flag.Lookup("test.parallel"); runtime.GOMAXPROCS(0) < 4 { // most tests here wait for leases; the command line still wins
 		_ = parallel.Value.Set("4")
 	}
