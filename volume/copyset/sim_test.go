@@ -67,6 +67,9 @@ func (w *world) mayGo(x int) bool {
 		mine = mine || p.host == x
 		other = other || p.host != x && p.complete && h != nil && len(h.damaged[c]) == 0
 	}
+	for c := range w.hosts[x].copies { // a restore of etcd can forget an incomplete copy that has the only intact instance of an object
+		mine = mine || !slices.Contains(w.headed, id(c))
+	}
 	return !mine || other
 }
 
