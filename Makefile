@@ -10,7 +10,7 @@ TOOLS := $(CURDIR)/.tools
 VERSION ?= $(shell tools/version)
 COMMIT  ?= $(shell git rev-parse --verify --quiet HEAD 2>/dev/null || echo unknown)
 DATE    ?= $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
-LDFLAGS := -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
+LDFLAGS = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 
 # Tools are built once a version, of themselves and of Go, and kept in .tools.
 GO_VERSION := $(shell go env GOVERSION)

@@ -24,7 +24,7 @@ func made(t *testing.T, script string) (path string, data []byte) {
 	if err := os.WriteFile(filepath.Join(dir, "disk"), data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("sh", "-ec", script)
+	cmd := exec.Command(disk.Tool(t, "sh"), "-ec", script)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", script, err, out)
