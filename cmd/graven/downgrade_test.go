@@ -60,6 +60,11 @@ func TestServerTakenBack(t *testing.T) {
 	s.graven("volume", "snapshot", "create", "v1@monday")
 	s.graven("volume", "create", "v2", "--from", "v1@monday", "--capacity", "64MiB")
 	s.serves(first, today)
+	s.until("older servers are locked out", func() bool { // a moment after the server is ready, or when the previous server's lease has expired
+		text, err := os.ReadFile(first.Log())
+		s.ok(err)
+		return strings.Contains(string(text), "are refused from now on")
+	})
 
 	s.refusesRecords(first, oldest)
 	for _, program := range []string{oldest, today} {
