@@ -210,7 +210,7 @@ workflow-lint: $(ACTIONLINT) ## lint the workflows for GitHub
 
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
 # programs, or move much data through code that the short tests and volume/sim run, too.
-LONG := cmd/graven planner pmemlog replog/sim volume volume/copyset volume/layout
+LONG := cmd/graven pmemlog replog/sim store/planner volume volume/copyset volume/layout
 RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
 RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/gravenio/graven/textfile"
+	"github.com/gravenio/graven/internal/textfile"
 )
 
 // AddToken appends an entry to a token file. If the file does not exist, it is created with

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/textfile"
+	"github.com/gravenio/graven/internal/textfile"
 )
 
 // TokenPrefix is the prefix of every token that NewToken creates. It makes leaked tokens

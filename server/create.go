@@ -12,8 +12,8 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/placement"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/store/placement"
 )
 
 const (

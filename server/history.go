@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/gravenio/graven/history"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/store/history"
 )
 
 // GetHistory implements openapi.StrictServerInterface.

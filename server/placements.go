@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/placement"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // GetPlacement implements openapi.StrictServerInterface.

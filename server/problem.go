@@ -14,8 +14,8 @@ import (
 
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/placement"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // Errors of requests that do not reach the store.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/placement"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/store/placement"
 	"github.com/prometheus/client_golang/prometheus"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/httplog"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/httplog"
 	"github.com/gravenio/graven/store"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/net/netutil"

@@ -14,8 +14,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
+	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/textfile"
 )
 
 // route finds the contract's operation that the request calls.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/gravenio/graven/hostlist"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/history"
+	"github.com/gravenio/graven/store/history"
 )
 
 // A writer reports its appends to the one server that renews its lease. Each server sums up these reports and writes them to etcd once a step,

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/gravenio/graven/internal/headroom"
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // DefaultFullPercent is the default of [Options.FullPercent].

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // next returns the next event that is about one of the IDs.

@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // CreateLog creates a log and reserves its bytes on every daemon, in one transaction, so that no

@@ -9,8 +9,8 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/placement"
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/placement"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // StartReplacement adds a learner to the log, which is to replace one of its replicas, and reserves

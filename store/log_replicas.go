@@ -6,7 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // SetReplicas changes replicas in a writer's name, comparing its epoch, nonce

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // attemptsOf is how often an operator was begun.

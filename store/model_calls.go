@@ -3,7 +3,7 @@ package store
 import (
 	"time"
 
-	"github.com/gravenio/graven/history"
+	"github.com/gravenio/graven/store/history"
 )
 
 // RegisterRequest is a daemon's registration.

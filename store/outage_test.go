@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/history"
+	"github.com/gravenio/graven/store/history"
 )
 
 func tellingsOfOutages() (all []telling) {

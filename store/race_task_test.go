@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // elected is a leader on the store of the edges, in a term of its own.

@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // After a rollback, a log's record may name an outdated replica set. The seals in the replicas name

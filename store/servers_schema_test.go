@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // guard gives the cluster's record the version that its first clone would give it.

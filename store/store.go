@@ -13,8 +13,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gravenio/graven/history"
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // Store reads and changes the control plane's state in etcd. Create it with New; Run must be running.

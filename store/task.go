@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // OperatorRemoveReplica is the kind of the tasks that remove condemned replicas. They have no

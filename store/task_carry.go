@@ -11,8 +11,8 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/placement"
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/placement"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // carryOut makes the changes of a plan. Each is a transaction that compares the election and what

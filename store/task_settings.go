@@ -7,7 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // OperatorLimits are the limits on the tasks that the control plane starts.

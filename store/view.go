@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // View is a copy of etcd's data in memory. Store.Run fills it from a snapshot and then updates it from a

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // set updates the tables with one key's value. Keys that the view does not show are ignored.

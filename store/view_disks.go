@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // diskTables is the view's content about disks and the copies of volumes on them.

@@ -6,8 +6,8 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/gravenio/graven/placement"
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/placement"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // Brake returns why the safety limit prevents the start of tasks, or "".

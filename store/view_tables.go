@@ -9,9 +9,9 @@ import (
 	"github.com/tidwall/btree"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/history"
-	"github.com/gravenio/graven/placement"
-	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/placement"
+	"github.com/gravenio/graven/store/planner"
 )
 
 // tables holds the content of a View: decoded records and indexes. The view's lock guards it.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // VolumeState is the state of a volume.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // While the target of a migration has a gateway and the source has none, clients that don't look for guests can't delete the volume or change it.

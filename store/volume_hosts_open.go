@@ -5,7 +5,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // hostOpen is what the open of a volume's log by a gateway does to the volume's list of hosts.

@@ -10,7 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // HostGateway is how the other gateway of a live migration reaches and recognizes one.

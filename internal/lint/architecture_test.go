@@ -44,9 +44,9 @@ func compareMap(page string, table []Package) (problems []string) {
 		want := slices.Sorted(slices.Values(row.Imports))
 		slices.Sort(imports)
 		switch {
-		case row.Harness:
+		case row.Harness, row.Forwards:
 			if !strings.Contains(page, "`"+row.Path+"`") {
-				problems = append(problems, "ARCHITECTURE.md does not name the test harness "+row.Path)
+				problems = append(problems, "ARCHITECTURE.md does not name "+row.Path)
 			}
 		case !ok:
 			problems = append(problems, "ARCHITECTURE.md has no row for "+row.Path)

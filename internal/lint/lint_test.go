@@ -64,7 +64,7 @@ func TestPlanesStayApart(t *testing.T) {
 	for _, row := range Table() {
 		rows[row.Path] = row
 	}
-	for _, path := range []string{"server", "store", "placement"} {
+	for _, path := range []string{"server", "store", "store/placement"} {
 		for reached := range closure(rows, path) {
 			if strings.HasPrefix(reached, "rdmaio") || strings.HasPrefix(reached, "pmemlog") || strings.HasPrefix(reached, "replog") {
 				t.Errorf("%q reaches %q", path, reached)
@@ -81,7 +81,7 @@ func TestPlanesStayApart(t *testing.T) {
 			}
 		}
 	}
-	for _, path := range []string{"replog/core", "placement", "pmemlog/format"} {
+	for _, path := range []string{"replog/core", "store/placement", "pmemlog/format"} {
 		if !rows[path].Pure {
 			t.Errorf("%q is not marked pure", path)
 		}

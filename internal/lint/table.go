@@ -18,6 +18,9 @@ type Package struct {
 
 	// Harness marks code that exists for tests.
 	Harness bool
+
+	// Forwards marks a released import path that has only aliases for a package that has moved.
+	Forwards bool
 }
 
 // Table is the architecture as a list: each package may import only packages
@@ -29,9 +32,17 @@ func Table() []Package {
 		{Path: "cmd/graven", Imports: []string{Everything}},
 		{
 			Path: ".", Imports: []string{
-				"apiclient", "identity", "openapi", "pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "settings", "textfile",
+				"apiclient", "identity", "openapi", "pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "internal/settings", "internal/textfile",
+				"settings", "textfile",
 			}, Tests: []string{"agent", "server", "store"},
 		},
+		{Path: "history", Imports: []string{"store/history"}, Forwards: true},
+		{Path: "hostlist", Imports: []string{"volume/hostlist"}, Forwards: true},
+		{Path: "httplog", Imports: []string{"internal/httplog"}, Forwards: true},
+		{Path: "placement", Imports: []string{"store/placement"}, Forwards: true},
+		{Path: "planner", Imports: []string{"store/planner"}, Forwards: true},
+		{Path: "settings", Imports: []string{"internal/settings"}, Forwards: true},
+		{Path: "textfile", Imports: []string{"internal/textfile"}, Forwards: true},
 		{Path: "internal/bench", Imports: []string{
 			"openapi", "pmemlog", "pmemlog/format", "replog", "server", "store", "internal/subprocess", "volume/objects",
 		}},
@@ -39,14 +50,14 @@ func Table() []Package {
 			"openapi", "pmemlog", "pmemlog/format", "replog", "replog/control", "internal/fleet", "apiclient",
 		}, Harness: true},
 		{Path: "agent", Imports: []string{
-			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "httplog", "volume/copies",
-		}, Tests: []string{"server", "store", "placement", "identity"}},
+			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "internal/httplog", "volume/copies",
+		}, Tests: []string{"server", "store", "store/placement", "identity"}},
 		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},
 		{Path: "csi", Imports: []string{"openapi"}},
 		{Path: "volume/kernel", Imports: []string{"volume/nbd"}},
-		{Path: "volume/control", Imports: []string{"apiclient", "hostlist", "openapi", "volume", "volume/format", "volume/mirror", "volume/serving"}},
-		{Path: "volume/serving", Imports: []string{"hostlist", "volume/nbd", "volume/relay"}, Tests: []string{"rdmaio/tcp"}},
-		{Path: "volume/relay", Imports: []string{"grant", "httplog"}, Tests: []string{"rdmaio/tcp"}},
+		{Path: "volume/control", Imports: []string{"apiclient", "volume/hostlist", "openapi", "volume", "volume/format", "volume/mirror", "volume/serving"}},
+		{Path: "volume/serving", Imports: []string{"volume/hostlist", "volume/nbd", "volume/relay"}, Tests: []string{"rdmaio/tcp"}},
+		{Path: "volume/relay", Imports: []string{"grant", "internal/httplog"}, Tests: []string{"rdmaio/tcp"}},
 		{
 			Path: "volume/sim", Imports: []string{"volume", "volume/copies", "volume/copyset", "volume/format", "volume/mirror", "volume/move", "volume/objects", "pmemlog/format"}, Harness: true,
 		},
@@ -60,7 +71,7 @@ func Table() []Package {
 		{Path: "volume/internal/scope", Imports: []string{"volume/format", "volume/layout", "volume/objects"}},
 		{Path: "volume/layout", Imports: []string{"volume/format"}, Pure: true},
 		{Path: "volume/format", Imports: []string{"pmemlog/crc32c"}, Pure: true},
-		{Path: "volume/objects", Imports: []string{"textfile"}},
+		{Path: "volume/objects", Imports: []string{"internal/textfile"}},
 		{Path: "volume/nbd"},
 		{Path: "volume/rbddiff", Pure: true},
 		{Path: "replog/control", Imports: []string{"apiclient", "openapi", "replog", "replog/core", "pmemlog/format"}},
@@ -70,13 +81,13 @@ func Table() []Package {
 		},
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
 		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
-		{Path: "server", Imports: []string{"openapi", "store", "history", "hostlist", "placement", "identity", "web", "textfile", "httplog", "internal/description"}, Tests: []string{"grant"}},
-		{Path: "store", Imports: []string{"history", "hostlist", "internal/headroom", "internal/imported", "placement", "planner", "grant", "identity"}},
+		{Path: "server", Imports: []string{"openapi", "store", "store/history", "volume/hostlist", "store/placement", "identity", "web", "internal/textfile", "internal/httplog", "internal/description"}, Tests: []string{"grant"}},
+		{Path: "store", Imports: []string{"store/history", "volume/hostlist", "internal/headroom", "internal/imported", "store/placement", "store/planner", "grant", "identity"}},
 		{Path: "internal/description", Imports: []string{"openapi"}},
-		{Path: "history"},
-		{Path: "hostlist", Pure: true},
-		{Path: "planner", Imports: []string{"placement"}, Pure: true},
-		{Path: "placement", Pure: true},
+		{Path: "store/history"},
+		{Path: "volume/hostlist", Pure: true},
+		{Path: "store/planner", Imports: []string{"store/placement"}, Pure: true},
+		{Path: "store/placement", Pure: true},
 		{Path: "rdmaio/verbs", Imports: []string{"rdmaio", "rdmaio/tcp", "rdmaio/internal/verbs", "rdmaio/card", "pmemlog/format"}},
 		{Path: "rdmaio/tcp", Imports: []string{"internal/demand", "rdmaio", "rdmaio/card", "pmemlog/format", "pmemlog/crc32c"}},
 		{Path: "rdmaio/rdmaiotest", Imports: []string{"rdmaio", "pmemlog/format"}, Harness: true},
@@ -92,10 +103,10 @@ func Table() []Package {
 		{Path: "pmemlog/crc32c", Pure: true},
 		{Path: "grant"},
 		{Path: "apiclient", Imports: []string{"openapi"}},
-		{Path: "identity", Imports: []string{"textfile"}},
-		{Path: "httplog"},
-		{Path: "settings", Imports: []string{"textfile"}},
-		{Path: "textfile", Pure: true},
+		{Path: "identity", Imports: []string{"internal/textfile"}},
+		{Path: "internal/httplog"},
+		{Path: "internal/settings", Imports: []string{"internal/textfile"}},
+		{Path: "internal/textfile", Pure: true},
 		{Path: "openapi"},
 		{Path: "web"},
 		{Path: "internal/disktest", Harness: true},

@@ -3,8 +3,8 @@ package control
 import (
 	"fmt"
 
-	"github.com/gravenio/graven/hostlist"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // GuestError means that a guest, or a disk of the kernel, may use a volume although no gateway serves it.

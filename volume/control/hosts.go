@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/hostlist"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/serving"
 )
 

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"net"
 
-	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/nbd"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/hostlist"
 	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/nbd"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gravenio/graven/hostlist"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // ended is an error that ends the gateway.

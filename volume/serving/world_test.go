@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/hostlist"
 	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/nbd"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // If no daemon is suitable for a log's most urgent step, the log's other steps may start, since this may

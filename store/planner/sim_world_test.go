@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // world is a simulated cluster with its own clock. It carries out plans and has faults.

@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // room counts the running tasks against the limits.

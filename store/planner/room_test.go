@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // A new replica is placed by the log's rules. Without rules, both d3 and d4 would be suitable; with

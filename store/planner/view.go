@@ -1,7 +1,7 @@
 package planner
 
 import (
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // Kind is the kind of a task.

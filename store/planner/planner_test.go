@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // limits returns the limits that most tests use.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // If only one task may run, the most urgent step starts, and the others wait in order. The logs are

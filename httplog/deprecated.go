@@ -1,0 +1,16 @@
+// Package httplog keeps a released import path working until the next major version.
+//
+// Deprecated: The package is now internal to Graven, and has no public replacement.
+package httplog
+
+import (
+	"log"
+	"log/slog"
+
+	"github.com/gravenio/graven/internal/httplog"
+)
+
+// New calls [httplog.New].
+func New(to *slog.Logger) *log.Logger {
+	return httplog.New(to)
+}
