@@ -26,7 +26,7 @@ ACTIONLINT := $(TOOLS)/actionlint-$(call required,github.com/rhysd/actionlint,to
 LINUX_VERSION := 6.12
 LINUX := $(TOOLS)/linux-$(LINUX_VERSION)
 REDOCLY := tools/npm/node_modules/.bin/redocly
-CLIENT := clients/typescript
+CLIENT := openapi/typescript
 TSC := $(CLIENT)/node_modules/.bin/tsc
 
 # What go test said in each stage.
@@ -88,22 +88,22 @@ bench: build ## benchmarks of the packages, then log against bare fabric, pools 
 
 .PHONY: bench-peers
 bench-peers: build ## Graven beside NATS JetStream, etcd and a bare exchange in C; 3 minutes
-	$(CC) -O2 -Wall -Wextra -Werror -o $(BIN)/exchange bench/exchange.c
-	cd bench/peers && go build -o $(BIN)/peers .
+	$(CC) -O2 -Wall -Wextra -Werror -o $(BIN)/exchange tools/bench/exchange.c
+	cd tools/bench/peers && go build -o $(BIN)/peers .
 	$(BIN)/peers -graven $(BIN)/graven -exchange $(BIN)/exchange
 
 .PHONY: peers-check
-peers-check: $(LINT) ## test and lint bench/peers, a module of its own
-	cd bench/peers && export $(HASTY) && go test -vet=off ./... && $(LINT) run ./...
+peers-check: $(LINT) ## test and lint tools/bench/peers, a module of its own
+	cd tools/bench/peers && export $(HASTY) && go test -vet=off ./... && $(LINT) run ./...
 
 .PHONY: bench-baseline
 bench-baseline: ## build bin/pmem_baseline, what `graven bench pmem` is measured beside; needs libpmem-dev
 	@mkdir -p $(BIN)
-	$(CC) -O2 -Wall -Wextra -Werror -msse4.2 -o $(BIN)/pmem_baseline bench/pmem_baseline.c -lpmem
+	$(CC) -O2 -Wall -Wextra -Werror -msse4.2 -o $(BIN)/pmem_baseline tools/bench/pmem_baseline.c -lpmem
 
 .PHONY: vmbench
 vmbench: prereqs build $(LINUX) $(GOTESTSUM) ## a log by RDMA beside the same in C, in the virtual machine of vmtest
-	$(CC) -O2 -Wall -Wextra -Werror -o $(BIN)/verbs_baseline bench/verbs_baseline.c -libverbs
+	$(CC) -O2 -Wall -Wextra -Werror -o $(BIN)/verbs_baseline tools/bench/verbs_baseline.c -libverbs
 	@VM_MODULE=96M VM_LIMIT=1800 VM_CLOCK=instructions tools/vm/test $(LINUX) tools/vm/benchmarks $(BIN)/graven $(BIN)/verbs_baseline | \
 		$(GOTESTSUM) --format standard-verbose --raw-command -- cat
 

@@ -1,6 +1,6 @@
 # Generates the client and the server interfaces of one release's new operations, in a subpackage.
 # The subpackage's go:generate line names the package and the operations; see "Changing the API"
-# in CONTRIBUTING.md.
+# in docs/CONTRIBUTING.md.
 output: api.gen.go
 generate:
   models: true

@@ -32,7 +32,7 @@ func TestEveryOperationIsGeneratedOnce(t *testing.T) {
 			for _, receiver := range []string{"c *client", "sh *stricthandler"} {
 				method := "func (" + receiver + ") " + strings.ToLower(op.OperationID)
 				if got := max(strings.Count(code, method+"("), strings.Count(code, method+"withbody(")); got != want {
-					t.Errorf(`%s is generated %d times for %s, want %d: see "Changing the API" in CONTRIBUTING.md`, op.OperationID, got, receiver, want)
+					t.Errorf(`%s is generated %d times for %s, want %d: see "Changing the API" in docs/CONTRIBUTING.md`, op.OperationID, got, receiver, want)
 				}
 			}
 		}

@@ -17,7 +17,7 @@ import (
 func runTypeScript(t *testing.T, test string, env ...string) {
 	t.Helper()
 	node := disk.Tool(t, "node")
-	const folder = "../../clients/typescript"
+	const folder = "../../openapi/typescript"
 	built, _ := filepath.Glob(folder + "/dist/*.js")
 	if len(built) == 0 {
 		if os.Getenv("GRAVEN_REQUIRE") == "all" {
@@ -82,7 +82,7 @@ func TestTypeScriptClientIsPublic(t *testing.T) {
 	own := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), npm, "publish", "--ignore-scripts", "--registry", registry.URL, "--cache", own, "--userconfig", filepath.Join(own, "npmrc"),
 		"--update-notifier=false", "--"+strings.TrimPrefix(registry.URL, "http:")+"/:_authToken=x")
-	cmd.Dir = "../../clients/typescript"
+	cmd.Dir = "../../openapi/typescript"
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

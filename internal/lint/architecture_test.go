@@ -11,7 +11,7 @@ import (
 // TestArchitecture compares the table of folders in ARCHITECTURE.md with Table.
 func TestArchitecture(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../ARCHITECTURE.md")
+	page, err := os.ReadFile("../../docs/ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
 	}

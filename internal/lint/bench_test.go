@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Users get `graven bench` with the program, so it grows no further. A new measurement for developers is a Go benchmark, or goes into bench/peers.
+// Users get `graven bench` with the program, so it grows no further. A new measurement for developers is a Go benchmark, or goes into tools/bench/peers.
 func TestBenchDoesNotGrow(t *testing.T) {
 	t.Parallel()
 	const most = 4610

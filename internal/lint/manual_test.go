@@ -50,7 +50,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 func TestPagesNamedInCode(t *testing.T) {
 	t.Parallel()
 	repository := os.DirFS("../..")
-	mention := regexp.MustCompile(`\b(docs/[a-z/]+\.md)(?:#([a-z0-9-]+))?`)
+	mention := regexp.MustCompile(`\b(docs/[A-Za-z/]+\.md)(?:#([a-z0-9-]+))?`)
 	mentions := 0
 	err := fs.WalkDir(repository, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {

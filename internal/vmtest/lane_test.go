@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// BenchmarkLane has a log and bench/verbs_baseline.c do the same in turns: write 4 KiB
+// BenchmarkLane has a log and tools/bench/verbs_baseline.c do the same in turns: write 4 KiB
 // into persistent memory by RDMA, and wait for the answer before the next.
 func BenchmarkLane(b *testing.B) {
 	needMachine(b)

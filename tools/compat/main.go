@@ -75,7 +75,7 @@ func report(out io.Writer, found []string, acceptedText string) error {
 	}
 	switch {
 	case len(broken) > 0:
-		return fmt.Errorf(`incompatible changes since the last release: %d; see "Compatibility and releases" in CONTRIBUTING.md`, len(broken))
+		return fmt.Errorf(`incompatible changes since the last release: %d; see "Compatibility and releases" in docs/CONTRIBUTING.md`, len(broken))
 	case len(stale) > 0:
 		return fmt.Errorf("delete these lines from %s, which match no change:\n%s", acceptedFile, strings.Join(stale, "\n"))
 	}

@@ -48,7 +48,7 @@ func main() {
 		return
 	}
 	graven := flag.String("graven", "bin/graven", "the program to measure")
-	exchange := flag.String("exchange", "bin/exchange", "the bare exchange, from bench/exchange.c")
+	exchange := flag.String("exchange", "bin/exchange", "the bare exchange, from tools/bench/exchange.c")
 	rounds := flag.Int("rounds", 3, "how often everything is measured")
 	duration := flag.Duration("duration", 2*time.Second, "of each measurement")
 	dir := flag.String("dir", "", "folder on the disk to measure (default the system's for temporary files)")

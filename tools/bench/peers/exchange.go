@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// bareExchange measures bench/exchange.c.
+// bareExchange measures tools/bench/exchange.c.
 func bareExchange(program string) peer {
 	return peer{name: "bare exchange in C", guarantee: "2 of 3 have received it", measure: func(ctx context.Context, _ string, depths []int, d time.Duration) ([]figures, error) {
 		var all []figures

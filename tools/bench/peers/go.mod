@@ -1,8 +1,8 @@
-module github.com/gravenio/graven/bench/peers
+module github.com/gravenio/graven/tools/bench/peers
 
 go 1.26.0
 
-replace github.com/gravenio/graven => ../..
+replace github.com/gravenio/graven => ../../..
 
 require github.com/gravenio/graven v0.0.0
 
