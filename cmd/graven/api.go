@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/textfile"
 )
 
 // client returns a client of the API that fails over between its servers.
@@ -128,4 +128,13 @@ func optional[T comparable](v T) *T {
 		return nil
 	}
 	return &v
+}
+
+func allItems[T any](page func(from *string, limit *int32) (openapi.Response, error)) (T, error) {
+	body, err := fetchAll(page)
+	if err != nil {
+		var none T
+		return none, err
+	}
+	return decoded[T](body)
 }

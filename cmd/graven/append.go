@@ -16,15 +16,8 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// Bounds of `log append`.
-const (
-	maxDepth = 65536
-	// settleBound is how long an append waits at its end for replicas that are
-	// behind, so that all replicas of a healthy log are complete.
-	settleBound = time.Second
-	// defaultReplaceAfter leaves a machine the minutes that a restart takes.
-	defaultReplaceAfter = 10 * time.Minute
-)
+// maxDepth bounds --depth of `log append`.
+const maxDepth = 65536
 
 // appendFlags are the flags of `log append`.
 type appendFlags struct {

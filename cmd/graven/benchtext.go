@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/gravenio/graven/internal/bench"
 )
@@ -85,9 +84,6 @@ func benchAPIRows(t *table, r *bench.APIResult) {
 }
 
 func rate(perSecond float64) string { return strconv.FormatFloat(perSecond, 'f', 0, 64) }
-
-// spell writes seconds with three digits.
-func spell(s float64) string { return roundDuration(time.Duration(s * float64(time.Second))).String() }
 
 func times(ratio float64) string {
 	if ratio == 0 {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -182,7 +182,7 @@ func (a *app) removeDaemon(ctx context.Context, api *openapi.ClientWithResponses
 		if !told {
 			note(a.err, "note: waiting until other daemons have checked the remaining copies of the volumes")
 		}
-		if sleep(ctx, time.Second) != nil {
+		if pause(ctx, time.Second) != nil {
 			return err
 		}
 	}
@@ -232,9 +232,4 @@ host returns, its agent stops and leaves its pool unchanged.`,
 func isDown(ctx context.Context, api *openapi.ClientWithResponses, id string) bool {
 	rsp, err := checked(api.GetDaemonWithResponse(ctx, id))
 	return err == nil && rsp.JSON200 != nil && rsp.JSON200.State == openapi.DaemonDown
-}
-
-// showRemoved reports a removal, for which the API returns no body.
-func (a *app) showRemoved(key, id string) error {
-	return a.showValue(map[string]any{key: id, "removed": true}, func(t *table) { t.row("removed", id) })
 }

@@ -18,7 +18,6 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/internal/subprocess"
-	"github.com/gravenio/graven/settings"
 	"github.com/gravenio/graven/store"
 )
 
@@ -84,17 +83,6 @@ func (d *dev) startAgent(id string) (*devAgent, error) {
 	}
 	go d.reportEnd(c)
 	return c, nil
-}
-
-// withoutSettings removes the variables that set flags.
-func withoutSettings(env []string) []string {
-	var out []string
-	for _, v := range env {
-		if !strings.HasPrefix(v, settings.Prefix+"_") {
-			out = append(out, v)
-		}
-	}
-	return out
 }
 
 // reportEnd waits for the end of an agent, and reports it if dev did not stop the agent.

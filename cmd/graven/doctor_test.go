@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"io/fs"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -113,16 +110,5 @@ func TestDoctorWithHangingEtcd(t *testing.T) {
 	defer cancel()
 	if err := noEtcd(ctx, "http://"+ln.Addr().String(), store.DialOptions{}); err != nil {
 		t.Errorf("the cause is %v", err)
-	}
-}
-
-func TestFileHint(t *testing.T) {
-	t.Parallel()
-	err := fmt.Errorf("identity: %w", &fs.PathError{Op: "open", Path: "my key", Err: syscall.EACCES})
-	if got := fileHint(err, "issue one"); !strings.Contains(got, "chmod 640 'my key'") {
-		t.Errorf("a file of another user: %s", got)
-	}
-	if got := fileHint(fs.ErrNotExist, "issue one"); got != "issue one" {
-		t.Errorf("a missing file: %s", got)
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/settings"
-	"github.com/gravenio/graven/textfile"
+	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/textfile"
 )
 
 // cleanVariables removes line ends and quotes from the variables that libraries read themselves.
@@ -37,4 +37,15 @@ func exportVariables(environ []string) {
 			_ = os.Setenv(name, text) // systemd ignores invalid ones, too
 		}
 	}
+}
+
+// withoutSettings removes the variables that set flags.
+func withoutSettings(env []string) []string {
+	var out []string
+	for _, v := range env {
+		if !strings.HasPrefix(v, settings.Prefix+"_") {
+			out = append(out, v)
+		}
+	}
+	return out
 }

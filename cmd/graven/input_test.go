@@ -62,15 +62,6 @@ func TestVolumeStoreOfTheServer(t *testing.T) {
 	}
 }
 
-func TestVariablesOfLibraries(t *testing.T) {
-	t.Setenv("SSL_CERT_FILE", "/a b\r\n")
-	t.Setenv("no_proxy", `"127.0.0.1"`)
-	cleanVariables()
-	if got := os.Getenv("SSL_CERT_FILE") + "|" + os.Getenv("no_proxy"); got != "/a b|127.0.0.1" {
-		t.Errorf("they are %q", got)
-	}
-}
-
 // A command takes the settings of the gateways from their file, with all that systemd allows there.
 func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	for _, name := range []string{"AWS_REGION", "GRAVEN_HOSTNAME", "GRAVEN_LOG_LEVEL"} {

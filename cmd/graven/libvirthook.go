@@ -19,8 +19,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/settings"
 )
 
 const (
@@ -162,7 +162,7 @@ func (h *libvirtHook) list(ctx context.Context, name string, migrates bool) (ent
 			return "", nil
 		}
 		away := isHookProblem(err, openapi.ProblemUnavailable) || isHookProblem(err, openapi.ProblemBlank) && strings.Contains(err.Error(), "does not answer")
-		if !away || time.Since(begun) > bootTime || sleep(ctx, time.Second) != nil {
+		if !away || time.Since(begun) > bootTime || pause(ctx, time.Second) != nil {
 			return "", err
 		}
 	}
@@ -182,31 +182,6 @@ func (h *libvirtHook) release(ctx context.Context) (failed error) {
 		failed = errors.Join(failed, h.state.end(name))
 	}
 	return failed
-}
-
-func systemctl(ctx context.Context, verb, volume string, flags ...string) error {
-	return runSystemctl(ctx, verb, "graven-volume@"+volume+".service", flags...)
-}
-
-func runSystemctl(ctx context.Context, verb, unit string, flags ...string) error {
-	out, err := exec.CommandContext(ctx, "systemctl", append([]string{verb, unit}, flags...)...).CombinedOutput()
-	if err != nil && ctx.Err() != nil { // else it would say that systemctl was killed
-		return context.Cause(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("systemctl %s: %w: %s", verb, err, strings.Join(strings.Fields(string(out)), " "))
-	}
-	return nil
-}
-
-// hookProblem is the error of a command that the hook has run.
-type hookProblem struct{ ownProblem }
-
-func (p *hookProblem) Error() string { return p.Detail }
-
-func isHookProblem(err error, kind openapi.ProblemType) bool {
-	p, ok := errors.AsType[*hookProblem](err)
-	return ok && p.Type == kind
 }
 
 // graven runs a command for a volume with the settings of its unit, and returns the ID of the entry that it prints.
@@ -237,11 +212,4 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 		return "", fmt.Errorf("graven volume %s %s: %w: %s", args[0], volume, cmp.Or(context.Cause(ctx), err), said.String())
 	}
 	return "", withHint(&p, "%s", p.Hint)
-}
-
-// lastProblem returns the error that a command with -o json has printed.
-func lastProblem(stderr []byte) (p hookProblem, ok bool) {
-	lines := bytes.Split(bytes.TrimSpace(stderr), []byte("\n"))
-	ok = json.Unmarshal(lines[len(lines)-1], &p) == nil
-	return p, ok
 }

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
@@ -116,29 +114,6 @@ func logRows(t *table, logs []openapi.Log) {
 	}
 }
 
-// replicaText lists the daemons, each with what its replica lacks.
-func replicaText(replicas []openapi.Replica) string {
-	text := ""
-	for i, r := range replicas {
-		if i > 0 {
-			text += ","
-		}
-		text += r.DaemonID
-		switch {
-		case r.State == openapi.ReplicaLearner:
-			text += "(learner)"
-		case r.Lacks != "":
-			text += "(" + string(r.Lacks) + ")"
-		}
-	}
-	return text
-}
-
-// members returns the replica set: all replicas but a learner.
-func members(l *openapi.Log) []openapi.Replica {
-	return slices.DeleteFunc(slices.Clone(l.Replicas), func(r openapi.Replica) bool { return r.State == openapi.ReplicaLearner })
-}
-
 func newLogShow(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show NAME",
@@ -163,14 +138,6 @@ func newLogShow(a *app) *cobra.Command {
 	}
 }
 
-// ownerText returns who may use the log.
-func ownerText(l *openapi.Log) string {
-	if len(l.Groups) == 0 {
-		return l.Owner
-	}
-	return l.Owner + ", and the groups " + strings.Join(l.Groups, ", ")
-}
-
 func logDetails(t *table, l *openapi.Log) {
 	t.row("log", l.Name)
 	t.row("log ID", l.LogID)
@@ -189,36 +156,6 @@ func logDetails(t *table, l *openapi.Log) {
 		t.row("volume", l.Volume)
 	}
 	replicaRows(t, l)
-}
-
-func replicaRows(t *table, l *openapi.Log) {
-	_ = t.w.Flush()
-	t.row()
-	t.row("REPLICA ON", "DAEMON", "STATE", "EPOCH", "TRIM", "DURABLE", "REPORTED")
-	for _, r := range l.Replicas {
-		state := string(r.State)
-		if r.Replaces != "" {
-			state += " for " + daemonOf(l, r.Replaces)
-		}
-		if r.Lacks != "" && r.Lacks != openapi.LacksDaemon { // the column DAEMON shows that
-			state += ", " + string(r.Lacks)
-		}
-		if r.Reported == nil {
-			t.row(r.DaemonID, r.DaemonState, state, "", "", "", "")
-			continue
-		}
-		if r.Reported.UnwrittenBytes > 0 {
-			state += ", " + writtenText(r.Reported) + " written"
-		}
-		if d := r.Reported.Damage; d != "" {
-			state += fmt.Sprintf(": damaged from LSN %d (%s)", r.Reported.DamageLSN, d)
-		}
-		reported := ""
-		if r.ReportedAt != nil {
-			reported = t.stamp(*r.ReportedAt)
-		}
-		t.row(r.DaemonID, r.DaemonState, state, r.Reported.Epoch, r.Reported.TrimLSN, r.Reported.DurableLSN, reported)
-	}
 }
 
 func newLogRm(a *app) *cobra.Command {
@@ -261,31 +198,4 @@ func (a *app) confirmRemoval(ctx context.Context, l *openapi.Log) error {
 	}
 	note(a.err, "This deletes all records of log %s, on %s.", l.Name, count(uint64(len(l.Replicas)), "daemon"))
 	return a.confirm(ctx, "log's name", l.Name)
-}
-
-// removeLog deletes the log that has the name now, by its ID. If an answer is lost and the request
-// is repeated at another server, it can't delete a newer log of that name, and "not found" means
-// success.
-func removeLog(ctx context.Context, api *openapi.ClientWithResponses, name string) error {
-	l, err := findLog(ctx, api, name)
-	if err != nil {
-		return err
-	}
-	return deleteLog(ctx, api, l.LogID)
-}
-
-func findLog(ctx context.Context, api *openapi.ClientWithResponses, name string) (openapi.Log, error) {
-	rsp, err := checked(api.GetLogWithResponse(ctx, name))
-	if err != nil {
-		return openapi.Log{}, err
-	}
-	return decoded[openapi.Log](rsp.Body)
-}
-
-func deleteLog(ctx context.Context, api *openapi.ClientWithResponses, id string) error {
-	_, err := checked(api.DeleteLogWithResponse(ctx, id, nil))
-	if openapi.IsProblem(err, openapi.ProblemNotFound) {
-		return nil
-	}
-	return err
 }

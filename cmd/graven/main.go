@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"io"
 	"os"
 	"runtime/debug"
 
@@ -31,19 +30,6 @@ func main() {
 	os.Exit(code)
 }
 
-// Exit statuses.
-const (
-	exitOK     = 0
-	exitFailed = 1
-	exitUsage  = 2
-)
-
-// streams are the standard streams, or those of a test.
-type streams struct {
-	in       io.Reader
-	out, err io.Writer
-}
-
 // run executes a command line and returns the exit status.
 func run(ctx context.Context, args []string, s streams) int {
 	a := &app{streams: s}
@@ -54,13 +40,5 @@ func run(ctx context.Context, args []string, s streams) int {
 	root.SetOut(s.out)
 	root.SetErr(s.err)
 	cmd, err := root.ExecuteContextC(ctx)
-	if err != nil {
-		tell := report
-		if a.output == outputJSON || wantsJSON(args) {
-			tell = reportJSON
-		}
-		tell(a.logTo(), cmd.CommandPath(), a.origin(err), err)
-	}
-	a.endLog()
-	return exitStatus(err)
+	return a.finish(cmd, args, err)
 }

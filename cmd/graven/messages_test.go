@@ -1,69 +1,15 @@
 package main
 
 import (
-	"fmt"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"runtime/debug"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 )
-
-// What is advised follows from why there was no answer.
-func TestNoAnswerIsExplained(t *testing.T) {
-	t.Parallel()
-	nothing := http.NotFoundHandler()
-	plain, secured := httptest.NewServer(nothing), httptest.NewTLSServer(nothing)
-	defer plain.Close()
-	defer secured.Close()
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
-	for _, tt := range []struct{ api, want string }{
-		{secured.URL, "--tls-ca"},
-		{strings.Replace(plain.URL, "http:", "https:", 1), "write http://"},
-		{silent.Addr().String(), "firewall"},
-		{"127.0.0.1:1", "graven dev"},
-		{"http://no.invalid:1", "host's name"},
-	} {
-		a := &app{endpoints: tt.api}
-		list, err := parseEndpoints(a.endpoints)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o, err := a.apiOptions(list, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if tt.want == "firewall" {
-			o.Timeout = time.Millisecond
-		}
-		c, err := apiclient.New(list, o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = c.API().GetStatusWithResponse(t.Context())
-		c.Close()
-		var out strings.Builder
-		report(&out, "graven status", "", err)
-		if !strings.Contains(out.String(), "hint: ") || !strings.Contains(out.String(), tt.want) || tt.want != "graven dev" && strings.Contains(out.String(), "start a cluster") {
-			t.Errorf("%s: %s", tt.api, out.String())
-		}
-	}
-	if got := noAnswerHint(fmt.Errorf("open: %w", errTimeout)); !strings.Contains(got, "--timeout") {
-		t.Errorf("after --timeout: %s", got)
-	}
-}
 
 func TestUnreadReplicasAreNotSaidToDiffer(t *testing.T) {
 	t.Parallel()

@@ -3,12 +3,22 @@ package main
 import (
 	"context"
 	"errors"
+	"time"
 
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/core"
+)
+
+const (
+	// settleBound is how long a command waits at its end for lagging replicas, so that all replicas
+	// of a healthy log are complete.
+	settleBound = time.Second
+
+	// defaultReplaceAfter leaves a machine the minutes that a restart takes.
+	defaultReplaceAfter = 10 * time.Minute
 )
 
 // logOpen is the open of a log by a command.
@@ -76,3 +86,8 @@ func (a *app) closeLog(w *replog.Writer) {
 		note(a.err, "note: %v; the writer's lease will expire", err)
 	}
 }
+
+// refusedLoss is the error when the user has not agreed to give up data.
+type refusedLoss struct{ text string }
+
+func (e *refusedLoss) Error() string { return e.text }

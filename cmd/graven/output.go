@@ -82,3 +82,8 @@ func (a *app) zone() *time.Location {
 	}
 	return time.UTC
 }
+
+// showRemoved reports a removal, for which the API returns no body.
+func (a *app) showRemoved(key, id string) error {
+	return a.showValue(map[string]any{key: id, "removed": true}, func(t *table) { t.row("removed", id) })
+}

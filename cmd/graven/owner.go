@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/openapi"
@@ -37,10 +37,23 @@ func (fl *ownerFlags) request(f *pflag.FlagSet) (*openapi.SetLogOwnerRequest, er
 	return &r, nil
 }
 
+// An agent that repairs a volume has the volume's log open. setOwner waits for repairTime, and
+// retries at intervals of repairPoll.
+const (
+	repairTime = time.Minute
+	repairPoll = time.Second / 4
+)
+
+// heldByAgent reports whether a request has failed because an agent has the log open.
+func heldByAgent(err error) bool {
+	p, ok := errors.AsType[*openapi.ProblemError](err)
+	return ok && p.Problem.Type == openapi.ProblemLogInUse && p.Problem.Writer != nil && p.Problem.Writer.Recovering
+}
+
 // setOwner changes to whom a log belongs, with its volume, and returns the log.
 func setOwner(ctx context.Context, api *openapi.ClientWithResponses, log string, r *openapi.SetLogOwnerRequest) (openapi.Log, error) {
 	_, err := checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
-	for begun := time.Now(); isAgentsLog(err) && time.Since(begun) < agentTime && sleep(ctx, tendPoll/4) == nil; { // an agent repairs the volume
+	for begun := time.Now(); heldByAgent(err) && time.Since(begun) < repairTime && pause(ctx, repairPoll) == nil; {
 		_, err = checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
 	}
 	switch {
@@ -56,40 +69,4 @@ func setOwner(ctx context.Context, api *openapi.ClientWithResponses, log string,
 		return openapi.Log{}, err
 	}
 	return decoded[openapi.Log](rsp.Body)
-}
-
-func newLogSet(a *app) *cobra.Command {
-	var fl ownerFlags
-	cmd := &cobra.Command{
-		Use:   "set NAME",
-		Short: "Change a log's owner and groups",
-		Long: `Change the client and the groups that own a log. Only its owner and admins may
-do that. While a writer has the log open, groups can only be added.`,
-		Example: `  graven log set l1 --owner vm-h2
-  graven log set l1 --group team-a --group team-b`,
-		Args: exactly("NAME"),
-	}
-	fl.register(cmd.Flags())
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		r, err := fl.request(cmd.Flags())
-		if err != nil {
-			return err
-		}
-		if r == nil {
-			return usagef("--owner or --group is missing")
-		}
-		api, err := a.client()
-		if err != nil {
-			return err
-		}
-		l, err := setOwner(cmd.Context(), api, args[0], r)
-		if err != nil {
-			return err
-		}
-		return a.showValue(map[string]any{"log": l.Name, "owner": l.Owner, "groups": l.Groups}, func(t *table) {
-			t.row("log", l.Name)
-			t.row("owner", ownerText(&l))
-		})
-	}
-	return cmd
 }

@@ -186,9 +186,6 @@ func (i *poolInfo) identityRows(t *table) {
 	}
 }
 
-// exactSize formats a size, with the number of bytes.
-func exactSize(n int64) string { return fmt.Sprintf("%s (%d bytes)", humanSize(n), n) }
-
 func (i *poolInfo) rows(t *table) {
 	i.identityRows(t)
 	_ = t.w.Flush()

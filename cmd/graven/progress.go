@@ -4,13 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
-	"golang.org/x/term"
 )
 
 // Values of --progress.
@@ -68,12 +66,6 @@ func (s *progress) setBars(bars *mpb.Progress) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.bars = bars
-}
-
-// isTerminal reports whether a stream is a terminal.
-func isTerminal(stream any) bool {
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // stop shows the final state. It returns when all output is written.
@@ -158,52 +150,4 @@ func (s *progress) add(bars *mpb.Progress) *mpb.Bar {
 		mpb.PrependDecorators(decor.Name("committed "), decor.CountersKibiByte("% .1f of % .1f")),
 		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Name("  "), speed, decor.Name("  "),
 			decor.OnComplete(decor.NewAverageETA(decor.ET_STYLE_GO, began, nil), "done")))
-}
-
-// waitLine is a line in which a waiting command shows the progress.
-type waitLine struct {
-	app   *app
-	shown string // what it says
-}
-
-// showWhile shows the progress of a task that takes more than a second, until stop is called.
-func (a *app) showWhile(text func() string) (stop func()) {
-	done := make(chan struct{})
-	var ended sync.WaitGroup
-	ended.Go(func() {
-		line := waitLine{app: a}
-		t := time.NewTicker(time.Second)
-		defer t.Stop()
-		for {
-			select {
-			case <-t.C:
-				line.progress(text())
-			case <-done:
-				_ = line.ended(nil)
-				return
-			}
-		}
-	})
-	return func() { close(done); ended.Wait() }
-}
-
-// progress shows a line if it is new. On a terminal, it replaces the last line.
-func (w *waitLine) progress(text string) {
-	if text == w.shown {
-		return
-	}
-	w.shown = text
-	if isTerminal(w.app.err) {
-		_, _ = io.WriteString(w.app.err, "\r\x1b[K"+text) // not part of the result
-		return
-	}
-	note(w.app.err, "%s", text)
-}
-
-// ended moves the terminal's cursor to a new line, and returns err.
-func (w *waitLine) ended(err error) error {
-	if w.shown != "" && isTerminal(w.app.err) {
-		note(w.app.err, "")
-	}
-	return err
 }

@@ -331,5 +331,3 @@ func (s *appendSummary) rows(t *table) {
 		s.Latency.rows(t)
 	}
 }
-
-func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }

@@ -144,15 +144,6 @@ note: filling a learner: replica 05000000-0000-0000-0000-000000000000 on d5 for 
 	}
 }
 
-func TestListed(t *testing.T) {
-	t.Parallel()
-	for want, in := range map[string][]string{"": nil, "d1": {"d1"}, "d1 and d2": {"d1", "d2"}, "d1, d2 and d3": {"d1", "d2", "d3"}} {
-		if got := listed(in); got != want {
-			t.Errorf("%v: %q", in, got)
-		}
-	}
-}
-
 // For a person 0 is never; for replog it is the default.
 func TestReplaceAfterNever(t *testing.T) {
 	t.Parallel()

@@ -17,11 +17,6 @@ type lossQuestion struct {
 	person *question               // nil until the first question
 }
 
-// refusedLoss is the error when the user has not agreed to give up data.
-type refusedLoss struct{ text string }
-
-func (e *refusedLoss) Error() string { return e.text }
-
 // ask is the callback Options.AcceptLoss of replog. If the user refuses, the open ends. If ctx ends,
 // enough replicas have returned, and no answer is needed.
 func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {

@@ -134,15 +134,5 @@ func carrier(l *openapi.Log, learner *openapi.Replica) string {
 	return "the log has no writer, so the agent of " + learner.DaemonID + " fills it"
 }
 
-// daemonOf returns the daemon of a replica, or the replica's ID if the log does not list it.
-func daemonOf(l *openapi.Log, replicaID string) string {
-	for _, r := range l.Replicas {
-		if r.ReplicaID == replicaID {
-			return r.DaemonID
-		}
-	}
-	return replicaID
-}
-
 // replacePoll is the interval between checks of the log.
 const replacePoll = 500 * time.Millisecond

@@ -2,106 +2,13 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
-	"log/slog"
 	"net"
-	"net/url"
-	"os"
-	"slices"
-	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/settings"
-	"github.com/gravenio/graven/textfile"
 )
-
-// credentials are the certificate and the token by which this process authenticates.
-type credentials struct {
-	files     identity.Files
-	tokenFile string
-	loaded    *identity.TLS // from files; nil until tls is called
-}
-
-// tokenVariable holds a token itself. There is no such flag, because all users of a machine
-// can see command lines.
-const tokenVariable = settings.Prefix + "_TOKEN"
-
-func (c *credentials) flags(f *pflag.FlagSet) {
-	f.StringVar(&c.files.CA, "tls-ca", "", "PEM `FILE` with the certificate authorities to trust (default the system's)")
-	f.StringVar(&c.files.Cert, "tls-cert", "", "PEM `FILE` with this process's certificate")
-	f.StringVar(&c.files.Key, "tls-key", "", "PEM `FILE` with the private key of --tls-cert")
-	f.StringVar(&c.tokenFile, "token-file", "", "`FILE` with a token for the API (default the variable "+tokenVariable+")")
-}
-
-// tls reads the files, once. It returns nil if no file is named and TLS is not needed.
-func (c *credentials) tls(needed bool, log *slog.Logger) (*identity.TLS, error) {
-	if c.loaded != nil || c.files.Empty() && !needed {
-		return c.loaded, nil
-	}
-	t, err := identity.LoadClient(c.files, log)
-	if err != nil {
-		return nil, withHint(trimmed(err), "%s", fileHint(err, "check --tls-ca, --tls-cert and --tls-key; `graven ca issue` makes a certificate"))
-	}
-	c.loaded = t
-	return t, nil
-}
-
-// token returns the token. The API client calls it for each request, so that a new token in the
-// file is used at once.
-func (c *credentials) token() (string, error) {
-	if c.tokenFile == "" {
-		text := textfile.Word(os.Getenv(tokenVariable))
-		if text != "" && !isToken(text) {
-			return "", fmt.Errorf("%s must contain one token and nothing else", tokenVariable)
-		}
-		return text, nil
-	}
-	b, err := os.ReadFile(c.tokenFile)
-	if err != nil {
-		return "", fmt.Errorf("--token-file: %w", err)
-	}
-	text := textfile.Word(string(textfile.Decode(b)))
-	if !isToken(text) {
-		return "", fmt.Errorf("--token-file: %s must contain one token and nothing else", c.tokenFile)
-	}
-	return text, nil
-}
-
-// isToken reports whether the text can be sent in a header: it is printable and has no
-// spaces.
-func isToken(text string) bool {
-	return text != "" && strings.IndexFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) < 0
-}
-
-// apiOptions returns the credentials and the TLS settings for requests to the API.
-func (c *credentials) apiOptions(endpoints []string, log *slog.Logger) (apiclient.Options, error) {
-	var o apiclient.Options
-	needed := slices.ContainsFunc(endpoints, func(e string) bool { return strings.HasPrefix(e, "https://") })
-	t, err := c.tls(needed, log)
-	if err != nil {
-		return o, err
-	}
-	if t != nil {
-		o.DialTLS, o.TLS = t.DialContext, t.Client("") // a transport dials itself behind a proxy, and sets the host
-	}
-	token, err := c.token()
-	if err != nil || token == "" {
-		return o, err
-	}
-	for _, e := range endpoints {
-		if u, err := url.Parse(e); err != nil || u.Scheme != "https" && !loopback(u.Hostname()) {
-			return o, usagef("--api: %s would send the token unencrypted: use https://", e)
-		}
-	}
-	o.Token = c.token
-	return o, nil
-}
 
 // watchExpiry logs warnings about certificates that will expire soon, until end is called. It
 // skips nil.
@@ -114,30 +21,6 @@ func watchExpiry(ctx context.Context, all ...*identity.TLS) (end func()) {
 		}
 	}
 	return func() { cancel(); watches.Wait() }
-}
-
-// fileHint says what to do about a file that can't be read: another hint unless it is there, for other users.
-func fileHint(err error, other string) string {
-	if file, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrPermission) {
-		path := shellWord(file.Path)
-		return "run the command as a user who may read the file, or let a service read it: `chgrp graven " + path + " && chmod 640 " + path + "`"
-	}
-	return other
-}
-
-// trimmed removes the name of package identity from an error's text.
-func trimmed(err error) error {
-	if text, ok := strings.CutPrefix(err.Error(), "identity: "); ok {
-		return errors.New(text)
-	}
-	return err
-}
-
-// loopback reports whether only this machine can connect to the host. "" means all
-// addresses.
-func loopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
 func insecureFlag(f *pflag.FlagSet, insecure *bool) {

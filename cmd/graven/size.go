@@ -129,3 +129,6 @@ func (d decimal) Set(text string) error {
 	}
 	return nil
 }
+
+// exactSize formats a size, with the number of bytes.
+func exactSize(n int64) string { return fmt.Sprintf("%s (%d bytes)", humanSize(n), n) }

@@ -68,3 +68,8 @@ func roundDuration(d time.Duration) time.Duration {
 func note(w io.Writer, format string, args ...any) {
 	fmt.Fprintf(w, format+"\n", args...)
 }
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+
+// spell writes seconds with three digits.
+func spell(s float64) string { return roundDuration(time.Duration(s * float64(time.Second))).String() }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -10,25 +9,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// build is the result of `graven version`.
-type build struct {
-	Version string `json:"version"`
-	Commit  string `json:"commit"`
-	Date    string `json:"date"`
-	Go      string `json:"go"`
-	OS      string `json:"os"`
-	Arch    string `json:"arch"`
-}
-
 func thisBuild() build {
 	return build{
 		Version: version, Commit: commit, Date: date,
 		Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH,
 	}
-}
-
-func (b build) String() string {
-	return fmt.Sprintf("graven %s (commit %s of %s, %s %s/%s)", b.Version, b.Commit, b.Date, b.Go, b.OS, b.Arch)
 }
 
 // unstamped is the value of variables that the linker has not set.

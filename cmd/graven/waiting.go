@@ -152,3 +152,13 @@ func missingText(l *openapi.Log) string {
 	return fmt.Sprintf("%s needs %d of its %d replicas, but those on %s are unavailable",
 		logTitle(l), l.AckQuorum, len(set), strings.Join(away, ", "))
 }
+
+// pause waits for the duration. It returns the cause if ctx ends first.
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -190,15 +190,6 @@ func asEvents(daemons []openapi.Daemon, volumes []openapi.Volume, logs []openapi
 	return now
 }
 
-func allItems[T any](page func(from *string, limit *int32) (openapi.Response, error)) (T, error) {
-	body, err := fetchAll(page)
-	if err != nil {
-		var none T
-		return none, err
-	}
-	return decoded[T](body)
-}
-
 func (w *watcher) print(e openapi.Event) error {
 	if w.app.output == outputJSON {
 		return json.NewEncoder(w.app.out).Encode(e)

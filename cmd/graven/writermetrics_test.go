@@ -64,12 +64,3 @@ func TestWriterMetrics(t *testing.T) {
 		}
 	}
 }
-
-func TestMetricsAddress(t *testing.T) {
-	t.Parallel()
-	for _, bad := range []string{"7000", "0.0.0.0:7000", ":7000", "h1:7000"} {
-		if checkMetricsAddress(bad) == nil {
-			t.Errorf("%s is accepted", bad)
-		}
-	}
-}

@@ -1,12 +1,29 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 )
+
+func systemctl(ctx context.Context, verb, volume string, flags ...string) error {
+	return runSystemctl(ctx, verb, "graven-volume@"+volume+".service", flags...)
+}
+
+func runSystemctl(ctx context.Context, verb, unit string, flags ...string) error {
+	out, err := exec.CommandContext(ctx, "systemctl", append([]string{verb, unit}, flags...)...).CombinedOutput()
+	if err != nil && ctx.Err() != nil { // else it would say that systemctl was killed
+		return context.Cause(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("systemctl %s: %w: %s", verb, err, strings.Join(strings.Fields(string(out)), " "))
+	}
+	return nil
+}
 
 // notifyReady tells systemd that a service of Type=notify is ready. Without systemd it does nothing.
 func notifyReady() {

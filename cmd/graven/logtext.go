@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// replicaText lists the daemons, each with what its replica lacks.
+func replicaText(replicas []openapi.Replica) string {
+	text := ""
+	for i, r := range replicas {
+		if i > 0 {
+			text += ","
+		}
+		text += r.DaemonID
+		switch {
+		case r.State == openapi.ReplicaLearner:
+			text += "(learner)"
+		case r.Lacks != "":
+			text += "(" + string(r.Lacks) + ")"
+		}
+	}
+	return text
+}
+
+// members returns the replica set: all replicas but a learner.
+func members(l *openapi.Log) []openapi.Replica {
+	return slices.DeleteFunc(slices.Clone(l.Replicas), func(r openapi.Replica) bool { return r.State == openapi.ReplicaLearner })
+}
+
+// ownerText returns who may use the log.
+func ownerText(l *openapi.Log) string {
+	if len(l.Groups) == 0 {
+		return l.Owner
+	}
+	return l.Owner + ", and the groups " + strings.Join(l.Groups, ", ")
+}
+
+func replicaRows(t *table, l *openapi.Log) {
+	_ = t.w.Flush()
+	t.row()
+	t.row("REPLICA ON", "DAEMON", "STATE", "EPOCH", "TRIM", "DURABLE", "REPORTED")
+	for _, r := range l.Replicas {
+		state := string(r.State)
+		if r.Replaces != "" {
+			state += " for " + daemonOf(l, r.Replaces)
+		}
+		if r.Lacks != "" && r.Lacks != openapi.LacksDaemon { // the column DAEMON shows that
+			state += ", " + string(r.Lacks)
+		}
+		if r.Reported == nil {
+			t.row(r.DaemonID, r.DaemonState, state, "", "", "", "")
+			continue
+		}
+		if r.Reported.UnwrittenBytes > 0 {
+			state += ", " + writtenText(r.Reported) + " written"
+		}
+		if d := r.Reported.Damage; d != "" {
+			state += fmt.Sprintf(": damaged from LSN %d (%s)", r.Reported.DamageLSN, d)
+		}
+		reported := ""
+		if r.ReportedAt != nil {
+			reported = t.stamp(*r.ReportedAt)
+		}
+		t.row(r.DaemonID, r.DaemonState, state, r.Reported.Epoch, r.Reported.TrimLSN, r.Reported.DurableLSN, reported)
+	}
+}
+
+// daemonOf returns the daemon of a replica, or the replica's ID if the log does not list it.
+func daemonOf(l *openapi.Log, replicaID string) string {
+	for _, r := range l.Replicas {
+		if r.ReplicaID == replicaID {
+			return r.DaemonID
+		}
+	}
+	return replicaID
+}
