@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"log/slog"
 	"regexp"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/tcp"
 )
@@ -19,10 +21,10 @@ import (
 type agentFlags struct {
 	id, dir, path, listen, advertise, media, durability, metrics, level string
 	labels                                                              []string
-	pool, recovered, scrubRate, createRate                              size
+	pool, recovered, scrubRate, createRate                              ui.Size
 	store                                                               storeDiskFlags
 	ttl, scrubEvery                                                     time.Duration
-	spin                                                                spins
+	spin                                                                ui.SpinFlags
 	rdma                                                                rdmaFlags
 	insecure, untried, sized                                            bool // sized: --pool-size is set
 }
@@ -40,25 +42,29 @@ func (fl *agentFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&fl.listen, "listen", "127.0.0.1:0", "`HOST:PORT` to serve writers on; port 0 picks a free port")
 	f.StringVar(&fl.advertise, "advertise", "", "`HOST` or HOST:PORT at which writers connect (default that of --listen)")
 	f.BoolVar(&fl.untried, "advertise-untried", false, "register the --advertise address even if this host can't connect to it")
-	f.StringArrayVar(&fl.labels, labelName, nil, "label of the daemon, `KEY=VALUE`; repeatable; host (default this machine's name), rack and zone are failure domains")
+	f.StringArrayVar(&fl.labels, ui.LabelName, nil, "label of the daemon, `KEY=VALUE`; repeatable; host (default this machine's name), rack and zone are failure domains")
 	f.StringVar(&fl.media, "media", agent.MediaFile, "`MEDIUM` of the pool: file, pmem (persistent memory) or volatile (memory, for tests)")
-	durabilityFlag(f, &fl.durability)
+	ui.DurabilityFlag(f, &fl.durability)
 	f.Var(&fl.pool, "pool-size", "size of the pool; a smaller one grows to it, a larger one stays; its file is sparse until it is used")
 	f.Var(&fl.recovered, "recover-bytes", "largest log this agent recovers on its own; uses that much RAM while it does")
-	durationVar(f, &fl.scrubEvery, "scrub-every", agent.DefaultScrubEvery, "start a scrub after this time without one; the control plane normally requests them earlier; 0 for never")
+	ui.DurationVar(f, &fl.scrubEvery, "scrub-every", agent.DefaultScrubEvery, "start a scrub after this time without one; the control plane normally requests them earlier; 0 for never")
 	f.Var(&fl.scrubRate, "scrub-rate", "read rate of a scrub, in bytes a second")
 	f.Var(&fl.createRate, "create-rate", "write rate of a new log's replica until a writer needs it, in bytes a second")
 	fl.store.register(f)
-	durationVar(f, &fl.ttl, "ttl", 0, "lease to request, in whole seconds (default the server's)")
+	ui.DurationVar(f, &fl.ttl, "ttl", 0, "lease to request, in whole seconds (default the server's)")
 	f.StringVar(&fl.metrics, "metrics-listen", "", "`HOST:PORT` to serve /metrics and /healthz on (default none)")
 	f.StringVar(&fl.rdma.addr, "rdma-addr", "", "IP `ADDRESS` of the network card for RDMA (default the card that receives the connection)")
-	fl.spin.register(f)
+	fl.spin.Register(f)
 	insecureFlag(f, &fl.insecure)
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
-	asSettings(f)
+	ui.AsSettings(f)
 }
 
-func newAgent(a *app) *cobra.Command {
+// RepairCopies rebuilds the copies of a volume that has no gateway. It opens the volume's log under
+// the given writer name.
+type RepairCopies func(ctx context.Context, writer, volumeID string, log *slog.Logger) error
+
+func newAgent(a *ui.App, repair RepairCopies) *cobra.Command {
 	fl := newAgentFlags()
 	cmd := &cobra.Command{
 		Use:   "agent",
@@ -82,22 +88,25 @@ later, the agent still serves its pool.`,
     --api http://10.0.0.9:7070 --store-dir /mnt/disk1
   graven agent --check-rdma --media pmem --pool /dev/dax0.0
   graven agent --id d4 --dir ./d4 --pool-size 1GiB  # joins ` + "`graven dev`" + ``,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
 	fl.register(f)
 	f.BoolVar(&fl.rdma.check, "check-rdma", false, "check whether writers can use RDMA here, and exit; fails if they can't")
-	asSettings(f)
+	ui.AsSettings(f)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if fl.rdma.check {
-			return a.checkRDMA(cmd.Context(), &fl, f.Changed("listen"))
+			return checkRDMA(cmd.Context(), a, &fl, f.Changed("listen"))
 		}
 		fl.sized = f.Changed("pool-size")
 		o, err := fl.options(a)
 		if err != nil {
 			return err
 		}
-		defer watchExpiry(cmd.Context(), a.loaded)()
+		o.Tend = func(ctx context.Context, volumeID string) error {
+			return repair(ctx, "agent "+fl.id, volumeID, o.Logger)
+		}
+		defer watchExpiry(cmd.Context(), a.Loaded)()
 		return asFlag(agent.Serve(cmd.Context(), o))
 	}
 	return cmd
@@ -106,7 +115,7 @@ later, the agent still serves its pool.`,
 // optionFlags are the flags that set fields of agent.Options which only that package checks;
 // read-only.
 var optionFlags = map[string]string{
-	"ID": "id", "Listen": "listen", "MetricsListen": "metrics-listen", "Advertise": "advertise", "Labels": labelName,
+	"ID": "id", "Listen": "listen", "MetricsListen": "metrics-listen", "Advertise": "advertise", "Labels": ui.LabelName,
 	"RDMAAddr": "rdma-addr", "PoolSize": "pool-size",
 	"StoreDir": "store-dir", "StoreSize": "store-size", "StoreListen": "store-listen", "StoreAdvertise": "store-advertise",
 }
@@ -117,35 +126,35 @@ func asFlag(err error) error {
 	if !errors.As(err, &option) || optionFlags[option.Field] == "" {
 		return err
 	}
-	return usagef("--%s: %s", optionFlags[option.Field], option.Rule)
+	return ui.Usagef("--%s: %s", optionFlags[option.Field], option.Rule)
 }
 
 var idPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
 
 const minScrubRate = 64 << 10 // bytes a second
 
-func (fl *agentFlags) options(a *app) (agent.Options, error) {
+func (fl *agentFlags) options(a *ui.App) (agent.Options, error) {
 	var o agent.Options
-	labels, err := parseLabels(fl.labels)
+	labels, err := ui.ParseLabels(fl.labels)
 	if err != nil {
 		return o, err
 	}
-	if err := checkPoolMedia(fl.media, fl.durability); err != nil {
+	if err := ui.CheckPoolMedia(fl.media, fl.durability); err != nil {
 		return o, err
 	}
 	if fl.media != agent.MediaVolatile && fl.dir == "" {
-		return o, usagef("--dir is missing: name the folder of the pool")
+		return o, ui.Usagef("--dir is missing: name the folder of the pool")
 	}
 	if fl.media == agent.MediaVolatile && fl.path != "" {
-		return o, usagef("--pool is %q: a volatile pool is in memory and has no path", fl.path)
+		return o, ui.Usagef("--pool is %q: a volatile pool is in memory and has no path", fl.path)
 	}
 	if fl.id == "" && fl.media == agent.MediaVolatile {
-		return o, usagef("--id is missing: a volatile pool does not store it")
+		return o, ui.Usagef("--id is missing: a volatile pool does not store it")
 	}
 	if fl.id != "" && !idPattern.MatchString(fl.id) {
-		return o, usagef("--id is %q: must be 1 to 63 of a-z, 0-9, '.', '_' and '-', the first one a letter or digit", fl.id)
+		return o, ui.Usagef("--id is %q: must be 1 to 63 of a-z, 0-9, '.', '_' and '-', the first one a letter or digit", fl.id)
 	}
-	if err := fl.checkExposed(a.files.Cert != ""); err != nil {
+	if err := fl.checkExposed(a.Files.Cert != ""); err != nil {
 		return o, err
 	}
 	if fl.ttl != 0 {
@@ -157,33 +166,33 @@ func (fl *agentFlags) options(a *app) (agent.Options, error) {
 	if err != nil {
 		return o, err
 	}
-	if err := fl.spin.check(); err != nil {
+	if err := fl.spin.Check(); err != nil {
 		return o, err
 	}
 	if fl.pool < 1 {
-		return o, usagef("--pool-size must be positive")
+		return o, ui.Usagef("--pool-size must be positive")
 	}
 	if fl.recovered < 1 {
-		return o, usagef("--recover-bytes must be positive")
+		return o, ui.Usagef("--recover-bytes must be positive")
 	}
 	if fl.scrubRate < minScrubRate {
-		return o, usagef("--scrub-rate must be at least 64KiB; --scrub-every 0 turns this agent's own scrubs off, not those that the control plane requests")
+		return o, ui.Usagef("--scrub-rate must be at least 64KiB; --scrub-every 0 turns this agent's own scrubs off, not those that the control plane requests")
 	}
 	if fl.scrubEvery == 0 { // in agent.Options, 0 is the default
 		fl.scrubEvery = -1
 	}
 	if fl.createRate < minScrubRate {
-		return o, usagef("--create-rate must be at least 64KiB")
+		return o, ui.Usagef("--create-rate must be at least 64KiB")
 	}
-	endpoints, err := parseEndpoints(a.endpoints)
+	endpoints, err := ui.ParseEndpoints(a.Endpoints)
 	if err != nil {
 		return o, err
 	}
-	log, err := newLogger(a.logTo(), fl.level)
+	log, err := ui.NewLogger(a.LogTo(), fl.level)
 	if err != nil {
 		return o, err
 	}
-	api, err := a.apiOptions(endpoints, log)
+	api, err := a.APIOptions(endpoints, log)
 	if err != nil {
 		return o, err
 	}
@@ -192,15 +201,12 @@ func (fl *agentFlags) options(a *app) (agent.Options, error) {
 		Endpoints: endpoints, API: api,
 		ID: fl.id, Dir: fl.dir, Pool: fl.path, Media: fl.media, Durability: pmemlog.Durability(fl.durability), PoolSize: int64(fl.pool),
 		Listen: fl.listen, Advertise: fl.advertise, AdvertiseUntried: fl.untried, MetricsListen: fl.metrics,
-		LeaseTTL: fl.ttl, Labels: labels, Version: version, Logger: log, OnListening: notifyReady,
-		RDMAAddr: at, RDMASpin: fl.spin.rdma, TCP: tcp.Options{Spin: fl.spin.tcp},
+		LeaseTTL: fl.ttl, Labels: labels, Version: version, Logger: log, OnListening: ui.NotifyReady,
+		RDMAAddr: at, RDMASpin: fl.spin.RDMA, TCP: tcp.Options{Spin: fl.spin.TCP},
 		RecoverBytes: int64(fl.recovered), ScrubEvery: fl.scrubEvery, ScrubRate: int64(fl.scrubRate),
 		CreateRate: int64(fl.createRate),
 	}
 	fl.store.set(&o)
-	o.Tend = func(ctx context.Context, volumeID string) error {
-		return a.tend(ctx, "agent "+fl.id, volumeID, log)
-	}
 	if !fl.sized {
 		o.PoolSize = 0 // the default is for new pools only
 	}
@@ -225,13 +231,13 @@ func (fl *agentFlags) checkExposed(secured bool) error {
 
 // secure turns TLS on if the agent has a certificate. Writers authenticate with the key in their
 // grant; clients that read metrics need a certificate of the authorities.
-func (fl *agentFlags) secure(a *app, o *agent.Options) error {
-	t, err := a.tls(false, o.Logger)
-	if err != nil || t == nil || a.files.Cert == "" {
+func (fl *agentFlags) secure(a *ui.App, o *agent.Options) error {
+	t, err := a.TLS(false, o.Logger)
+	if err != nil || t == nil || a.Files.Cert == "" {
 		return err
 	}
 	if o.TLS, err = t.Server(tls.RequireAnyClientCert); err != nil {
-		return trimmed(err)
+		return ui.TrimIdentityError(err)
 	}
 	o.CertificateExpires = func() time.Time { return t.Expiry().At }
 	o.DialTLS = func(_, host string) (*tls.Config, error) { return t.Client(host), nil }
@@ -239,7 +245,7 @@ func (fl *agentFlags) secure(a *app, o *agent.Options) error {
 		return nil
 	}
 	if o.MetricsTLS, err = t.Server(tls.RequireAndVerifyClientCert); err != nil {
-		return trimmed(err)
+		return ui.TrimIdentityError(err)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
@@ -21,7 +22,7 @@ const maxDepth = 65536
 
 // appendFlags are the flags of `log append`.
 type appendFlags struct {
-	block    size
+	block    ui.Size
 	depth    int
 	timeout  time.Duration
 	progress string
@@ -30,14 +31,14 @@ type appendFlags struct {
 	verbose  bool
 	framed   bool
 	metrics  string
-	way      way
+	way      ui.TransportFlags
 
 	quorumTimeout time.Duration
 	replaceAfter  time.Duration
 }
 
-func newLogAppend(a *app) *cobra.Command {
-	fl := appendFlags{block: 4 << 10, replaceAfter: defaultReplaceAfter}
+func newLogAppend(a *ui.App) *cobra.Command {
+	fl := appendFlags{block: 4 << 10, replaceAfter: ui.DefaultReplaceAfter}
 	cmd := &cobra.Command{
 		Use:   "append NAME [FILE|-]",
 		Short: "Append a file or standard input to a log",
@@ -58,31 +59,31 @@ commit.`,
   graven log append l1 --trim FILE  # FILE may be larger than the log
   graven log append l1 -v FILE      # where does the time go?
   graven log append l1 --quorum-timeout 5s --replace-after 1m FILE`,
-		Args: exactly("NAME", "[FILE]"),
+		Args: ui.Exactly("NAME", "[FILE]"),
 	}
 	f := cmd.Flags()
 	f.Var(&fl.block, "block", "payload of a record")
 	f.IntVar(&fl.depth, "depth", 32, "maximum number of records under way")
 	f.BoolVar(&fl.framed, "framed", false, "read records with their lengths, and write the LSN of each (docs/integrate/logs.md)")
-	timeoutFlag(f, &fl.timeout)
+	ui.TimeoutFlag(f, &fl.timeout)
 	f.StringVar(&fl.progress, "progress", progressAuto, "`FORMAT` of the progress on stderr: auto, bar, json or none")
 	f.BoolVar(&fl.trim, "trim", false, "trim the oldest committed records when the log gets full")
 	f.BoolVar(&fl.takeover, "takeover", false, "fence a live writer of the log and take its place")
 	f.BoolVarP(&fl.verbose, "verbose", "v", false, "also show where the time has gone, and the slowest appends")
-	fl.way.register(f, verbs.Auto)
-	durationVar(f, &fl.quorumTimeout, "quorum-timeout", 0, "fail after this time without an ack quorum, such as 5s; 0 waits")
-	durationVar(f, &fl.replaceAfter, "replace-after", fl.replaceAfter, "replace a replica that is unavailable, or far behind, for this time; 0 or less for never")
+	fl.way.Register(f, verbs.Auto)
+	ui.DurationVar(f, &fl.quorumTimeout, "quorum-timeout", 0, "fail after this time without an ack quorum, such as 5s; 0 waits")
+	ui.DurationVar(f, &fl.replaceAfter, "replace-after", fl.replaceAfter, "replace a replica that is unavailable, or far behind, for this time; 0 or less for never")
 	f.StringVar(&fl.metrics, "metrics-listen", "", "`HOST:PORT` on this machine to serve /metrics on, while the command runs")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := fl.check(); err != nil {
 			return err
 		}
-		in, total, err := a.input(args[1:])
+		in, total, err := input(a, args[1:])
 		if err != nil {
 			return err
 		}
 		defer in.Close()
-		return a.appendLog(cmd.Context(), args[0], fl, in, total)
+		return appendLog(cmd.Context(), a, args[0], fl, in, total)
 	}
 	return cmd
 }
@@ -90,16 +91,16 @@ commit.`,
 func (fl *appendFlags) check() error {
 	switch {
 	case fl.block < 1:
-		return usagef("--block must be at least 1 byte")
+		return ui.Usagef("--block must be at least 1 byte")
 	case fl.depth < 1 || fl.depth > maxDepth:
-		return usagef("--depth is %d: must be 1 to %d", fl.depth, maxDepth)
+		return ui.Usagef("--depth is %d: must be 1 to %d", fl.depth, maxDepth)
 	case fl.quorumTimeout < 0:
-		return usagef("--quorum-timeout is %v: must not be negative", fl.quorumTimeout)
+		return ui.Usagef("--quorum-timeout is %v: must not be negative", fl.quorumTimeout)
 	}
-	if err := checkMetricsAddress(fl.metrics); err != nil {
+	if err := ui.CheckMetricsAddress(fl.metrics); err != nil {
 		return err
 	}
-	return oneOf("progress", fl.progress, progressAuto, progressBar, progressJSON, progressNone)
+	return ui.OneOf("progress", fl.progress, progressAuto, progressBar, progressJSON, progressNone)
 }
 
 func (fl *appendFlags) options() replog.Options {
@@ -112,9 +113,9 @@ func (fl *appendFlags) options() replog.Options {
 
 // input opens the file, or standard input for none and "-". total is its size, or -1 if that is
 // not known.
-func (a *app) input(args []string) (in io.ReadCloser, total int64, err error) {
+func input(a *ui.App, args []string) (in io.ReadCloser, total int64, err error) {
 	if len(args) == 0 || args[0] == "-" {
-		return io.NopCloser(a.in), -1, nil
+		return io.NopCloser(a.In), -1, nil
 	}
 	f, err := os.Open(args[0])
 	if err != nil {
@@ -127,55 +128,55 @@ func (a *app) input(args []string) (in io.ReadCloser, total int64, err error) {
 		return nil, 0, fmt.Errorf("read the input: %w", err)
 	case st.IsDir():
 		_ = f.Close()
-		return nil, 0, usagef("%s is a folder: name a file", args[0])
+		return nil, 0, ui.Usagef("%s is a folder: name a file", args[0])
 	case st.Mode().IsRegular():
 		return f, st.Size(), nil
 	}
 	return f, -1, nil
 }
 
-func (a *app) appendLog(ctx context.Context, name string, fl appendFlags, in io.Reader, total int64) error {
-	ctx, cancel, err := withTimeout(ctx, fl.timeout)
+func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in io.Reader, total int64) error {
+	ctx, cancel, err := ui.WithTimeout(ctx, fl.timeout)
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	api, err := a.client()
+	api, err := a.Client()
 	if err != nil {
 		return err
 	}
-	daemons, err := a.reach(fl.way)
+	daemons, err := a.Daemons(fl.way)
 	if err != nil {
 		return err
 	}
-	w, err := a.openLog(ctx, logOpenOf(api, daemons, "log append", replog.OpenRequest{Log: name, Takeover: fl.takeover}, fl.options()))
+	w, err := a.OpenLog(ctx, ui.LogOpenOf(api, daemons, "log append", replog.OpenRequest{Log: name, Takeover: fl.takeover}, fl.options()))
 	if err != nil {
 		if ctx.Err() != nil && !fl.framed { // report what is committed: nothing
 			none := appendSummary{Log: name, Replicas: []writtenReplica{}}
-			err = errors.Join(err, a.showValue(none, none.rows))
+			err = errors.Join(err, a.ShowValue(none, none.rows))
 		}
 		return err
 	}
 	if fl.framed {
-		fl.block = size(w.MaxPayload())
+		fl.block = ui.Size(w.MaxPayload())
 	}
 	if most := w.MaxPayload(); int64(fl.block) > int64(most) {
 		_ = w.Close() // nothing was written
-		return usagef("--block is %s: a log of %s takes at most %s", humanSize(fl.block), humanSize(w.Grant().Capacity), humanSize(most))
+		return ui.Usagef("--block is %s: a log of %s takes at most %s", ui.HumanSize(fl.block), ui.HumanSize(w.Grant().Capacity), ui.HumanSize(most))
 	}
-	stopMetrics, err := a.serveMetrics(fl.metrics, newWriterMetrics(w))
+	stopMetrics, err := a.ServeMetrics(fl.metrics, ui.NewWriterMetrics(w))
 	if err != nil {
 		return errors.Join(err, w.Close())
 	}
 	defer stopMetrics()
 	p := newPump(w, fl.depth, int(fl.block), fl.trim)
 	if fl.framed {
-		p.framed, p.answers = true, &lsnAnswers{bufio.NewWriter(a.out)}
+		p.framed, p.answers = true, &lsnAnswers{bufio.NewWriter(a.Out)}
 	}
-	show := newProgress(a.err, fl.progress, total, p)
+	show := newProgress(a.Err, fl.progress, total, p)
 	err = p.run(ctx, in)
 	show.stop()
-	settle(context.WithoutCancel(ctx), w) // also after an interrupt
+	ui.Settle(context.WithoutCancel(ctx), w) // also after an interrupt
 	sum := p.summary(w.Grant().Name, err == nil)
 	if fl.verbose {
 		sum.Latency = latencyOf(w.Latency())
@@ -183,12 +184,12 @@ func (a *app) appendLog(ctx context.Context, name string, fl appendFlags, in io.
 	if why := w.Waiting(); err != nil && ctx.Err() != nil && why != "" {
 		err = fmt.Errorf("%w: %s", err, why)
 	}
-	a.closeLog(w)
+	a.CloseLog(w)
 	err = appendFailed(name, err, &sum)
 	if fl.framed { // standard output has only answers
 		return err
 	}
-	return errors.Join(err, a.showValue(sum, sum.rows))
+	return errors.Join(err, a.ShowValue(sum, sum.rows))
 }
 
 // appendFailed adds to an error how much is committed, and what to do next.
@@ -197,15 +198,15 @@ func appendFailed(name string, err error, s *appendSummary) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, replog.ErrFull):
-		return withHint(fmt.Errorf("log %s is full after %d records: %w", name, s.Records, err),
+		return ui.WithHint(fmt.Errorf("log %s is full after %d records: %w", name, s.Records, err),
 			"append with --trim to remove the oldest records, or create a larger log")
 	case errors.Is(err, replog.ErrFenced), errors.Is(err, replog.ErrSuperseded):
-		return withHint(fmt.Errorf("another writer has taken over log %s: %w", name, err),
+		return ui.WithHint(fmt.Errorf("another writer has taken over log %s: %w", name, err),
 			"the records reported as committed are in the log; read what follows them before you append the rest")
 	case errors.Is(err, rdmaio.ErrLane):
-		return withHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err), laneHint)
+		return ui.WithHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err), ui.LaneHint)
 	case errors.Is(err, replog.ErrNoQuorum):
-		return withHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err),
+		return ui.WithHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err),
 			"restart those daemons, then run `graven log recover %s`: the log has all records reported as committed, and possibly "+
 				"some that were under way; if the daemons are permanently lost, see `graven log recover --help`", name)
 	default:

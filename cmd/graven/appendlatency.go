@@ -3,6 +3,7 @@ package main
 import (
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/replog"
 )
 
@@ -47,24 +48,24 @@ func latencyOf(l replog.Latency) *appendLatency {
 	return out
 }
 
-func (l *appendLatency) rows(t *table) {
+func (l *appendLatency) rows(t *ui.Table) {
 	text := func(seconds float64) string {
-		return roundDuration(time.Duration(seconds * float64(time.Second))).String()
+		return ui.RoundDuration(time.Duration(seconds * float64(time.Second))).String()
 	}
-	_ = t.w.Flush()
-	t.row()
-	t.row("PHASE", "MEAN", "P50", "P99")
+	_ = t.Flush()
+	t.Row()
+	t.Row("PHASE", "MEAN", "P50", "P99")
 	for _, p := range l.Phases {
-		t.row(p.Phase, text(p.MeanSeconds), text(p.P50Seconds), text(p.P99Seconds))
+		t.Row(p.Phase, text(p.MeanSeconds), text(p.P50Seconds), text(p.P99Seconds))
 	}
-	_ = t.w.Flush()
-	t.row()
-	t.row("SLOWEST", "AT", "QUEUE", "SEND", "PERSIST", "QUORUM", "LSN")
+	_ = t.Flush()
+	t.Row()
+	t.Row("SLOWEST", "AT", "QUEUE", "SEND", "PERSIST", "QUORUM", "LSN")
 	for _, s := range l.Slowest {
 		row := []any{text(s.Seconds), s.At.Format("15:04:05.000Z")}
 		for _, p := range replog.Phases() {
 			row = append(row, text(s.Phases[p.String()]))
 		}
-		t.row(append(row, s.LSN)...)
+		t.Row(append(row, s.LSN)...)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
@@ -26,15 +27,15 @@ const (
 	maxBenchBlock = 1 << 20
 )
 
-func newBench(a *app) *cobra.Command {
-	return group("bench", "Measure logs, volumes, pools and the API on this machine",
+func newBench(a *ui.App) *cobra.Command {
+	return ui.Group("bench", "Measure logs, volumes, pools and the API on this machine",
 		"Measure logs, volumes, pools and the API on this machine.",
 		newBenchLog(a), newBenchFailover(a), newBenchVolume(a), newBenchFabric(a), newBenchPMem(a), newBenchAPI(a), newBenchServe(a))
 }
 
-func newBenchLog(a *app) *cobra.Command {
+func newBenchLog(a *ui.App) *cobra.Command {
 	var o bench.Options
-	var w way
+	var w ui.TransportFlags
 	var running bool
 	cmd := &cobra.Command{
 		Use:   "log",
@@ -51,27 +52,28 @@ and system time of all processes involved.`,
 		// Args runs before the environment is applied: a GRAVEN_API that was set for
 		// other commands must not put this load on that cluster.
 		running = cmd.Flags().Changed("api")
-		return exactly()(cmd, args)
+		return ui.Exactly()(cmd, args)
 	}
 	benchFlags(cmd, &o)
-	w.register(cmd.Flags(), verbs.Auto)
+	w.Register(cmd.Flags(), verbs.Auto)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := cmp.Or(w.check(), checkBench(&o)); err != nil {
+		if err := cmp.Or(w.Check(), checkBench(&o)); err != nil {
 			return err
 		}
 		if running {
-			o.Endpoints = a.endpoints
+			o.Endpoints = a.Endpoints
 		}
 		var err error
-		if o.Host, err = a.benchHost(w); err != nil {
+		if o.Host, err = benchHost(a, w); err != nil {
 			return err
 		}
-		return a.showBench(bench.Log(cmd.Context(), o))
+		r, err := bench.Log(cmd.Context(), o)
+		return showBench(a, r, err)
 	}
 	return cmd
 }
 
-func newBenchFabric(a *app) *cobra.Command {
+func newBenchFabric(a *ui.App) *cobra.Command {
 	var o bench.Options
 	cmd := &cobra.Command{
 		Use:   "fabric",
@@ -82,7 +84,7 @@ sends a block to --replicas processes, which answer 64 bytes, and is done when
 answer after an fdatasync, which blocks that arrive together share.`,
 		Example: `  graven bench fabric
   graven bench fabric --depth 1 --media volatile --replicas 1`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	benchFlags(cmd, &o)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -90,10 +92,11 @@ answer after an fdatasync, which blocks that arrive together share.`,
 			return err
 		}
 		var err error
-		if o.Host, err = a.benchHost(way{}); err != nil {
+		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
-		return a.showBench(bench.Fabric(cmd.Context(), o))
+		r, err := bench.Fabric(cmd.Context(), o)
+		return showBench(a, r, err)
 	}
 	return cmd
 }
@@ -103,51 +106,51 @@ func benchFlags(cmd *cobra.Command, o *bench.Options) {
 	o.Block = 4 << 10
 	f := cmd.Flags()
 	f.IntSliceVar(&o.Depths, "depth", []int{1, 32}, "operations under way at a time; several values are measured in turn")
-	f.Var((*size)(&o.Block), "block", "payload of an operation, at most 1MiB")
+	f.Var((*ui.Size)(&o.Block), "block", "payload of an operation, at most 1MiB")
 	f.IntVar(&o.Replicas, "replicas", 3, "number of replicas, each in its own process, 1 to 7")
 	f.IntVar(&o.Ack, "ack", 0, "replicas that an operation waits for (default a majority)")
 	f.StringSliceVar(&o.Media, "media", []string{agent.MediaVolatile, agent.MediaFile}, "`MEDIA` to measure: volatile, file or pmem (needs --dir on persistent memory)")
-	durabilityFlag(f, &o.Durability)
+	ui.DurabilityFlag(f, &o.Durability)
 	f.IntVar(&o.Rounds, "rounds", 3, "how often to repeat all measurements")
-	durationVar(f, &o.Duration, "duration", 2*time.Second, "duration of each measurement")
+	ui.DurationVar(f, &o.Duration, "duration", 2*time.Second, "duration of each measurement")
 	f.StringVar(&o.Dir, "dir", "", "`FOLDER` on the disk to measure, for temporary files (default the system's)")
 }
 
 // checkBench checks the flags, and sets --ack to a majority by default.
 func checkBench(o *bench.Options) error {
 	if len(o.Depths) == 0 || len(o.Media) == 0 {
-		return usagef("--depth and --media need at least one value")
+		return ui.Usagef("--depth and --media need at least one value")
 	}
 	for _, d := range o.Depths {
 		if d < 1 || d > maxBenchDepth {
-			return usagef("--depth is %d: must be 1 to %d", d, maxBenchDepth)
+			return ui.Usagef("--depth is %d: must be 1 to %d", d, maxBenchDepth)
 		}
 	}
 	for _, m := range o.Media {
 		if m == "" {
-			return usagef("--media is empty: must be volatile, file or pmem")
+			return ui.Usagef("--media is empty: must be volatile, file or pmem")
 		}
-		if err := oneOf("media", m, agent.MediaVolatile, agent.MediaFile, agent.MediaPmem); err != nil {
+		if err := ui.OneOf("media", m, agent.MediaVolatile, agent.MediaFile, agent.MediaPmem); err != nil {
 			return err
 		}
 	}
 	if slices.Contains(o.Media, agent.MediaPmem) || o.Durability != string(pmemlog.DurabilityAuto) {
-		if err := checkPoolMedia(agent.MediaPmem, o.Durability); err != nil {
+		if err := ui.CheckPoolMedia(agent.MediaPmem, o.Durability); err != nil {
 			return err
 		}
 	}
 	switch {
 	case o.Block < 1 || o.Block > maxBenchBlock:
-		return usagef("--block is %s: must be 1 byte to 1MiB", (*size)(&o.Block))
+		return ui.Usagef("--block is %s: must be 1 byte to 1MiB", (*ui.Size)(&o.Block))
 	case o.Replicas < 1 || o.Replicas > 7:
-		return usagef("--replicas is %d: must be 1 to 7", o.Replicas)
+		return ui.Usagef("--replicas is %d: must be 1 to 7", o.Replicas)
 	}
 	if err := checkRounds(o.Rounds, o.Duration); err != nil {
 		return err
 	}
 	majority := o.Replicas/2 + 1
 	if o.Ack = cmp.Or(o.Ack, majority); o.Ack < majority || o.Ack > o.Replicas {
-		return usagef("--ack is %d: must be %d, a majority of the replicas, to %d, all of them", o.Ack, majority, o.Replicas)
+		return ui.Usagef("--ack is %d: must be %d, a majority of the replicas, to %d, all of them", o.Ack, majority, o.Replicas)
 	}
 	return nil
 }
@@ -155,59 +158,59 @@ func checkBench(o *bench.Options) error {
 func checkRounds(rounds int, duration time.Duration) error {
 	switch {
 	case rounds < 1 || rounds > 1000:
-		return usagef("--rounds is %d: must be 1 to 1000", rounds)
+		return ui.Usagef("--rounds is %d: must be 1 to 1000", rounds)
 	case duration < time.Millisecond:
-		return usagef("--duration is %v: must be at least 1ms", duration)
+		return ui.Usagef("--duration is %v: must be at least 1ms", duration)
 	}
 	return nil
 }
 
 // newBenchServe is a process of the bare exchange.
-func newBenchServe(a *app) *cobra.Command {
+func newBenchServe(a *ui.App) *cobra.Command {
 	o := bench.ServeOptions{Block: 4 << 10, Ring: 64 << 20}
 	cmd := &cobra.Command{
 		Use:    "serve",
 		Short:  "Answer one client of `graven bench fabric`",
 		Hidden: true,
-		Args:   exactly(),
+		Args:   ui.Exactly(),
 	}
 	f := cmd.Flags()
-	f.Var((*size)(&o.Block), "block", "size of a block")
+	f.Var((*ui.Size)(&o.Block), "block", "size of a block")
 	f.StringVar(&o.Dir, "dir", "", "`FOLDER` to write blocks to, each synced before it is answered (default none)")
-	f.Var((*size)(&o.Ring), "ring", "size of the file for the blocks, which is a ring")
+	f.Var((*ui.Size)(&o.Ring), "ring", "size of the file for the blocks, which is a ring")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.Block < 1 || o.Block > maxBenchBlock || o.Ring < o.Block {
-			return usagef("--block must be 1 byte to 1MiB, and at most --ring")
+			return ui.Usagef("--block must be 1 byte to 1MiB, and at most --ring")
 		}
-		return bench.Serve(cmd.Context(), o, a.out)
+		return bench.Serve(cmd.Context(), o, a.Out)
 	}
 	return cmd
 }
 
 // benchHost is what benchmarks use of this program. w is how records travel.
-func (a *app) benchHost(w way) (bench.Host, error) {
+func benchHost(a *ui.App, w ui.TransportFlags) (bench.Host, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return bench.Host{}, fmt.Errorf("find this program: %w", err)
 	}
 	return bench.Host{
 		Version: version,
-		Note:    func(format string, args ...any) { note(a.err, format, args...) },
+		Note:    func(format string, args ...any) { ui.Note(a.Err, format, args...) },
 		Program: func(args ...string) *exec.Cmd {
 			cmd := exec.Command(self, args...)
-			cmd.Env = withoutSettings(os.Environ())
-			if w.spin.tcp > 0 {
-				cmd.Env = append(cmd.Env, "GRAVEN_TCP_SPIN="+w.spin.tcp.String()) // for the agents, too
+			cmd.Env = ui.WithoutSettings(os.Environ())
+			if w.Spin.TCP > 0 {
+				cmd.Env = append(cmd.Env, "GRAVEN_TCP_SPIN="+w.Spin.TCP.String()) // for the agents, too
 			}
 			return cmd
 		},
 		Connect: func(endpoints string) (bench.Logs, error) {
-			to := &app{streams: a.streams, credentials: a.credentials, endpoints: endpoints}
-			api, err := to.client()
+			to := &ui.App{Streams: a.Streams, Credentials: a.Credentials, Endpoints: endpoints}
+			api, err := to.Client()
 			if err != nil {
 				return nil, err
 			}
-			daemons, err := to.reach(w)
+			daemons, err := to.Daemons(w)
 			return &benchLogs{api: api, daemons: daemons}, err
 		},
 	}, nil
@@ -221,7 +224,7 @@ type benchLogs struct {
 
 // Create implements bench.Logs.
 func (l *benchLogs) Create(ctx context.Context, r openapi.CreateLogRequest) error {
-	_, err := checked(l.api.CreateLogWithResponse(ctx, &openapi.CreateLogParams{}, r))
+	_, err := ui.Checked(l.api.CreateLogWithResponse(ctx, &openapi.CreateLogParams{}, r))
 	return err
 }
 
@@ -241,5 +244,5 @@ func (l *benchLogs) open(ctx context.Context, r replog.OpenRequest) (*replog.Wri
 
 // Delete implements bench.Logs.
 func (l *benchLogs) Delete(ctx context.Context, name string) error {
-	return removeLog(ctx, l.api, name)
+	return ui.RemoveLog(ctx, l.api, name)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -67,7 +68,7 @@ func TestBenchInterrupted(t *testing.T) {
 	p := start(t, nil, "bench", "log", "--duration", "50ms", "--rounds", "1000", "--media", "file", "--dir", dir)
 	p.await(t, `round 1 of 1000 done`)
 	p.signal(t, syscall.SIGINT)
-	if status := p.exit(t); status != exitFailed {
+	if status := p.exit(t); status != ui.ExitFailed {
 		t.Errorf("exit status %d:\n%s", status, p.stderr())
 	}
 	if !strings.Contains(p.stderr(), "interrupted") {
@@ -97,8 +98,8 @@ func TestBenchWrongUsage(t *testing.T) {
 		{"api --daemons 2", "--daemons is 2: must be 3 to"},
 	} {
 		var out, errs bytes.Buffer
-		status := run(t.Context(), append([]string{"bench"}, strings.Fields(tt.args)...), streams{out: &out, err: &errs})
-		if status != exitUsage || !strings.Contains(errs.String(), tt.want) {
+		status := run(t.Context(), append([]string{"bench"}, strings.Fields(tt.args)...), ui.Streams{Out: &out, Err: &errs})
+		if status != ui.ExitUsage || !strings.Contains(errs.String(), tt.want) {
 			t.Errorf("bench %s: exit status %d, said %q; want %q", tt.args, status, errs.String(), tt.want)
 		}
 	}
@@ -136,7 +137,7 @@ func BenchmarkLog(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	host, err := (&app{streams: streams{err: os.Stderr}}).benchHost(way{via: string(verbs.Auto)})
+	host, err := benchHost(&ui.App{Streams: ui.Streams{Err: os.Stderr}}, ui.TransportFlags{Via: string(verbs.Auto)})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -3,10 +3,11 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 )
 
-func newBenchAPI(a *app) *cobra.Command {
+func newBenchAPI(a *ui.App) *cobra.Command {
 	var o bench.APIOptions
 	cmd := &cobra.Command{
 		Use:   "api",
@@ -18,7 +19,7 @@ other. CPU is the user and system time of this process: client, server and etcd
 together.`,
 		Example: `  graven bench api
   graven bench api --daemons 1000 --logs 1000 -o json`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
 	f.IntVar(&o.Daemons, "daemons", 10000, "`N` simulated daemons")
@@ -32,14 +33,14 @@ together.`,
 			return err
 		}
 		var err error
-		if o.Host, err = a.benchHost(way{}); err != nil {
+		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.API(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
-		return a.showValue(r, func(t *table) { benchAPIRows(t, r) })
+		return a.ShowValue(r, func(t *ui.Table) { benchAPIRows(t, r) })
 	}
 	return cmd
 }
@@ -55,7 +56,7 @@ func checkBenchAPI(o *bench.APIOptions) error {
 		{"clients", o.Clients, 1, 1000},
 	} {
 		if f.v < f.min || f.v > f.max {
-			return usagef("--%s is %d: must be %d to %d", f.name, f.v, f.min, f.max)
+			return ui.Usagef("--%s is %d: must be %d to %d", f.name, f.v, f.min, f.max)
 		}
 	}
 	return nil

@@ -6,10 +6,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 )
 
-func newBenchFailover(a *app) *cobra.Command {
+func newBenchFailover(a *ui.App) *cobra.Command {
 	o := bench.FailoverOptions{Ring: 64 << 20}
 	cmd := &cobra.Command{
 		Use:   "failover",
@@ -19,39 +20,39 @@ the next writer has committed its first record? The command starts a cluster
 and removes it afterwards.`,
 		Example: `  graven bench failover
   graven bench failover --capacity 256MiB --media file --rounds 9`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
-	f.Var((*size)(&o.Ring), "capacity", "size of the log's ring")
+	f.Var((*ui.Size)(&o.Ring), "capacity", "size of the log's ring")
 	f.StringSliceVar(&o.Media, "media", []string{agent.MediaVolatile, agent.MediaFile}, "`MEDIA` to measure: volatile, file or pmem (needs --dir on persistent memory)")
-	durabilityFlag(f, &o.Durability)
+	ui.DurabilityFlag(f, &o.Durability)
 	f.IntVar(&o.Rounds, "rounds", 5, "how often to repeat the measurement")
 	f.StringVar(&o.Dir, "dir", "", "`FOLDER` on the disk to measure, for temporary files (default the system's)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.Ring < 1<<20 || o.Ring > 16<<30 || o.Ring%4096 != 0 {
-			return usagef("--capacity is %s: must be a multiple of 4KiB, from 1MiB to 16GiB", humanSize(o.Ring))
+			return ui.Usagef("--capacity is %s: must be a multiple of 4KiB, from 1MiB to 16GiB", ui.HumanSize(o.Ring))
 		}
 		shared := bench.Options{Depths: []int{1}, Block: 4 << 10, Media: o.Media, Durability: o.Durability, Replicas: 3, Rounds: o.Rounds, Duration: 1e9}
 		if err := checkBench(&shared); err != nil {
 			return err
 		}
 		var err error
-		if o.Host, err = a.benchHost(way{}); err != nil {
+		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.Failover(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
-		return a.showValue(r, func(t *table) { benchFailoverRows(t, r) })
+		return a.ShowValue(r, func(t *ui.Table) { benchFailoverRows(t, r) })
 	}
 	return cmd
 }
 
-func benchFailoverRows(t *table, r *bench.FailoverResult) {
-	fmt.Fprintf(t.w, "a log of %s, 3 replicas, 2 acknowledge; %d CPUs; medians of %d rounds\n\n", humanSize(r.Ring), r.CPUs, r.Rounds)
-	t.row("MEDIA", "TOTAL", "GRANT", "RECOVER", "LOAD", "ALIGN", "APPEND")
+func benchFailoverRows(t *ui.Table, r *bench.FailoverResult) {
+	fmt.Fprintf(t, "a log of %s, 3 replicas, 2 acknowledge; %d CPUs; medians of %d rounds\n\n", ui.HumanSize(r.Ring), r.CPUs, r.Rounds)
+	t.Row("MEDIA", "TOTAL", "GRANT", "RECOVER", "LOAD", "ALIGN", "APPEND")
 	for _, i := range r.Items {
-		t.row(i.Media, spell(i.Total), spell(i.Grant), spell(i.Recover), spell(i.Load), spell(i.Align), spell(i.Append))
+		t.Row(i.Media, ui.SecondsText(i.Total), ui.SecondsText(i.Grant), ui.SecondsText(i.Recover), ui.SecondsText(i.Load), ui.SecondsText(i.Align), ui.SecondsText(i.Append))
 	}
 }

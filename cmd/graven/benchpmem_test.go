@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 )
 
@@ -84,8 +85,8 @@ func TestBenchPMemBaselineFails(t *testing.T) {
 		status := run(t.Context(), []string{
 			"bench", "pmem", "--ring", "4MiB", "--open-ring", "4MiB", "--duration", "1ms", "--media", "volatile",
 			"--dir", dir, "--pmem-dir", pmemDir, "--baseline", fakeLibPMem(t, script),
-		}, streams{out: &out, err: &errs})
-		if status != exitFailed || !strings.Contains(errs.String(), want) {
+		}, ui.Streams{Out: &out, Err: &errs})
+		if status != ui.ExitFailed || !strings.Contains(errs.String(), want) {
 			t.Errorf("%s: exit status %d, said %q, want %q", script, status, errs.String(), want)
 		}
 		checkEmpty(t, dir)
@@ -99,7 +100,7 @@ func TestBenchPMemInterrupted(t *testing.T) {
 	p := start(t, nil, "bench", "pmem", "--ring", "4MiB", "--open-ring", "4MiB", "--appenders", "2", "--duration", "1ms", "--rounds", "1000", "--dir", dir, "--pmem-dir", pmemDir)
 	p.await(t, `round 1 of 1000 done`)
 	p.signal(t, syscall.SIGINT)
-	if status := p.exit(t); status != exitFailed || !strings.Contains(p.stderr(), "interrupted") {
+	if status := p.exit(t); status != ui.ExitFailed || !strings.Contains(p.stderr(), "interrupted") {
 		t.Errorf("exit status %d:\n%s", status, p.stderr())
 	}
 	checkEmpty(t, dir)

@@ -4,21 +4,22 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 )
 
 // showBench prints the result of `bench log` or `bench fabric`.
-func (a *app) showBench(r *bench.Result, err error) error {
+func showBench(a *ui.App, r *bench.Result, err error) error {
 	if err != nil {
 		return err
 	}
-	return a.showValue(r, func(t *table) { benchRows(t, r) })
+	return a.ShowValue(r, func(t *ui.Table) { benchRows(t, r) })
 }
 
-func benchRows(t *table, r *bench.Result) {
-	fmt.Fprintf(t.w, "%s blocks, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
-		humanSize(r.Block), r.Replicas, r.Ack, r.CPUs, r.Rounds, seconds(r.Seconds))
-	t.row("MEDIA", "DEPTH", "", "OPS/S", "P50", "P99", "CPU/OP")
+func benchRows(t *ui.Table, r *bench.Result) {
+	fmt.Fprintf(t, "%s blocks, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
+		ui.HumanSize(r.Block), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
+	t.Row("MEDIA", "DEPTH", "", "OPS/S", "P50", "P99", "CPU/OP")
 	for _, i := range r.Items {
 		figure := func(name string, f *bench.Figure) {
 			if f == nil {
@@ -26,39 +27,39 @@ func benchRows(t *table, r *bench.Result) {
 			}
 			cpu := ""
 			if f.CPU > 0 {
-				cpu = spell(f.CPU)
+				cpu = ui.SecondsText(f.CPU)
 			}
-			t.row(i.Media, i.Depth, name, rate(f.Rate), spell(f.P50), spell(f.P99), cpu)
+			t.Row(i.Media, i.Depth, name, rate(f.Rate), ui.SecondsText(f.P50), ui.SecondsText(f.P99), cpu)
 		}
 		figure("log by "+i.Via, i.Log)
 		figure("fabric", i.Fabric)
 		if i.Ratio != nil {
-			t.row(i.Media, i.Depth, "log/fabric", times(i.Ratio.Rate), times(i.Ratio.P50), times(i.Ratio.P99), times(i.Ratio.CPU))
+			t.Row(i.Media, i.Depth, "log/fabric", times(i.Ratio.Rate), times(i.Ratio.P50), times(i.Ratio.P99), times(i.Ratio.CPU))
 		}
 	}
 }
 
-func benchPMemRows(t *table, r *bench.PMemResult) {
-	fmt.Fprintf(t.w, "%s rings; %d CPUs; medians of %d rounds of %v\n", humanSize(r.Ring), r.CPUs, r.Rounds, seconds(r.Seconds))
+func benchPMemRows(t *ui.Table, r *bench.PMemResult) {
+	fmt.Fprintf(t, "%s rings; %d CPUs; medians of %d rounds of %v\n", ui.HumanSize(r.Ring), r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
 	for _, n := range r.Notes {
-		fmt.Fprintf(t.w, "note: %s\n", n)
+		fmt.Fprintf(t, "note: %s\n", n)
 	}
 	said := map[string]bool{}
 	for _, i := range r.Items {
 		if i.Missing != "" && !said[i.Missing] {
 			said[i.Missing] = true
-			fmt.Fprintf(t.w, "missing: %s\n", i.Missing)
+			fmt.Fprintf(t, "missing: %s\n", i.Missing)
 		}
 	}
-	fmt.Fprintln(t.w)
-	t.row("MEDIA", "WHAT", "SIZE", "BY", "", "OPS/S", "TIME/OP", "BYTES/S")
+	fmt.Fprintln(t)
+	t.Row("MEDIA", "WHAT", "SIZE", "BY", "", "OPS/S", "TIME/OP", "BYTES/S")
 	for _, i := range r.Items {
 		row := func(name string, figures ...any) {
-			t.row(append([]any{i.Media, i.What, humanSize(i.Size), i.Appenders, name}, figures...)...)
+			t.Row(append([]any{i.Media, i.What, ui.HumanSize(i.Size), i.Appenders, name}, figures...)...)
 		}
 		figure := func(name string, f *bench.PMemFigure) {
 			if f != nil {
-				row(name, rate(f.Rate), spell(f.Time), humanSize(int64(f.Bytes)))
+				row(name, rate(f.Rate), ui.SecondsText(f.Time), ui.HumanSize(int64(f.Bytes)))
 			}
 		}
 		figure("graven", i.Graven)
@@ -75,11 +76,11 @@ func benchPMemRows(t *table, r *bench.PMemResult) {
 	}
 }
 
-func benchAPIRows(t *table, r *bench.APIResult) {
-	fmt.Fprintf(t.w, "%d daemons, %d logs; %d CPUs\n\n", r.Daemons, r.Logs, r.CPUs)
-	t.row("CALL", "CALLS", "CALLS/S", "P50", "P99", "CPU/CALL")
+func benchAPIRows(t *ui.Table, r *bench.APIResult) {
+	fmt.Fprintf(t, "%d daemons, %d logs; %d CPUs\n\n", r.Daemons, r.Logs, r.CPUs)
+	t.Row("CALL", "CALLS", "CALLS/S", "P50", "P99", "CPU/CALL")
 	for _, i := range r.Items {
-		t.row(i.Call, i.Calls, rate(i.Rate), spell(i.P50), spell(i.P99), spell(i.CPU))
+		t.Row(i.Call, i.Calls, rate(i.Rate), ui.SecondsText(i.P50), ui.SecondsText(i.P99), ui.SecondsText(i.CPU))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -18,7 +19,7 @@ const (
 	maxVolumeRing = 64 << 30
 )
 
-func newBenchVolume(a *app) *cobra.Command {
+func newBenchVolume(a *ui.App) *cobra.Command {
 	o := bench.VolumeOptions{Size: 1 << 30, Ring: 256 << 20}
 	cmd := &cobra.Command{
 		Use:   "volume",
@@ -41,33 +42,33 @@ The programs fio, nbdkit and qemu-img must be installed.`,
 		Example: `  graven bench volume
   graven bench volume --media volatile --rounds 1 --capacity 64MiB
   graven bench volume --dir /mnt/disk --rounds 5 -o json`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
-	f.Var((*size)(&o.Size), "size", "size of the disk, a multiple of 1MiB; --dir needs room for ten times as much")
-	f.Var((*size)(&o.Ring), "capacity", "size of the ring of the volume's log, 64MiB or more")
-	formerFlag(f, "capacity", "log-capacity")
+	f.Var((*ui.Size)(&o.Size), "size", "size of the disk, a multiple of 1MiB; --dir needs room for ten times as much")
+	f.Var((*ui.Size)(&o.Ring), "capacity", "size of the ring of the volume's log, 64MiB or more")
+	ui.FormerFlag(f, "capacity", "log-capacity")
 	f.IntVar(&o.Laps, "laps", 4, "how often sustained writes fill the log")
 	f.IntVar(&o.Replicas, "replicas", 3, "number of replicas, each in its own process, 1 to 7")
 	f.IntVar(&o.Ack, "ack", 0, "replicas that a write waits for (default a majority)")
 	f.StringSliceVar(&o.Media, "media", []string{agent.MediaFile}, "`MEDIA` of the pools to measure: volatile, file or pmem (needs --dir on persistent memory)")
-	durabilityFlag(f, &o.Durability)
+	ui.DurabilityFlag(f, &o.Durability)
 	f.IntVar(&o.Rounds, "rounds", 3, "how often to repeat all measurements")
-	durationVar(f, &o.Duration, "duration", 2*time.Second, "duration of each measurement, except that of sustained writes")
+	ui.DurationVar(f, &o.Duration, "duration", 2*time.Second, "duration of each measurement, except that of sustained writes")
 	f.StringVar(&o.Dir, "dir", "", "`FOLDER` on the disk to measure, for temporary files (default the system's)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkBenchVolume(&o); err != nil {
 			return err
 		}
 		var err error
-		if o.Host, err = a.benchHost(way{}); err != nil {
+		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.Volume(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
-		return a.showValue(r, func(t *table) { benchVolumeRows(t, r) })
+		return a.ShowValue(r, func(t *ui.Table) { benchVolumeRows(t, r) })
 	}
 	return cmd
 }
@@ -83,37 +84,37 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	o.Ack = shared.Ack
 	switch {
 	case o.Size < 1<<20 || o.Size%(1<<20) != 0 || o.Size > format.MaxSize:
-		return usagef("--size is %s: must be a multiple of 1MiB, up to %s", (*size)(&o.Size), largestDisk())
+		return ui.Usagef("--size is %s: must be a multiple of 1MiB, up to %s", (*ui.Size)(&o.Size), largestDisk())
 	case o.Ring < minVolumeRing || o.Ring > maxVolumeRing:
-		return usagef("--capacity is %s: must be 64MiB to 64GiB", (*size)(&o.Ring))
+		return ui.Usagef("--capacity is %s: must be 64MiB to 64GiB", (*ui.Size)(&o.Ring))
 	case o.Laps < 1 || o.Laps > 1000:
-		return usagef("--laps is %d: must be 1 to 1000", o.Laps)
+		return ui.Usagef("--laps is %d: must be 1 to 1000", o.Laps)
 	}
 	return nil
 }
 
-func benchVolumeRows(t *table, r *bench.VolumeResult) {
-	fmt.Fprintf(t.w, "4 KiB blocks, 1 MiB in sequence; a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
-		humanSize(r.Size), humanSize(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, seconds(r.Seconds))
-	t.row("MEDIA", "WHAT", "DEPTH", "", "OPS/S", "P50", "P99.9", "LONGEST", "CPU/OP", "AIM")
+func benchVolumeRows(t *ui.Table, r *bench.VolumeResult) {
+	fmt.Fprintf(t, "4 KiB blocks, 1 MiB in sequence; a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
+		ui.HumanSize(r.Size), ui.HumanSize(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
+	t.Row("MEDIA", "WHAT", "DEPTH", "", "OPS/S", "P50", "P99.9", "LONGEST", "CPU/OP", "AIM")
 	for _, i := range r.Items {
 		what := i.What
 		if i.Client != bench.ClientFio {
 			what += " by " + i.Client
 		}
 		for _, f := range i.Subjects {
-			t.row(i.Media, what, i.Depth, f.Name, rate(f.Rate), spellKnown(f.P50), spellKnown(f.P999), spellKnown(f.Max), spellKnown(f.CPU), "")
+			t.Row(i.Media, what, i.Depth, f.Name, rate(f.Rate), spellKnown(f.P50), spellKnown(f.P999), spellKnown(f.Max), spellKnown(f.CPU), "")
 		}
 		aim := strconv.FormatFloat(i.Ratio.Aim, 'g', 2, 64) + "x"
 		if i.Ratio.Time {
-			t.row(i.Media, what, i.Depth, i.Ratio.Name, "", times(i.Ratio.Value), "", "", "", "≤"+aim)
+			t.Row(i.Media, what, i.Depth, i.Ratio.Name, "", times(i.Ratio.Value), "", "", "", "≤"+aim)
 		} else {
-			t.row(i.Media, what, i.Depth, i.Ratio.Name, times(i.Ratio.Value), "", "", "", "", "≥"+aim)
+			t.Row(i.Media, what, i.Depth, i.Ratio.Name, times(i.Ratio.Value), "", "", "", "", "≥"+aim)
 		}
 	}
-	fmt.Fprintln(t.w)
+	fmt.Fprintln(t)
 	for _, g := range r.Gateways {
-		fmt.Fprintf(t.w, "%s: a gateway used up to %s of memory; after its SIGKILL, the next one served within %s (aim: 3s)\n", g.Media, humanSize(g.Memory), spell(g.Open))
+		fmt.Fprintf(t, "%s: a gateway used up to %s of memory; after its SIGKILL, the next one served within %s (aim: 3s)\n", g.Media, ui.HumanSize(g.Memory), ui.SecondsText(g.Open))
 	}
 }
 
@@ -122,5 +123,5 @@ func spellKnown(s float64) string {
 	if s == 0 {
 		return ""
 	}
-	return spell(s)
+	return ui.SecondsText(s)
 }

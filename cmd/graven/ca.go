@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 )
 
@@ -23,15 +24,15 @@ const (
 	caKeyName  = "ca.key"
 )
 
-func newCA(a *app) *cobra.Command {
-	return group("ca", "Make certificates, without a certificate authority of your own",
+func newCA(a *ui.App) *cobra.Command {
+	return ui.Group("ca", "Make certificates, without a certificate authority of your own",
 		`Make certificates, without a certificate authority of your own. URIs in a
 certificate name its owner's role and groups: graven://ROLE/NAME and
 graven://group/GROUP. See docs/operate/security.md.`,
 		newCAInit(a), newCAIssue(a))
 }
 
-func newCAInit(a *app) *cobra.Command {
+func newCAInit(a *ui.App) *cobra.Command {
 	var dir, name string
 	var validity time.Duration
 	cmd := &cobra.Command{
@@ -41,20 +42,20 @@ func newCAInit(a *app) *cobra.Command {
 which signs certificates. Keep ca.key off the cluster's machines. Existing
 files are not overwritten.`,
 		Example: `  graven ca init --dir ./ca`,
-		Args:    exactly(),
+		Args:    ui.Exactly(),
 	}
 	f := cmd.Flags()
 	f.StringVar(&dir, "dir", "./ca", "`FOLDER` of the authority")
 	f.StringVar(&name, "name", "graven", "`NAME` of the authority in its certificate")
-	durationVar(f, &validity, "validity", identity.DefaultAuthorityValidity, "how long the certificate is valid")
+	ui.DurationVar(f, &validity, "validity", identity.DefaultAuthorityValidity, "how long the certificate is valid")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if validity <= 0 {
-			return usagef("--validity must be positive")
+			return ui.Usagef("--validity must be positive")
 		}
 		if err := makeAuthority(dir, name, validity); err != nil {
 			return err
 		}
-		return a.madeFiles([]string{filepath.Join(dir, caCertName), filepath.Join(dir, caKeyName)})
+		return madeFiles(a, []string{filepath.Join(dir, caCertName), filepath.Join(dir, caKeyName)})
 	}
 	return cmd
 }
@@ -76,13 +77,13 @@ func openAuthority(dir string) (*identity.Authority, error) {
 	for name, to := range map[string]*[]byte{caCertName: &files.Cert, caKeyName: &files.Key} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
-			return nil, withHint(err, "make an authority with `graven ca init --dir %s`", shellWord(dir))
+			return nil, ui.WithHint(err, "make an authority with `graven ca init --dir %s`", ui.ShellWord(dir))
 		}
 		*to = b
 	}
 	a, err := identity.ParseAuthority(files)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, trimmed(err))
+		return nil, fmt.Errorf("%s: %w", dir, ui.TrimIdentityError(err))
 	}
 	return a, nil
 }
@@ -136,7 +137,7 @@ type issueFlags struct {
 	renew         bool
 }
 
-func newCAIssue(a *app) *cobra.Command {
+func newCAIssue(a *ui.App) *cobra.Command {
 	var fl issueFlags
 	cmd := &cobra.Command{
 		Use:   "issue KIND NAME",
@@ -151,14 +152,14 @@ etcd and daemon need the host names and addresses at which clients connect.
   graven ca issue client vm-host-7 --group team-a
   graven ca issue admin alice --validity 720h
   graven ca issue daemon d1 --host 10.0.0.1 --renew`,
-		Args: exactly("KIND", "NAME"),
+		Args: ui.Exactly("KIND", "NAME"),
 	}
 	f := cmd.Flags()
 	f.StringVar(&fl.dir, "dir", "./ca", "`FOLDER` of the authority")
 	f.StringVar(&fl.out, "out", ".", "`FOLDER` to write the files to")
 	f.StringSliceVar(&fl.hosts, "host", nil, "`HOST` name or address at which clients connect; repeatable")
 	f.StringArrayVar(&fl.groups, "group", nil, "`GROUP` of the owner; members of a group share their logs; repeatable")
-	durationVar(f, &fl.validity, "validity", identity.DefaultCertificateValidity, "how long the certificate is valid, at most until the authority's expires")
+	ui.DurationVar(f, &fl.validity, "validity", identity.DefaultCertificateValidity, "how long the certificate is valid, at most until the authority's expires")
 	f.BoolVar(&fl.renew, "renew", false, "replace existing files")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		r, err := fl.request(args[0], args[1])
@@ -173,7 +174,7 @@ etcd and daemon need the host names and addresses at which clients connect.
 		if err := issueTo(ca, r, cert, key, fl.renew); err != nil {
 			return err
 		}
-		return a.madeFiles([]string{cert, key})
+		return madeFiles(a, []string{cert, key})
 	}
 	return cmd
 }
@@ -184,24 +185,24 @@ var hostName = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-
 func (fl *issueFlags) request(kind, name string) (identity.Request, error) {
 	r := identity.Request{Principal: identity.Principal{Name: name, Groups: fl.groups}, Hosts: fl.hosts, Validity: fl.validity}
 	if !slices.Contains(kinds(), kind) {
-		return r, usagef("KIND is %q: must be one of %s", kind, strings.Join(kinds(), ", "))
+		return r, ui.Usagef("KIND is %q: must be one of %s", kind, strings.Join(kinds(), ", "))
 	}
 	for _, n := range append([]string{name}, fl.groups...) {
 		if err := identity.CheckName(n); err != nil {
-			return r, usagef("%s", trimmed(err))
+			return r, ui.Usagef("%s", ui.TrimIdentityError(err))
 		}
 	}
 	for _, h := range fl.hosts {
 		if net.ParseIP(h) == nil && !hostName.MatchString(h) {
-			return r, usagef("--host is %q: must be a host name or an address, without https:// and port", h)
+			return r, ui.Usagef("--host is %q: must be a host name or an address, without https:// and port", h)
 		}
 	}
 	if fl.validity <= 0 {
-		return r, usagef("--validity must be positive")
+		return r, ui.Usagef("--validity must be positive")
 	}
 	reached := kind == kindServer || kind == kindEtcd || kind == string(identity.RoleDaemon)
 	if reached && len(fl.hosts) == 0 {
-		return r, usagef("--host is missing: name the hosts and addresses at which clients connect to the %s", kind)
+		return r, ui.Usagef("--host is missing: name the hosts and addresses at which clients connect to the %s", kind)
 	}
 	if kind != kindServer && kind != kindEtcd {
 		r.Principal.Roles = []identity.Role{identity.Role(kind)}
@@ -212,10 +213,10 @@ func (fl *issueFlags) request(kind, name string) (identity.Request, error) {
 func issueTo(ca *identity.Authority, r identity.Request, cert, key string, renew bool) error {
 	p, err := ca.Issue(r)
 	if err != nil {
-		return trimmed(err)
+		return ui.TrimIdentityError(err)
 	}
 	if !renew {
-		return withHint(writePair(cert, key, p, false), "replace it with --renew, or choose another folder with --out")
+		return ui.WithHint(writePair(cert, key, p, false), "replace it with --renew, or choose another folder with --out")
 	}
 	if _, err := os.Stat(cert); err != nil {
 		return fmt.Errorf("--renew: %w", err)
@@ -224,10 +225,10 @@ func issueTo(ca *identity.Authority, r identity.Request, cert, key string, renew
 }
 
 // madeFiles shows the names of new files.
-func (a *app) madeFiles(paths []string) error {
-	return a.showValue(map[string][]string{"files": paths}, func(t *table) {
+func madeFiles(a *ui.App, paths []string) error {
+	return a.ShowValue(map[string][]string{"files": paths}, func(t *ui.Table) {
 		for _, p := range paths {
-			t.row(p)
+			t.Row(p)
 		}
 	})
 }

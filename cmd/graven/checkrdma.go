@@ -7,6 +7,7 @@ import (
 	"net/netip"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -23,15 +24,15 @@ func (fl *rdmaFlags) parse() (netip.Addr, error) {
 	}
 	at, err := netip.ParseAddr(fl.addr)
 	if err != nil || at.IsUnspecified() || at.Zone() != "" {
-		return netip.Addr{}, usagef("--rdma-addr is %q: must be the IP address of a network card, such as 10.0.0.1", fl.addr)
+		return netip.Addr{}, ui.Usagef("--rdma-addr is %q: must be the IP address of a network card, such as 10.0.0.1", fl.addr)
 	}
 	return at, nil
 }
 
 // checkRDMA reports whether writers could use RDMA with an agent that has these flags. listening
 // is set if --listen was given.
-func (a *app) checkRDMA(ctx context.Context, fl *agentFlags, listening bool) error {
-	if err := checkPoolMedia(fl.media, fl.durability); err != nil {
+func checkRDMA(ctx context.Context, a *ui.App, fl *agentFlags, listening bool) error {
+	if err := ui.CheckPoolMedia(fl.media, fl.durability); err != nil {
 		return err
 	}
 	if _, err := fl.rdma.parse(); err != nil {
@@ -46,10 +47,10 @@ func (a *app) checkRDMA(ctx context.Context, fl *agentFlags, listening bool) err
 	if !report.Usable {
 		err = errors.New("writers would use TCP with this daemon, not RDMA")
 	}
-	return errors.Join(err, a.showValue(report, func(t *table) {
-		t.row("CHECK", "RESULT", "FOUND")
+	return errors.Join(err, a.ShowValue(report, func(t *ui.Table) {
+		t.Row("CHECK", "RESULT", "FOUND")
 		for _, s := range report.Checks {
-			t.row(s.Name, s.State, s.Text)
+			t.Row(s.Name, s.State, s.Text)
 		}
 	}))
 }

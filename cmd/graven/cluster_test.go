@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/subprocess"
 	"github.com/gravenio/graven/openapi"
@@ -287,7 +288,7 @@ func (c *cluster) killAll(ids ...string) {
 // awaitState waits until the API shows a daemon in a state.
 func (c *cluster) awaitState(id string, want openapi.DaemonState) {
 	c.t.Helper()
-	client, err := (&app{endpoints: c.api, credentials: credentials{files: c.own}}).dialer()
+	client, err := (&ui.App{Endpoints: c.api, Credentials: ui.Credentials{Files: c.own}}).Dialer()
 	if err != nil {
 		c.t.Fatalf("%v", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
@@ -22,14 +23,14 @@ import (
 const completePatience = 2 * time.Second
 
 // complete makes the shell's completion know names and enumerated values.
-func (a *app) complete(root *cobra.Command) {
-	visitCommands(root, func(c *cobra.Command) {
+func complete(a *ui.App, root *cobra.Command) {
+	ui.VisitCommands(root, func(c *cobra.Command) {
 		_, args, _ := strings.Cut(c.Use, " ")
 		first, _, _ := strings.Cut(args, " ")
-		c.ValidArgsFunction = a.completeArgs(c, first)
+		c.ValidArgsFunction = completeArgs(a, c, first)
 		for _, set := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} {
 			set.VisitAll(func(f *pflag.Flag) {
-				if complete := a.completeFlag(c, f); complete != nil {
+				if complete := completeFlag(a, c, f); complete != nil {
 					_ = c.RegisterFlagCompletionFunc(f.Name, complete)
 				}
 			})
@@ -39,7 +40,7 @@ func (a *app) complete(root *cobra.Command) {
 
 // completeArgs completes the first argument of a command, which its usage calls first, and all if it takes several. Further
 // arguments are files.
-func (a *app) completeArgs(c *cobra.Command, first string) cobra.CompletionFunc {
+func completeArgs(a *ui.App, c *cobra.Command, first string) cobra.CompletionFunc {
 	if first == "PATH" || first == "FOLDER" {
 		return nil
 	}
@@ -48,21 +49,21 @@ func (a *app) completeArgs(c *cobra.Command, first string) cobra.CompletionFunc 
 		group := c.Parent().Name()
 		switch {
 		case first == "DAEMON":
-			complete = a.completeNames(daemonNames)
+			complete = completeNames(a, daemonNames)
 		case first == "NAME" && group == "log":
-			complete = a.completeNames(logNames)
+			complete = completeNames(a, logNames)
 		case first == "NAME" && group == "volume":
-			complete = a.completeNames(volumeNames)
+			complete = completeNames(a, volumeNames)
 		case first == "KIND":
 			complete = cobra.FixedCompletions(append([]string{"server", "etcd"}, words(identity.Roles()...)...), cobra.ShellCompDirectiveNoFileComp)
 		case first == "VOLUME":
-			complete = a.completeNames(volumeNames)
+			complete = completeNames(a, volumeNames)
 		case first == "TASK":
-			complete = a.completeNames(taskNames)
+			complete = completeNames(a, taskNames)
 		}
 	}
 	if strings.HasPrefix(first, "VOLUME@") {
-		complete = a.completeSnapshots
+		complete = completer{a}.completeSnapshots
 	}
 	return func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 		switch {
@@ -76,21 +77,21 @@ func (a *app) completeArgs(c *cobra.Command, first string) cobra.CompletionFunc 
 }
 
 // completeFlag returns nil for a flag with any other value than a name or one of a few words.
-func (a *app) completeFlag(c *cobra.Command, f *pflag.Flag) cobra.CompletionFunc {
+func completeFlag(a *ui.App, c *cobra.Command, f *pflag.Flag) cobra.CompletionFunc {
 	if values := flagValues(c, f.Name); values != nil {
 		return cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)
 	}
 	switch kind, _ := pflag.UnquoteUsage(f); kind {
 	case "DAEMON", "DAEMONS":
-		return a.completeNames(daemonNames)
+		return completeNames(a, daemonNames)
 	case "LOG":
-		return a.completeNames(logNames)
+		return completeNames(a, logNames)
 	case "VOLUME":
-		return a.completeNames(volumeNames)
+		return completeNames(a, volumeNames)
 	case "VOLUME@SNAPSHOT":
-		return a.completeOldSnapshots
+		return completer{a}.completeOldSnapshots
 	case "SNAPSHOT":
-		return a.completeOlder
+		return completer{a}.completeOlder
 	}
 	return nil
 }
@@ -99,7 +100,7 @@ func (a *app) completeFlag(c *cobra.Command, f *pflag.Flag) cobra.CompletionFunc
 func flagValues(c *cobra.Command, flag string) []string {
 	switch flag {
 	case "output":
-		return []string{outputTable, outputJSON}
+		return []string{ui.OutputTable, ui.OutputJSON}
 	case "format":
 		if c.Name() == "export" {
 			return []string{formatDiff, formatRaw}
@@ -164,12 +165,12 @@ func words[T ~string](values ...T) []string {
 }
 
 // completeNames completes names that the API knows. Without an answer there are none.
-func (a *app) completeNames(list func(ctx context.Context, api *openapi.ClientWithResponses) []string) cobra.CompletionFunc {
+func completeNames(a *ui.App, list func(ctx context.Context, api *openapi.ClientWithResponses) []string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-		if a.applySettings(cmd, os.Environ()) != nil {
+		if a.ApplySettings(cmd, os.Environ()) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		client, err := a.dialer()
+		client, err := a.Dialer()
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -198,18 +199,21 @@ func keepAtSigns(root *cobra.Command) {
 	}
 }
 
+// completer has the completion functions for snapshots.
+type completer struct{ app *ui.App }
+
 // completeSnapshots completes VOLUME@SNAPSHOT: first the volume, and after the @ its snapshots. A new snapshot has a new name.
-func (a *app) completeSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (c completer) completeSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	if strings.Contains(begun, "@") && cmd.Name() == "create" {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.completeOldSnapshots(cmd, args, begun)
+	return c.completeOldSnapshots(cmd, args, begun)
 }
 
 // completeOldSnapshots is completeSnapshots for one that exists.
-func (a *app) completeOldSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (c completer) completeOldSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	volume, snapshot, named := strings.Cut(begun, "@")
-	names, directive := a.completeNames(func(ctx context.Context, api *openapi.ClientWithResponses) []string {
+	names, directive := completeNames(c.app, func(ctx context.Context, api *openapi.ClientWithResponses) []string {
 		return snapshotNames(ctx, api, snapshotName{volume, snapshot}, named)
 	})(cmd, args, begun)
 	if !named {
@@ -219,12 +223,12 @@ func (a *app) completeOldSnapshots(cmd *cobra.Command, args []string, begun stri
 }
 
 // completeOlder completes the name of another snapshot of the volume that the first argument names.
-func (a *app) completeOlder(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (c completer) completeOlder(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	volume, _, named := strings.Cut(strings.Join(args, ""), "@")
 	if !named {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	names, directive := a.completeSnapshots(cmd, args, volume+"@"+begun)
+	names, directive := c.completeSnapshots(cmd, args, volume+"@"+begun)
 	for i := range names {
 		names[i] = strings.TrimPrefix(names[i], volume+"@")
 	}
@@ -232,7 +236,7 @@ func (a *app) completeOlder(cmd *cobra.Command, args []string, begun string) ([]
 }
 
 func logNames(ctx context.Context, api *openapi.ClientWithResponses) (names []string) {
-	list, _ := allItems[openapi.LogList](func(from *string, limit *int32) (openapi.Response, error) {
+	list, _ := ui.AllItems[openapi.LogList](func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListLogsWithResponse(ctx, &openapi.ListLogsParams{Continue: from, Limit: limit})
 	})
 	for _, l := range list.Items {
@@ -242,7 +246,7 @@ func logNames(ctx context.Context, api *openapi.ClientWithResponses) (names []st
 }
 
 func volumeNames(ctx context.Context, api *openapi.ClientWithResponses) (names []string) {
-	list, _ := allItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
+	list, _ := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
 	})
 	for _, v := range list.Items {
@@ -252,7 +256,7 @@ func volumeNames(ctx context.Context, api *openapi.ClientWithResponses) (names [
 }
 
 func daemonNames(ctx context.Context, api *openapi.ClientWithResponses) (names []string) {
-	list, _ := allItems[openapi.DaemonList](func(from *string, limit *int32) (openapi.Response, error) {
+	list, _ := ui.AllItems[openapi.DaemonList](func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{Continue: from, Limit: limit})
 	})
 	for _, d := range list.Items {
@@ -262,7 +266,7 @@ func daemonNames(ctx context.Context, api *openapi.ClientWithResponses) (names [
 }
 
 func taskNames(ctx context.Context, api *openapi.ClientWithResponses) (names []string) {
-	list, _ := allItems[openapi.OperatorList](func(from *string, limit *int32) (openapi.Response, error) {
+	list, _ := ui.AllItems[openapi.OperatorList](func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListOperatorsWithResponse(ctx, &openapi.ListOperatorsParams{Continue: from, Limit: limit})
 	})
 	for _, o := range list.Items {

@@ -17,12 +17,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
-func newCSI(a *app) *cobra.Command {
-	return group("csi", "Run the driver for Kubernetes", "", newCSIController(a), newCSINode(a))
+func newCSI(a *ui.App, controller *cobra.Command) *cobra.Command {
+	return ui.Group("csi", "Run the driver for Kubernetes", "", controller, newCSINode(a))
 }
 
 // csiFlags are those of both parts of the driver.
@@ -36,9 +37,9 @@ func (fl *csiFlags) register(f *pflag.FlagSet) {
 }
 
 // serveCSI answers Kubernetes until ctx ends.
-func (a *app) serveCSI(ctx context.Context, fl csiFlags, o csi.Options) (err error) {
+func serveCSI(ctx context.Context, a *ui.App, fl csiFlags, o csi.Options) (err error) {
 	if !labelValue.MatchString(fl.cluster) {
-		return usagef("--cluster is %.80q: must be up to 63 letters, digits and ._-", fl.cluster)
+		return ui.Usagef("--cluster is %.80q: must be up to 63 letters, digits and ._-", fl.cluster)
 	}
 	path := strings.TrimPrefix(fl.endpoint, "unix://")
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
@@ -46,14 +47,14 @@ func (a *app) serveCSI(ctx context.Context, fl csiFlags, o csi.Options) (err err
 	}
 	ln, err := net.Listen("unix", path)
 	if err != nil {
-		return withHint(fmt.Errorf("--endpoint: %w", err), "name a socket in a folder that exists")
+		return ui.WithHint(fmt.Errorf("--endpoint: %w", err), "name a socket in a folder that exists")
 	}
 	o.Version = version
 	o.Logger.Info("the CSI driver is ready", "endpoint", path)
 	return csi.Serve(ctx, ln, o)
 }
 
-func newCSINode(a *app) *cobra.Command {
+func newCSINode(a *ui.App) *cobra.Command {
 	var fl csiFlags
 	var host string
 	var disks hostDisks
@@ -64,7 +65,7 @@ func newCSINode(a *app) *cobra.Command {
 services of the host, so the host needs Graven's package and its
 /etc/graven/volume.env. This process can be restarted at any time.`,
 		Example: `  graven csi node --endpoint /csi/csi.sock --in-container`,
-		Args:    exactly(),
+		Args:    ui.Exactly(),
 	}
 	f := cmd.Flags()
 	fl.register(f)
@@ -73,11 +74,11 @@ services of the host, so the host needs Graven's package and its
 	f.BoolVar(&disks.enter, "in-container", false, "attach disks with the host's graven, in the namespaces of process 1")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		host, badHost := thisHost(host)
-		log, err := newLogger(a.logTo(), "info")
+		log, err := ui.NewLogger(a.LogTo(), "info")
 		if err := cmp.Or(checkDrivers(disks.drivers), badHost, err); err != nil {
 			return err
 		}
-		return a.serveCSI(cmd.Context(), fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.cluster, Disks: disks, Mounts: csi.Linux{}}})
+		return serveCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.cluster, Disks: disks, Mounts: csi.Linux{}}})
 	}
 	return cmd
 }
@@ -114,7 +115,7 @@ func (h hostDisks) run(ctx context.Context, answer any, args ...string) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("graven volume %s was not done in time; `journalctl -u graven-volume@%s` on the node says why: %w", args[0], args[1], context.Cause(ctx))
 	}
-	if p, ok := lastProblem(said.Bytes()); ok {
+	if p, ok := ui.LastProblem(said.Bytes()); ok {
 		return errors.New(strings.TrimSuffix(p.Detail+": "+p.Hint, ": "))
 	}
 	return fmt.Errorf("graven volume %s, for which the host needs Graven's package: %w: %s", args[0], err, bytes.TrimSpace(said.Bytes()))

@@ -9,16 +9,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newDaemon(a *app) *cobra.Command {
-	return group("daemon", "Show, drain and remove replica daemons", "",
+func newDaemon(a *ui.App) *cobra.Command {
+	return ui.Group("daemon", "Show, drain and remove replica daemons", "",
 		newDaemonLs(a), newDaemonShow(a), newDaemonDrain(a), newDaemonUndrain(a), newDaemonRm(a))
 }
 
-func newDaemonLs(a *app) *cobra.Command {
+func newDaemonLs(a *ui.App) *cobra.Command {
 	var state, media, transport string
 	var labels []string
 	cmd := &cobra.Command{
@@ -26,37 +27,37 @@ func newDaemonLs(a *app) *cobra.Command {
 		Short: "List the daemons",
 		Example: `  graven daemon ls
   graven daemon ls --state down -o json`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
 	f.StringVar(&state, "state", "", "only daemons in this `STATE`: up, down or draining")
 	f.StringVar(&media, "media", "", "only daemons on this `MEDIUM`: pmem, file or volatile")
 	f.StringVar(&transport, "transport", "", "only daemons with this `TRANSPORT`: tcp or verbs")
-	f.StringArrayVar(&labels, labelName, nil, "only daemons with this label, `KEY=VALUE`; repeatable, all must match")
+	f.StringArrayVar(&labels, ui.LabelName, nil, "only daemons with this label, `KEY=VALUE`; repeatable, all must match")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := oneOf("state", state, openapi.DaemonUp, openapi.DaemonDown, openapi.DaemonDraining); err != nil {
+		if err := ui.OneOf("state", state, openapi.DaemonUp, openapi.DaemonDown, openapi.DaemonDraining); err != nil {
 			return err
 		}
-		if err := checkMedia(media); err != nil {
+		if err := ui.CheckMedia(media); err != nil {
 			return err
 		}
-		if err := checkTransport(transport); err != nil {
+		if err := ui.CheckTransport(transport); err != nil {
 			return err
 		}
-		wanted, err := parseLabels(labels)
+		wanted, err := ui.ParseLabels(labels)
 		if err != nil {
 			return err
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		body, err := fetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 			return api.ListDaemonsWithResponse(cmd.Context(), &openapi.ListDaemonsParams{
-				State:     optional(openapi.DaemonState(state)),
-				Media:     optional(openapi.Media(media)),
-				Transport: optional(openapi.Transport(transport)),
-				Label:     labelSelectors(wanted),
+				State:     ui.Optional(openapi.DaemonState(state)),
+				Media:     ui.Optional(openapi.Media(media)),
+				Transport: ui.Optional(openapi.Transport(transport)),
+				Label:     ui.LabelSelectors(wanted),
 				Limit:     limit,
 				Continue:  from,
 			})
@@ -64,24 +65,24 @@ func newDaemonLs(a *app) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		list, err := decoded[openapi.DaemonList](body)
+		list, err := ui.Decoded[openapi.DaemonList](body)
 		if err != nil {
 			return err
 		}
-		return a.show(body, func(t *table) { daemonRows(t, list.Items) })
+		return a.Show(body, func(t *ui.Table) { daemonRows(t, list.Items) })
 	}
 	return cmd
 }
 
-func daemonRows(t *table, daemons []openapi.Daemon) {
-	t.row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "STORE FREE", "COPIES", "ADDRESS", "LABELS", "VERSION")
+func daemonRows(t *ui.Table, daemons []openapi.Daemon) {
+	t.Row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "STORE FREE", "COPIES", "ADDRESS", "LABELS", "VERSION")
 	for _, d := range daemons {
 		copies := ""
 		if d.Store != nil {
 			copies = strconv.Itoa(int(d.Store.CopyCount))
 		}
-		t.row(d.DaemonID, daemonState(&d), d.Media, humanSize(d.CapacityBytes), humanSize(d.FreeBytes), d.ReplicaCount, diskText(d.Store), copies,
-			daemonAddress(&d), labelText(d.Labels), release.Number(d.Version))
+		t.Row(d.DaemonID, daemonState(&d), d.Media, ui.HumanSize(d.CapacityBytes), ui.HumanSize(d.FreeBytes), d.ReplicaCount, diskText(d.Store), copies,
+			daemonAddress(&d), ui.LabelText(d.Labels), release.Number(d.Version))
 	}
 }
 
@@ -100,58 +101,58 @@ func daemonAddress(d *openapi.Daemon) string {
 	return net.JoinHostPort(d.TCPAddr, strconv.Itoa(int(d.TCPPort)))
 }
 
-func newDaemonShow(a *app) *cobra.Command {
+func newDaemonShow(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show DAEMON",
 		Short:   "Show one daemon",
 		Example: `  graven daemon show d1`,
-		Args:    exactly("DAEMON"),
+		Args:    ui.Exactly("DAEMON"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			rsp, err := checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
+			rsp, err := ui.Checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return err
 			}
-			d, err := decoded[openapi.Daemon](rsp.Body)
+			d, err := ui.Decoded[openapi.Daemon](rsp.Body)
 			if err != nil {
 				return err
 			}
-			return a.show(rsp.Body, func(t *table) { daemonDetails(t, &d) })
+			return a.Show(rsp.Body, func(t *ui.Table) { daemonDetails(t, &d) })
 		},
 	}
 }
 
-func daemonDetails(t *table, d *openapi.Daemon) {
-	t.row("daemon", d.DaemonID)
-	t.row("state", d.State)
+func daemonDetails(t *ui.Table, d *openapi.Daemon) {
+	t.Row("daemon", d.DaemonID)
+	t.Row("state", d.State)
 	if d.DownSince != nil {
-		t.row("down since", t.stamp(*d.DownSince))
+		t.Row("down since", t.Stamp(*d.DownSince))
 	}
-	t.row("last seen", t.stamp(d.LastSeen))
-	t.row("health", strings.TrimSpace(string(d.Health.State)+" "+d.Health.Reason))
-	t.row("address", daemonAddress(d))
-	t.row("transports", transportText(d))
-	t.row("pool", d.PoolID)
-	t.row("media", d.Media)
-	t.row("capacity", humanSize(d.CapacityBytes))
-	t.row("free", humanSize(d.FreeBytes))
-	t.row("reserved", humanSize(d.ReservedBytes))
-	t.row("replicas", d.ReplicaCount)
+	t.Row("last seen", t.Stamp(d.LastSeen))
+	t.Row("health", strings.TrimSpace(string(d.Health.State)+" "+d.Health.Reason))
+	t.Row("address", daemonAddress(d))
+	t.Row("transports", transportText(d))
+	t.Row("pool", d.PoolID)
+	t.Row("media", d.Media)
+	t.Row("capacity", ui.HumanSize(d.CapacityBytes))
+	t.Row("free", ui.HumanSize(d.FreeBytes))
+	t.Row("reserved", ui.HumanSize(d.ReservedBytes))
+	t.Row("replicas", d.ReplicaCount)
 	if len(d.Missing) > 0 {
-		t.row("missing replicas", d.Missing)
+		t.Row("missing replicas", d.Missing)
 	}
 	if len(d.Quarantined) > 0 {
-		t.row("quarantined", humanSize(d.QuarantinedBytes), d.Quarantined)
+		t.Row("quarantined", ui.HumanSize(d.QuarantinedBytes), d.Quarantined)
 	}
-	diskRows(t, d.Store)
-	t.row("labels", labelText(d.Labels))
-	t.row("incarnation", d.Incarnation)
-	t.row("lease", strconv.FormatInt(d.LeaseTTLSeconds, 10)+"s")
-	t.row("registered", t.stamp(d.RegisteredAt))
-	t.row("version", release.Number(d.Version))
+	diskRows(&table{t}, d.Store)
+	t.Row("labels", ui.LabelText(d.Labels))
+	t.Row("incarnation", d.Incarnation)
+	t.Row("lease", strconv.FormatInt(d.LeaseTTLSeconds, 10)+"s")
+	t.Row("registered", t.Stamp(d.RegisteredAt))
+	t.Row("version", release.Number(d.Version))
 }
 
 // transportText lists the transports by which writers reach the daemon.
@@ -171,24 +172,24 @@ func transportText(d *openapi.Daemon) string {
 const auditTime = 10 * time.Minute
 
 // removeDaemon deletes a daemon. It repeats the request while other daemons check their copies.
-func (a *app) removeDaemon(ctx context.Context, api *openapi.ClientWithResponses, id string, p *openapi.DeleteDaemonParams) error {
+func removeDaemon(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, id string, p *openapi.DeleteDaemonParams) error {
 	for begun, told := time.Now(), false; ; told = true {
-		err := remove(ctx, func(ctx context.Context) (*openapi.DeleteDaemonResponse, error) {
+		err := ui.Remove(ctx, func(ctx context.Context) (*openapi.DeleteDaemonResponse, error) {
 			return api.DeleteDaemonWithResponse(ctx, id, p)
 		})
 		if p.Lost == nil || !openapi.IsProblem(err, openapi.ProblemConflict) || time.Since(begun) > auditTime {
 			return err
 		}
 		if !told {
-			note(a.err, "note: waiting until other daemons have checked the remaining copies of the volumes")
+			ui.Note(a.Err, "note: waiting until other daemons have checked the remaining copies of the volumes")
 		}
-		if pause(ctx, time.Second) != nil {
+		if ui.Sleep(ctx, time.Second) != nil {
 			return err
 		}
 	}
 }
 
-func newDaemonRm(a *app) *cobra.Command {
+func newDaemonRm(a *ui.App) *cobra.Command {
 	var lost, acceptLoss bool
 	cmd := &cobra.Command{
 		Use:   "rm DAEMON",
@@ -202,34 +203,34 @@ volume. The remaining copies are audited first, which takes some seconds. If the
 host returns, its agent stops and leaves its pool unchanged.`,
 		Example: `  graven daemon rm d4
   graven daemon rm d4 --lost  # its host is permanently lost`,
-		Args: exactly("DAEMON"),
+		Args: ui.Exactly("DAEMON"),
 	}
 	cmd.Flags().BoolVar(&lost, "lost", false, "the host is permanently lost: give up its replicas and copies; their logs are degraded until the replicas are replaced")
 	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "with --lost: give up a copy although the remaining copy has damaged or missing objects")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if acceptLoss && !lost {
-			return usagef("--accept-data-loss needs --lost")
+			return ui.Usagef("--accept-data-loss needs --lost")
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		err = a.removeDaemon(cmd.Context(), api, args[0], &openapi.DeleteDaemonParams{Lost: optional(lost), AcceptDataLoss: optional(acceptLoss)})
+		err = removeDaemon(cmd.Context(), a, api, args[0], &openapi.DeleteDaemonParams{Lost: ui.Optional(lost), AcceptDataLoss: ui.Optional(acceptLoss)})
 		switch {
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost && isDown(cmd.Context(), api, args[0]):
-			return withHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is permanently lost, use `graven daemon rm %[1]s --lost`", args[0])
+			return ui.WithHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is permanently lost, use `graven daemon rm %[1]s --lost`", args[0])
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost:
-			return withHint(err, "empty it with `graven daemon drain %s --wait`, then stop its agent", args[0])
+			return ui.WithHint(err, "empty it with `graven daemon drain %s --wait`, then stop its agent", args[0])
 		case err != nil:
 			return err
 		}
-		return a.showRemoved("daemon_id", args[0])
+		return a.ShowRemoved("daemon_id", args[0])
 	}
 	return cmd
 }
 
 // isDown reports whether the API shows the daemon as down.
 func isDown(ctx context.Context, api *openapi.ClientWithResponses, id string) bool {
-	rsp, err := checked(api.GetDaemonWithResponse(ctx, id))
+	rsp, err := ui.Checked(api.GetDaemonWithResponse(ctx, id))
 	return err == nil && rsp.JSON200 != nil && rsp.JSON200.State == openapi.DaemonDown
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -32,7 +33,7 @@ type devFlags struct {
 	data, api, media, durability string
 	daemons                      int
 	ttl, spin                    time.Duration
-	pool                         size
+	pool                         ui.Size
 	tls, sized                   bool // sized: --pool-size is set
 	downgrade                    bool
 	full                         percent
@@ -40,7 +41,7 @@ type devFlags struct {
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
 
-func newDev(a *app) *cobra.Command {
+func newDev(a *ui.App) *cobra.Command {
 	fl := devFlags{pool: agent.DefaultPoolSize}
 	cmd := &cobra.Command{
 		Use:   "dev",
@@ -64,22 +65,22 @@ with the command printed for it.`,
   graven dev --media volatile   # faster; data is lost at the end
   graven dev --media pmem --data /mnt/pmem0/graven
   graven dev --media pmem --durability flush --data /dev/shm/graven  # volatile`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
 	f.StringVar(&fl.data, "data", defaultDevData, "`FOLDER` for all data")
-	f.StringVar(&fl.api, "api", defaultAPI, "`HOST:PORT` to serve the API on; port 0 picks a free port")
+	f.StringVar(&fl.api, "api", ui.DefaultAPI, "`HOST:PORT` to serve the API on; port 0 picks a free port")
 	f.IntVar(&fl.daemons, "daemons", 3, "number of agents")
-	durationVar(f, &fl.ttl, "ttl", 10*time.Second, "lease of the daemons and writers, in whole seconds")
+	ui.DurationVar(f, &fl.ttl, "ttl", 10*time.Second, "lease of the daemons and writers, in whole seconds")
 	f.StringVar(&fl.media, "media", agent.MediaFile, "`MEDIUM` of the pools: file (fdatasync), pmem (persistent memory), or volatile (memory)")
-	durabilityFlag(f, &fl.durability)
+	ui.DurabilityFlag(f, &fl.durability)
 	f.Var(&fl.pool, "pool-size", "size of each pool; smaller ones grow to it, larger ones stay; their files are sparse until they are used")
-	tcpSpinFlag(f, &fl.spin)
+	ui.TCPSpinFlag(f, &fl.spin)
 	originsFlag(f, &fl.origins)
 	f.BoolVar(&fl.tls, "tls", false, "use TLS and certificates everywhere: API, daemons and etcd")
 	fullFlag(f, &fl.full)
 	downgradeFlag(f, &fl.downgrade)
-	asSettings(f, "api")
+	ui.AsSettings(f, "api")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		fl.sized = f.Changed("pool-size")
 		fl.listenWhereClientsLook(a)
@@ -87,8 +88,8 @@ with the command printed for it.`,
 			return err
 		}
 		for _, name := range []string{"tls-ca", "tls-cert", "tls-key"} {
-			if _, set := a.given[name]; f.Changed(name) && !set {
-				return usagef("--%s is for other commands: `graven dev --tls` makes its own certificates", name)
+			if _, set := a.Given[name]; f.Changed(name) && !set {
+				return ui.Usagef("--%s is for other commands: `graven dev --tls` makes its own certificates", name)
 			}
 		}
 		return runDev(cmd.Context(), a, fl)
@@ -99,14 +100,14 @@ with the command printed for it.`,
 // listenWhereClientsLook listens at the address that GRAVEN_API or the config file sets for the
 // other commands, if that is a loopback address. It ignores their other settings, such as
 // certificates, which may be those of the cluster in --data.
-func (fl *devFlags) listenWhereClientsLook(a *app) {
-	g, ok := a.given["api"]
+func (fl *devFlags) listenWhereClientsLook(a *ui.App) {
+	g, ok := a.Given["api"]
 	if !ok {
 		return
 	}
 	u, err := apiclient.ParseURL(strings.Join(g.Texts, ","))
-	if err != nil || !loopback(u.Hostname()) || u.Port() == "" {
-		delete(a.given, "api")
+	if err != nil || !ui.Loopback(u.Hostname()) || u.Port() == "" {
+		delete(a.Given, "api")
 		fl.strangers = true
 		return
 	}
@@ -116,29 +117,29 @@ func (fl *devFlags) listenWhereClientsLook(a *app) {
 func (fl *devFlags) check() error {
 	host, _, err := net.SplitHostPort(fl.api)
 	if err != nil {
-		return usagef("--api is %q: must be HOST:PORT", fl.api)
+		return ui.Usagef("--api is %q: must be HOST:PORT", fl.api)
 	}
 	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return usagef("--api is %q: a development cluster serves loopback only: use an address such as %s", fl.api, defaultAPI)
+		return ui.Usagef("--api is %q: a development cluster serves loopback only: use an address such as %s", fl.api, ui.DefaultAPI)
 	}
 	if fl.daemons < 1 || fl.daemons > maxDevDaemons {
-		return usagef("--daemons is %d: must be 1 to %d", fl.daemons, maxDevDaemons)
+		return ui.Usagef("--daemons is %d: must be 1 to %d", fl.daemons, maxDevDaemons)
 	}
 	if fl.pool < 1 {
-		return usagef("--pool-size must be positive")
+		return ui.Usagef("--pool-size must be positive")
 	}
-	if err := checkPoolMedia(fl.media, fl.durability); err != nil {
+	if err := ui.CheckPoolMedia(fl.media, fl.durability); err != nil {
 		return err
 	}
 	if err := checkOrigins(fl.origins); err != nil {
 		return err
 	}
-	return cmp.Or(checkSpin(tcpSpin, fl.spin), checkTTL(fl.ttl))
+	return cmp.Or(ui.CheckSpin(ui.TCPSpin, fl.spin), checkTTL(fl.ttl))
 }
 
 // dev is a running cluster.
 type dev struct {
-	*app
+	*ui.App
 	devFlags
 	began  time.Time
 	folder *devFolder
@@ -158,8 +159,8 @@ type dev struct {
 	print sync.Mutex
 }
 
-func runDev(ctx context.Context, a *app, fl devFlags) (err error) {
-	d := &dev{app: a, devFlags: fl, began: time.Now()}
+func runDev(ctx context.Context, a *ui.App, fl devFlags) (err error) {
+	d := &dev{App: a, devFlags: fl, began: time.Now()}
 	if d.self, err = os.Executable(); err != nil {
 		return fmt.Errorf("find this binary: %w", err)
 	}
@@ -195,16 +196,16 @@ func (d *dev) run(ctx context.Context) error {
 		return err
 	}
 	defer logFile.Close()
-	log, err := newLogger(logFile, "info")
+	log, err := ui.NewLogger(logFile, "info")
 	if err != nil {
 		return err
 	}
-	d.say(d.out, "data    %s (log files in %s)", d.folder.path, d.folder.logs())
+	d.say(d.Out, "data    %s (log files in %s)", d.folder.path, d.folder.logs())
 	if d.etcd, err = store.StartEmbedded(ctx, d.folder.etcd(), store.EmbeddedOptions{Logger: log, TLS: d.etcdFiles, Failed: d.giveUp}); err != nil {
 		return err
 	}
 	defer d.etcd.Close()
-	d.say(d.out, "etcd    pid %-7d %s", os.Getpid(), d.etcd.Endpoint())
+	d.say(d.Out, "etcd    pid %-7d %s", os.Getpid(), d.etcd.Endpoint())
 	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, FullPercent: int(d.full), AllowDowngrade: d.downgrade, Lease: d.etcd.Lease}); err != nil {
 		return err
 	}
@@ -219,14 +220,14 @@ func (d *dev) run(ctx context.Context) error {
 			Logger: log, Version: version, LoopbackOnly: true, Origins: d.origins, Identities: d.who, TLS: d.serving, VolumeStore: volumes,
 		})
 	}()
-	d.say(d.out, "server  pid %-7d %s", os.Getpid(), d.url)
+	d.say(d.Out, "server  pid %-7d %s", os.Getpid(), d.url)
 
 	err = d.attend(ctx, served)
 	d.stopAgents()
 	stopServing()
 	err = errors.Join(err, <-served)
 	if ctx.Err() != nil && err == nil {
-		d.say(d.out, "stopped; the data is in %s", d.folder.path)
+		d.say(d.Out, "stopped; the data is in %s", d.folder.path)
 	}
 	return err
 }
@@ -242,12 +243,12 @@ func (d *dev) volumeStore(ctx context.Context) (url string, err error) {
 // giveUp ends the process after a failure of the embedded etcd. The agents end with it.
 func (d *dev) giveUp(err error) {
 	if errors.Is(err, syscall.ENOSPC) {
-		err = withHint(fmt.Errorf("no space is left for %s: %w", d.folder.path, err),
+		err = ui.WithHint(fmt.Errorf("no space is left for %s: %w", d.folder.path, err),
 			"free some space, or choose another folder with --data; the next start continues with the existing data")
 	}
 	d.print.Lock() // never unlocked: this is the last output
-	report(d.err, "graven dev", "", err)
-	os.Exit(exitFailed)
+	ui.Report(d.Err, "graven dev", "", err)
+	os.Exit(ui.ExitFailed)
 }
 
 // attend brings the cluster up, and returns when the cluster must end. If served delivers the

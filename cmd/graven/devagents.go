@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/subprocess"
 	"github.com/gravenio/graven/store"
 )
@@ -48,7 +49,7 @@ func (d *dev) agentArgs(id string) []string {
 		args = append(args, "--durability", d.durability)
 	}
 	if d.spin > 0 {
-		args = append(args, "--"+tcpSpin, d.spin.String())
+		args = append(args, "--"+ui.TCPSpin, d.spin.String())
 	}
 	return args
 }
@@ -57,7 +58,7 @@ func (d *dev) agentArgs(id string) []string {
 func (d *dev) warnOfLargerPool(id string) {
 	info, err := os.Stat(filepath.Join(d.folder.pool(id), agent.PoolFile))
 	if err == nil && d.sized && info.Size() > int64(d.pool) {
-		d.say(d.err, "warning: the pool of %s keeps its %s: pools can't shrink to --pool-size", id, humanSize(info.Size()))
+		d.say(d.Err, "warning: the pool of %s keeps its %s: pools can't shrink to --pool-size", id, ui.HumanSize(info.Size()))
 	}
 }
 
@@ -76,7 +77,7 @@ func (d *dev) startAgent(id string) (*devAgent, error) {
 	defer log.Close() // the agent has its own
 	cmd := exec.Command(d.self, c.args...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = withoutSettings(os.Environ())
+	cmd.Env = ui.WithoutSettings(os.Environ())
 	cmd.ExtraFiles = []*os.File{d.folder.lock}
 	if c.Process, err = subprocess.Start(cmd, syscall.SIGTERM); err != nil {
 		return nil, fmt.Errorf("start agent %s: %w", id, err)
@@ -99,7 +100,7 @@ func (d *dev) reportEnd(c *devAgent) {
 	if last := lastLine(d.logPath(c.id)); last != "" && c.ExitCode() > 0 {
 		text += ": " + last
 	}
-	d.say(d.err, "%s\nrestart it with: %s\n(in another terminal; Ctrl-C here does not stop it)", text, d.command(c))
+	d.say(d.Err, "%s\nrestart it with: %s\n(in another terminal; Ctrl-C here does not stop it)", text, d.command(c))
 }
 
 // lastLine returns the last error in an agent's log: a command that fails ends with a line
@@ -137,7 +138,7 @@ func (d *dev) stopAgents() {
 		agents = append(agents, c.Process)
 	}
 	if killed := subprocess.Stop(stopBound, agents...); len(killed) > 0 {
-		d.say(d.err, "%d agents did not end within %v and were killed", len(killed), stopBound)
+		d.say(d.Err, "%d agents did not end within %v and were killed", len(killed), stopBound)
 	}
 }
 
@@ -169,7 +170,7 @@ func (d *dev) waitUp(ctx context.Context, before map[string]time.Time) (int, err
 		}
 	}
 	if up == 0 {
-		return 0, withHint(errors.New("no agent has started"), "read the log files in %s", d.folder.logs())
+		return 0, ui.WithHint(errors.New("no agent has started"), "read the log files in %s", d.folder.logs())
 	}
 	return up, nil
 }
@@ -195,14 +196,14 @@ func (d *dev) waitAgent(ctx context.Context, c *devAgent, before time.Time, tick
 // introduce prints an agent's address and command.
 func (d *dev) introduce(c *devAgent, x *store.Daemon) {
 	address := net.JoinHostPort(x.TCPAddr, strconv.Itoa(x.TCPPort))
-	d.say(d.out, "%-7s pid %-7d %s  %s", c.id, c.PID(), address, d.command(c))
+	d.say(d.Out, "%-7s pid %-7d %s  %s", c.id, c.PID(), address, d.command(c))
 }
 
 // command is the shell command that starts the agent by hand.
 func (d *dev) command(c *devAgent) string {
-	words := []string{shellWord(d.self)}
+	words := []string{ui.ShellWord(d.self)}
 	for _, a := range c.args {
-		words = append(words, shellWord(a))
+		words = append(words, ui.ShellWord(a))
 	}
 	return strings.Join(words, " ")
 }
@@ -210,13 +211,13 @@ func (d *dev) command(c *devAgent) string {
 // announce says that the cluster is ready, how durable its medium is, and what to try next.
 func (d *dev) announce(up int) {
 	media, honestly := d.truth()
-	d.say(d.out, "ready %s after %.1f s: %d of %d daemons up, media %s (%s)",
+	d.say(d.Out, "ready %s after %.1f s: %d of %d daemons up, media %s (%s)",
 		d.url, time.Since(d.began).Seconds(), up, d.daemons, media, honestly)
 	me := d.shortName()
 	usable := up
 	for _, c := range d.agents {
 		if x, _ := d.store.View().Daemon(c.id); x.State == store.DaemonDraining {
-			d.say(d.out, "%s is drained, and gets nothing new until `%s daemon undrain %[1]s`", c.id, me)
+			d.say(d.Out, "%s is drained, and gets nothing new until `%s daemon undrain %[1]s`", c.id, me)
 			usable--
 		}
 	}
@@ -233,16 +234,16 @@ func (d *dev) announce(up int) {
 	text := "\nTry in another terminal:\n"
 	switch {
 	case d.tls:
-		text += "  export GRAVEN_CONFIG=" + shellWord(d.folder.settings()) + "\n" +
-			"  # a token for the dashboard\n  " + me + " token new me --role viewer --file " + shellWord(d.folder.tokens()) + "\n\n"
-	case d.url != "http://"+defaultAPI || d.strangers:
+		text += "  export GRAVEN_CONFIG=" + ui.ShellWord(d.folder.settings()) + "\n" +
+			"  # a token for the dashboard\n  " + me + " token new me --role viewer --file " + ui.ShellWord(d.folder.tokens()) + "\n\n"
+	case d.url != "http://"+ui.DefaultAPI || d.strangers:
 		text += "  export GRAVEN_API=" + d.url + "\n"
 	}
 	if capacity >= 64<<20 {
 		text += "  # a disk for virtual machines and kernels\n  " + volume + "\n  " + me + " volume serve v1\n\n  # a replicated log\n"
 	}
-	d.say(d.out, "%s  %s\n  %s log append l1 %s\n  %s log read l1 | cmp - %s\n  %s log verify l1\n\nCtrl-C stops the cluster.",
-		text, create, me, shellWord(d.self), me, shellWord(d.self), me)
+	d.say(d.Out, "%s  %s\n  %s log append l1 %s\n  %s log read l1 | cmp - %s\n  %s log verify l1\n\nCtrl-C stops the cluster.",
+		text, create, me, ui.ShellWord(d.self), me, ui.ShellWord(d.self), me)
 }
 
 // truth returns the medium that the daemons have detected, and what an acknowledgement means on
@@ -253,11 +254,11 @@ func (d *dev) truth() (media, honestly string) {
 			return agent.MediaVolatile, "--data is in memory: lost when the machine restarts"
 		}
 	}
-	return d.media, mediaHonesty(d.media, d.durability)
+	return d.media, ui.DurabilityText(d.media, d.durability)
 }
 
 // firstCapacity is the capacity of the first log: one that a pool has room for.
-func firstCapacity(pool size) size { return min(256<<20, max(1<<20, pool/2&^(1<<20-1))) }
+func firstCapacity(pool ui.Size) ui.Size { return min(256<<20, max(1<<20, pool/2&^(1<<20-1))) }
 
 // shortName is how a user in the current folder can call this program.
 func (d *dev) shortName() string {
@@ -269,8 +270,8 @@ func (d *dev) shortName() string {
 			if !strings.Contains(rel, "/") {
 				rel = "./" + rel
 			}
-			return shellWord(rel)
+			return ui.ShellWord(rel)
 		}
 	}
-	return shellWord(d.self)
+	return ui.ShellWord(d.self)
 }

@@ -1,10 +1,14 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+)
 
 func TestFirstCapacity(t *testing.T) {
 	t.Parallel()
-	for pool, want := range map[size]string{4 << 30: "256MiB", 512 << 20: "256MiB", 256 << 20: "128MiB", 100<<20 + 1: "50MiB", 3 << 20: "1MiB"} {
+	for pool, want := range map[ui.Size]string{4 << 30: "256MiB", 512 << 20: "256MiB", 256 << 20: "128MiB", 100<<20 + 1: "50MiB", 3 << 20: "1MiB"} {
 		if got := firstCapacity(pool); got.String() != want {
 			t.Errorf("in a pool of %s: %s, want %s", &pool, &got, want)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -68,7 +69,7 @@ func (f *devFolder) checkRoom() error {
 		return fmt.Errorf("--data: %s: %w", f.path, err)
 	}
 	if free := s.Bavail * uint64(s.Bsize); free < newEtcdBytes {
-		return withHint(fmt.Errorf("%s are free in %s, but a new cluster needs %s", humanSize(free), f.path, humanSize(newEtcdBytes)),
+		return ui.WithHint(fmt.Errorf("%s are free in %s, but a new cluster needs %s", ui.HumanSize(free), f.path, ui.HumanSize(newEtcdBytes)),
 			"free some space, or choose another folder with --data")
 	}
 	return nil
@@ -117,7 +118,7 @@ func (f *devFolder) take(ctx context.Context) error {
 			return fmt.Errorf("lock %s: %w", lock.Name(), err)
 		case ctx.Err() != nil || pid > 0 && running(pid):
 			_ = lock.Close()
-			return withHint(fmt.Errorf("another graven dev (process %d) uses %s", pid, f.path),
+			return ui.WithHint(fmt.Errorf("another graven dev (process %d) uses %s", pid, f.path),
 				"stop it, or choose another folder with --data and another port with --api")
 		}
 		select {
@@ -169,7 +170,7 @@ func (f *devFolder) claim(media string) error {
 	case err != nil:
 		return fmt.Errorf("read %s: %w", name, err)
 	case rec.Media != media:
-		return withHint(fmt.Errorf("%s has a cluster on media %s, not %s", f.path, rec.Media, media),
+		return ui.WithHint(fmt.Errorf("%s has a cluster on media %s, not %s", f.path, rec.Media, media),
 			"use --media %s, or choose another folder with --data", rec.Media)
 	case media == "volatile":
 		disks, err := filepath.Glob(f.storeDisk("d*") + "*") // with the agents' records of them

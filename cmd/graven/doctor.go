@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -37,7 +38,7 @@ type doctorReport struct {
 
 // doctor collects the results of checks.
 type doctor struct {
-	*app
+	*ui.App
 	checks  []doctorCheck
 	creates string // the ID of an agent that will create its pool
 }
@@ -52,18 +53,18 @@ func (d *doctor) add(state, check, found, remedy string) {
 
 // fail adds a failed check. The remedy is the error's own hint, or else the given one.
 func (d *doctor) fail(check string, err error, remedy string) {
-	var hint *hintError
+	var hint *ui.HintError
 	var problem *openapi.ProblemError
 	var silent *apiclient.NoAnswerError
 	switch {
 	case errors.As(err, &hint):
-		remedy = hint.hint
+		remedy = hint.Hint
 	case errors.As(err, &problem):
-		remedy = cmp.Or(problemHint(&problem.Problem), remedy)
+		remedy = cmp.Or(ui.ProblemHint(&problem.Problem), remedy)
 	case errors.As(err, &silent):
-		remedy = noAnswerHint(err)
+		remedy = ui.NoAnswerHint(err)
 	}
-	d.add(checkFailed, check, err.Error()+d.origin(err), remedy)
+	d.add(checkFailed, check, err.Error()+d.Origin(err), remedy)
 }
 
 // show prints the report. Without all, the table has only what is not ok.
@@ -74,22 +75,22 @@ func (d *doctor) show(all bool) error {
 			failed++
 		}
 	}
-	err := d.showValue(doctorReport{Healthy: failed == 0, Checks: d.checks}, func(t *table) {
+	err := d.ShowValue(doctorReport{Healthy: failed == 0, Checks: d.checks}, func(t *ui.Table) {
 		for _, c := range d.checks {
 			if all || c.State != checkOK {
-				t.row(c.State, c.Check, strings.TrimSuffix(c.Found+"; "+c.Remedy, "; "))
+				t.Row(c.State, c.Check, strings.TrimSuffix(c.Found+"; "+c.Remedy, "; "))
 			}
 		}
 	})
 	if failed > 0 {
-		err = errors.Join(err, fmt.Errorf("%s of %d must be repaired", count(uint64(failed), "check"), len(d.checks)))
+		err = errors.Join(err, fmt.Errorf("%s of %d must be repaired", ui.Count(uint64(failed), "check"), len(d.checks)))
 	}
 	return err
 }
 
-func newDoctor(a *app) *cobra.Command {
+func newDoctor(a *ui.App) *cobra.Command {
 	var all bool
-	var w way
+	var w ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Check this host and its settings, and say what to repair",
@@ -106,20 +107,20 @@ if something must be repaired.`,
 		Example: `  graven doctor
   graven doctor server --config server.yaml
   graven doctor agent --config agent.yaml -v`,
-		Args: subcommand,
+		Args: ui.Subcommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := w.check(); err != nil {
+			if err := w.Check(); err != nil {
 				return err
 			}
-			d := &doctor{app: a}
+			d := &doctor{App: a}
 			d.openFiles(clientFiles)
-			d.certificate("certificate", a.files, "")
+			d.certificate("certificate", a.Files, "")
 			d.cluster(cmd.Context())
-			d.clientRDMA(cmd.Context(), verbs.Mode(w.via))
+			d.clientRDMA(cmd.Context(), verbs.Mode(w.Via))
 			return d.show(all)
 		},
 	}
-	w.register(cmd.Flags(), verbs.Auto)
+	w.Register(cmd.Flags(), verbs.Auto)
 	cmd.PersistentFlags().BoolVarP(&all, "verbose", "v", false, "show all checks")
 	cmd.AddCommand(newDoctorServer(a, &all), newDoctorAgent(a, &all))
 	return cmd

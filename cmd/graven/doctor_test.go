@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -54,25 +55,25 @@ func TestDoctorDaemons(t *testing.T) {
 	c.kill("d2")
 	c.awaitState("d2", openapi.DaemonDown)
 	out, errs, status := graven(t, nil, "doctor", "--api", c.api)
-	if status != exitFailed || !strings.Contains(out, "daemon d2  is down") || !strings.Contains(out, "`graven daemon rm d2 --lost`") || strings.Contains(out, "daemon d1") {
+	if status != ui.ExitFailed || !strings.Contains(out, "daemon d2  is down") || !strings.Contains(out, "`graven daemon rm d2 --lost`") || strings.Contains(out, "daemon d1") {
 		t.Errorf("exit status %d:\n%s%s", status, out, errs)
 	}
 
-	a := &app{endpoints: c.api}
-	api, err := a.dialer()
+	a := &ui.App{Endpoints: c.api}
+	api, err := a.Dialer()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer api.Close()
-	s, err := checked(api.API().GetStatusWithResponse(t.Context()))
+	s, err := ui.Checked(api.API().GetStatusWithResponse(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	d1, err := checked(api.API().GetDaemonWithResponse(t.Context(), "d1"))
+	d1, err := ui.Checked(api.API().GetDaemonWithResponse(t.Context(), "d1"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	reach, err := a.reach(way{via: string(verbs.TCP)})
+	reach, err := a.Daemons(ui.TransportFlags{Via: string(verbs.TCP)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +94,7 @@ func TestDoctorNamesTheCauseWithoutEtcd(t *testing.T) {
 	must(t, "ca", "issue", "client", "c1", "--dir", ca, "--out", ca)
 	out, errs, status := graven(t, nil, "doctor", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", web.URL,
 		"--etcd-ca", filepath.Join(ca, "ca.crt"), "--etcd-cert", filepath.Join(ca, "c1.crt"), "--etcd-key", filepath.Join(ca, "c1.key"))
-	if status != exitFailed || !strings.Contains(out, "unknown authority; set --etcd-ca") {
+	if status != ui.ExitFailed || !strings.Contains(out, "unknown authority; set --etcd-ca") {
 		t.Errorf("exit status %d:\n%s%s", status, out, errs)
 	}
 }

@@ -12,11 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/pmemlog"
 )
 
-func newDoctorAgent(a *app, all *bool) *cobra.Command {
+func newDoctorAgent(a *ui.App, all *bool) *cobra.Command {
 	fl := newAgentFlags()
 	cmd := &cobra.Command{
 		Use:   "agent",
@@ -26,11 +27,11 @@ and the names in it, its port, pool and medium, disk space, RDMA, each API
 server with its clock, and the addresses of the other daemons.`,
 		Example: `  graven doctor agent --config agent.yaml
   graven doctor agent --dir /var/lib/graven --listen 10.0.0.1:7071 -v`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	fl.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, d := cmd.Context(), &doctor{app: a}
+		ctx, d := cmd.Context(), &doctor{App: a}
 		fl.sized = cmd.Flags().Changed("pool-size")
 		d.openFiles(serverFiles)
 		d.daemonCertificate(&fl)
@@ -73,14 +74,14 @@ func (d *doctor) daemonCertificate(fl *agentFlags) {
 	if host == "" {
 		host = namedHost(fl.listen)
 	}
-	cert := d.certificate("certificate", d.files, host)
+	cert := d.certificate("certificate", d.Files, host)
 	if cert == nil || fl.id == "" {
 		return
 	}
 	const check = "name in the certificate"
 	switch p, err := identity.OfCertificate(cert); {
 	case err != nil:
-		d.fail(check, trimmed(err), "issue it with `graven ca issue daemon "+fl.id+"`")
+		d.fail(check, ui.TrimIdentityError(err), "issue it with `graven ca issue daemon "+fl.id+"`")
 	case p.Name != fl.id || !p.Is(identity.RoleDaemon):
 		d.add(checkFailed, check, fmt.Sprintf("it belongs to %s, not to daemon %s", p, fl.id), "issue it with `graven ca issue daemon "+fl.id+"`")
 	default:
@@ -100,7 +101,7 @@ func (d *doctor) pool(ctx context.Context, fl *agentFlags) (inUse bool) {
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if fl.path != "" {
-			d.fail("pool", err, "check that its device exists and its file system is mounted, or create it with `graven pool format "+shellWord(path)+" --media "+fl.media+"`")
+			d.fail("pool", err, "check that its device exists and its file system is mounted, or create it with `graven pool format "+ui.ShellWord(path)+" --media "+fl.media+"`")
 			return false
 		}
 		if fl.id == "" {
@@ -137,17 +138,17 @@ func (d *doctor) pool(ctx context.Context, fl *agentFlags) (inUse bool) {
 func (d *doctor) readPool(v *poolView, fl *agentFlags) {
 	switch id := v.Identity; {
 	case v.Refused != nil:
-		d.fail("pool", v.Refused, "see `graven pool check "+shellWord(v.path)+"`")
+		d.fail("pool", v.Refused, "see `graven pool check "+ui.ShellWord(v.path)+"`")
 	case fl.id == "" && id.Daemon == "":
 		d.unnamed("the pool " + v.path)
 	case fl.id != "" && id.Daemon != "" && id.Daemon != fl.id:
 		d.add(checkFailed, "pool", fmt.Sprintf("%s belongs to daemon %s, not to %s", v.path, id.Daemon, fl.id), "correct --id, or name another folder for this daemon")
 	case fl.sized && int64(fl.pool) < id.Size:
-		d.add(checkWarning, "pool", fmt.Sprintf("%s has %s, more than --pool-size, and can't shrink", v.path, humanSize(id.Size)), "set --pool-size to its size")
+		d.add(checkWarning, "pool", fmt.Sprintf("%s has %s, more than --pool-size, and can't shrink", v.path, ui.HumanSize(id.Size)), "set --pool-size to its size")
 	case fl.sized && int64(fl.pool) > id.Size:
-		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.path, humanSize(id.Size), humanSize(fl.pool))
+		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.path, ui.HumanSize(id.Size), ui.HumanSize(fl.pool))
 	default:
-		d.ok("pool", "%s can be used, %s free of %s", v.path, humanSize(v.Space.Free), humanSize(id.Size))
+		d.ok("pool", "%s can be used, %s free of %s", v.path, ui.HumanSize(v.Space.Free), ui.HumanSize(id.Size))
 	}
 }
 
@@ -162,7 +163,7 @@ func (d *doctor) medium(path string, fl *agentFlags) {
 		d.add(checkWarning, "medium", "all data is lost when the machine restarts: "+why, "put the pool on a disk or persistent memory, or keep only logs that may be lost")
 		return
 	}
-	d.ok("medium", "%s: %s", fl.media, mediaHonesty(fl.media, fl.durability))
+	d.ok("medium", "%s: %s", fl.media, ui.DurabilityText(fl.media, fl.durability))
 }
 
 // room checks whether the pool's file, which is sparse, can grow to its size.
@@ -177,7 +178,7 @@ func (d *doctor) room(path string) {
 	case err != nil:
 		d.fail(check, err, "")
 	case limited && room < info.Size():
-		d.add(checkWarning, check, fmt.Sprintf("%s can grow to %s, but its size is %s", path, humanSize(room), humanSize(info.Size())), "make room on its file system before it is full: then writes fail")
+		d.add(checkWarning, check, fmt.Sprintf("%s can grow to %s, but its size is %s", path, ui.HumanSize(room), ui.HumanSize(info.Size())), "make room on its file system before it is full: then writes fail")
 	default:
 		d.ok(check, "enough for all of the pool")
 	}

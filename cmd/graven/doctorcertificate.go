@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 )
 
@@ -19,7 +20,7 @@ func (d *doctor) certificate(check string, f identity.Files, host string) *x509.
 	}
 	t, err := identity.Load(f, slog.New(slog.DiscardHandler))
 	if err != nil {
-		d.fail(check, trimmed(err), fileHint(err, "correct the file, or issue a new certificate with `graven ca issue`"))
+		d.fail(check, ui.TrimIdentityError(err), ui.FileHint(err, "correct the file, or issue a new certificate with `graven ca issue`"))
 		return nil
 	}
 	if f.Cert == "" {
@@ -29,7 +30,7 @@ func (d *doctor) certificate(check string, f identity.Files, host string) *x509.
 	client := t.Client(host)
 	own, err := client.GetClientCertificate(nil)
 	if err != nil {
-		d.fail(check, trimmed(err), "")
+		d.fail(check, ui.TrimIdentityError(err), "")
 		return nil
 	}
 	leaf := own.Leaf

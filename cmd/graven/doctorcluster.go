@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/gravenio/graven/internal/release"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -22,12 +23,12 @@ import (
 
 // cluster checks each API server, and then the address of each daemon.
 func (d *doctor) cluster(ctx context.Context) {
-	endpoints, err := parseEndpoints(d.endpoints)
+	endpoints, err := ui.ParseEndpoints(d.Endpoints)
 	if err != nil {
 		d.fail("API", err, "")
 		return
 	}
-	o, err := d.apiOptions(endpoints, nil)
+	o, err := d.APIOptions(endpoints, nil)
 	if err != nil {
 		d.fail("API", err, "")
 		return
@@ -64,11 +65,11 @@ func (d *doctor) server(ctx context.Context, url string, api *openapi.ClientWith
 	if rsp != nil && rsp.HTTPResponse != nil {
 		d.clock(url, rsp.HTTPResponse.Header.Get("Date"), sent, time.Now())
 	}
-	if rsp, err = checked(rsp, err); err != nil {
+	if rsp, err = ui.Checked(rsp, err); err != nil {
 		d.fail(check, err, "")
 		return ""
 	}
-	s, err := decoded[openapi.Status](rsp.Body)
+	s, err := ui.Decoded[openapi.Status](rsp.Body)
 	if err != nil {
 		d.fail(check, err, "check the address: another program answers there")
 		return ""
@@ -83,7 +84,7 @@ func (d *doctor) server(ctx context.Context, url string, api *openapi.ClientWith
 
 // daemons connects to the address that each daemon has registered.
 func (d *doctor) daemons(ctx context.Context, api *openapi.ClientWithResponses, cluster string) {
-	list, err := allItems[openapi.DaemonList](func(from *string, limit *int32) (openapi.Response, error) {
+	list, err := ui.AllItems[openapi.DaemonList](func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{Continue: from, Limit: limit})
 	})
 	if err != nil {
@@ -103,7 +104,7 @@ func (d *doctor) daemons(ctx context.Context, api *openapi.ClientWithResponses, 
 		d.add(checkUnchecked, "daemons", "the server does not know its cluster's ID yet", "repeat the command")
 		return
 	}
-	reach, err := d.reach(way{via: string(verbs.TCP)})
+	reach, err := d.Daemons(ui.TransportFlags{Via: string(verbs.TCP)})
 	if err != nil {
 		d.fail("daemons", err, "")
 		return

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
 
@@ -86,7 +87,7 @@ func (d *doctor) port(flag, address string, running func() string) {
 		}
 	}
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
-		err = withHint(err, "name an address of this host")
+		err = ui.WithHint(err, "name an address of this host")
 	}
 	d.fail(check, err, "")
 }
@@ -105,9 +106,9 @@ func (d *doctor) space(check, dir string, need int64, lacking, remedy string) {
 	case err != nil:
 		d.fail(check, fmt.Errorf("%s: %w", dir, err), "create the folder for the user that the process runs as")
 	case fs.Blocks > 0 && free < need:
-		d.add(lacking, check, fmt.Sprintf("%s has %s free, and %s are needed", dir, humanSize(free), humanSize(need)), remedy)
+		d.add(lacking, check, fmt.Sprintf("%s has %s free, and %s are needed", dir, ui.HumanSize(free), ui.HumanSize(need)), remedy)
 	default:
-		d.ok(check, "%s has %s free", dir, humanSize(free))
+		d.ok(check, "%s has %s free", dir, ui.HumanSize(free))
 	}
 }
 

@@ -14,11 +14,12 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
 
-func newDoctorServer(a *app, all *bool) *cobra.Command {
+func newDoctorServer(a *ui.App, all *bool) *cobra.Command {
 	var fl serverFlags
 	cmd := &cobra.Command{
 		Use:   "server",
@@ -28,13 +29,13 @@ and their names, its port, the space for its audit log, and each member of etcd
 with its version, health and clock.`,
 		Example: `  graven doctor server --config server.yaml
   graven doctor server --etcd-endpoints http://10.0.0.1:2379 -v`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	fl.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, d := cmd.Context(), &doctor{app: a}
+		ctx, d := cmd.Context(), &doctor{App: a}
 		d.openFiles(serverFiles)
-		d.certificate("certificate", a.files, namedHost(fl.listen))
+		d.certificate("certificate", a.Files, namedHost(fl.listen))
 		d.certificate("certificate for etcd", fl.who.etcdTLS, "")
 		_, dial, err := fl.options(a, slog.New(slog.DiscardHandler))
 		if err != nil {
@@ -79,10 +80,10 @@ func namedHost(address string) string {
 // servesAPI returns what listens on the address if it is an API server, or "".
 func (d *doctor) servesAPI(ctx context.Context, address string) string {
 	url := "http://" + dialable(address)
-	if d.files.Cert != "" {
+	if d.Files.Cert != "" {
 		url = "https://" + dialable(address)
 	}
-	o, err := d.apiOptions([]string{url}, nil)
+	o, err := d.APIOptions([]string{url}, nil)
 	if err != nil {
 		return ""
 	}
@@ -91,8 +92,8 @@ func (d *doctor) servesAPI(ctx context.Context, address string) string {
 		return ""
 	}
 	defer client.Close()
-	_, err = checked(client.API().GetStatusWithResponse(ctx))
-	if err != nil && !is[*openapi.ProblemError](err) {
+	_, err = ui.Checked(client.API().GetStatusWithResponse(ctx))
+	if err != nil && !ui.IsType[*openapi.ProblemError](err) {
 		return ""
 	}
 	return "an API server"
@@ -134,6 +135,6 @@ func (d *doctor) etcd(ctx context.Context, endpoint string, o store.DialOptions)
 		d.add(checkFailed, check, "alarm "+strings.ToLower(al.Alarm.String()), remedy)
 		return
 	}
-	d.ok(check, "healthy, version %s, database of %s", status.Version, humanSize(status.DbSize))
+	d.ok(check, "healthy, version %s, database of %s", status.Version, ui.HumanSize(status.DbSize))
 	d.etcdClock(ctx, endpoint, o)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fleet"
 )
 
@@ -68,7 +69,7 @@ func TestServerTakenBack(t *testing.T) {
 
 	s.refusesRecords(first, oldest)
 	for _, program := range []string{oldest, today} {
-		if p := startProgram(t, nil, program, "volume", "rm", "v1", "--yes", "--api", first.URL); p.exit(t) == exitOK {
+		if p := startProgram(t, nil, program, "volume", "rm", "v1", "--yes", "--api", first.URL); p.exit(t) == ui.ExitOK {
 			t.Fatalf("%s has deleted the origin of a clone", program)
 		}
 	}

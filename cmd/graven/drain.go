@@ -8,10 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newDaemonDrain(a *app) *cobra.Command {
+func newDaemonDrain(a *ui.App) *cobra.Command {
 	var wait bool
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -26,59 +27,59 @@ this command has ended.
 that volumes need.`,
 		Example: `  graven daemon drain d2 --wait
   graven operator ls --daemon d2`,
-		Args: exactly("DAEMON"),
+		Args: ui.Exactly("DAEMON"),
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the daemon is empty")
-	timeoutFlag(cmd.Flags(), &timeout)
+	ui.TimeoutFlag(cmd.Flags(), &timeout)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx, cancel, err := withTimeout(cmd.Context(), timeout)
+		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
 			return err
 		}
 		defer cancel()
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		rsp, err := checked(api.DrainDaemonWithResponse(ctx, args[0], nil))
+		rsp, err := ui.Checked(api.DrainDaemonWithResponse(ctx, args[0], nil))
 		if err != nil {
 			return err
 		}
 		if wait {
-			w := drainWait{waitLine: waitLine{app: a}, api: api, daemon: args[0]}
+			w := drainWait{WaitLine: ui.WaitLine{App: a}, api: api, daemon: args[0]}
 			return w.run(ctx)
 		}
-		return a.showDaemon(rsp.Body)
+		return showDaemon(a, rsp.Body)
 	}
 	return cmd
 }
 
-func newDaemonUndrain(a *app) *cobra.Command {
+func newDaemonUndrain(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:     "undrain DAEMON",
 		Short:   "Let a daemon get replicas again",
 		Example: `  graven daemon undrain d2`,
-		Args:    exactly("DAEMON"),
+		Args:    ui.Exactly("DAEMON"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			rsp, err := checked(api.UndrainDaemonWithResponse(cmd.Context(), args[0], nil))
+			rsp, err := ui.Checked(api.UndrainDaemonWithResponse(cmd.Context(), args[0], nil))
 			if err != nil {
 				return err
 			}
-			return a.showDaemon(rsp.Body)
+			return showDaemon(a, rsp.Body)
 		},
 	}
 }
 
-func (a *app) showDaemon(body []byte) error {
-	d, err := decoded[openapi.Daemon](body)
+func showDaemon(a *ui.App, body []byte) error {
+	d, err := ui.Decoded[openapi.Daemon](body)
 	if err != nil {
 		return err
 	}
-	return a.show(body, func(t *table) { daemonDetails(t, &d) })
+	return a.Show(body, func(t *ui.Table) { daemonDetails(t, &d) })
 }
 
 // undrained is how many answers in a row must show that a daemon does not drain: a server may be
@@ -87,7 +88,7 @@ const undrained = 4
 
 // drainWait follows a daemon until it is empty.
 type drainWait struct {
-	waitLine
+	ui.WaitLine
 	api    *openapi.ClientWithResponses
 	daemon string
 
@@ -98,14 +99,14 @@ type drainWait struct {
 // the control plane works without this command.
 func (w *drainWait) run(ctx context.Context) error {
 	for {
-		rsp, err := checked(w.api.GetDaemonWithResponse(ctx, w.daemon))
+		rsp, err := ui.Checked(w.api.GetDaemonWithResponse(ctx, w.daemon))
 		switch {
 		case ctx.Err() != nil:
 			return w.interrupted(ctx)
 		case openapi.IsProblem(err, openapi.ProblemNotFound):
-			return w.ended(fmt.Errorf("daemon %s was removed while it drained", w.daemon))
+			return w.Ended(fmt.Errorf("daemon %s was removed while it drained", w.daemon))
 		case err != nil:
-			w.progress(fmt.Sprintf("can't get the progress: %v; retrying", err))
+			w.Progress(fmt.Sprintf("can't get the progress: %v; retrying", err))
 		default:
 			if done, err := w.look(ctx, rsp.Body); done || err != nil {
 				return err
@@ -120,20 +121,20 @@ func (w *drainWait) run(ctx context.Context) error {
 }
 
 func (w *drainWait) look(ctx context.Context, body []byte) (done bool, err error) {
-	d, err := decoded[openapi.Daemon](body)
+	d, err := ui.Decoded[openapi.Daemon](body)
 	switch {
 	case err != nil:
-		return false, w.ended(err)
+		return false, w.Ended(err)
 	case d.State == openapi.DaemonUp:
 		if w.up++; w.up < undrained { // the server may be behind
 			return false, nil
 		}
-		return false, w.ended(fmt.Errorf("daemon %s was undrained", w.daemon))
+		return false, w.Ended(fmt.Errorf("daemon %s was undrained", w.daemon))
 	case d.ReservedBytes == 0 && volumesOn(&d) == 0:
-		return true, errors.Join(w.ended(nil), w.app.show(body, func(t *table) { daemonDetails(t, &d) }))
+		return true, errors.Join(w.Ended(nil), w.App.Show(body, func(t *ui.Table) { daemonDetails(t, &d) }))
 	}
 	w.up = 0
-	w.progress(w.left(ctx, &d))
+	w.Progress(w.left(ctx, &d))
 	return false, nil
 }
 
@@ -147,7 +148,7 @@ func volumesOn(d *openapi.Daemon) int32 {
 
 // left says what still has to move.
 func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
-	text := fmt.Sprintf("%s: %s left; %s", w.daemon, humanSize(d.ReservedBytes), w.operators(ctx))
+	text := fmt.Sprintf("%s: %s left; %s", w.daemon, ui.HumanSize(d.ReservedBytes), w.operators(ctx))
 	switch n := volumesOn(d); {
 	case n == 1:
 		text += "; the copy of a volume has to move" + w.noDisk(ctx)
@@ -159,13 +160,13 @@ func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
 
 // noDisk says why copies can't move if there are not two other daemons that can have them.
 func (w *drainWait) noDisk(ctx context.Context) string {
-	body, err := fetchAll(func(from *string, limit *int32) (openapi.Response, error) {
-		return w.api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{State: optional(openapi.DaemonUp), Limit: limit, Continue: from})
+	body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		return w.api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{State: ui.Optional(openapi.DaemonUp), Limit: limit, Continue: from})
 	})
 	if err != nil {
 		return ""
 	}
-	list, err := decoded[openapi.DaemonList](body)
+	list, err := ui.Decoded[openapi.DaemonList](body)
 	n := 0
 	for _, d := range list.Items {
 		if d.Store != nil && d.Store.Error == "" {
@@ -180,8 +181,8 @@ func (w *drainWait) noDisk(ctx context.Context) string {
 
 // operators counts the tasks, and says what those that wait are waiting for.
 func (w *drainWait) operators(ctx context.Context) string {
-	limit := int32(pageSize)
-	rsp, err := checked(w.api.ListOperatorsWithResponse(ctx, &openapi.ListOperatorsParams{Daemon: &w.daemon, Limit: &limit}))
+	limit := int32(ui.PageSize)
+	rsp, err := ui.Checked(w.api.ListOperatorsWithResponse(ctx, &openapi.ListOperatorsParams{Daemon: &w.daemon, Limit: &limit}))
 	if err != nil || rsp.JSON200 == nil {
 		return "its tasks are unknown"
 	}
@@ -201,9 +202,9 @@ func (w *drainWait) operators(ctx context.Context) string {
 
 func (w *drainWait) interrupted(ctx context.Context) error {
 	why := "interrupted"
-	if cause := context.Cause(ctx); !errors.Is(cause, errSignal) {
+	if cause := context.Cause(ctx); !errors.Is(cause, ui.ErrSignal) {
 		why = cause.Error()
 	}
-	return w.ended(withHint(fmt.Errorf("%s while waiting; daemon %s keeps draining", why, w.daemon),
+	return w.Ended(ui.WithHint(fmt.Errorf("%s while waiting; daemon %s keeps draining", why, w.daemon),
 		"follow it with `graven operator ls --daemon %s`, stop it with `graven daemon undrain %s`", w.daemon, w.daemon))
 }

@@ -9,11 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newEvents(a *app) *cobra.Command {
-	return group("events", "Show the journal: what has happened in the cluster",
+func newEvents(a *ui.App) *cobra.Command {
+	return ui.Group("events", "Show the journal: what has happened in the cluster",
 		`Show the journal: which writer got which epoch, and what was taken over,
 replaced, drained, deleted or refused, by whom and from where. Entries are kept
 for a week. `+"`graven watch`"+` shows new ones.`,
@@ -27,7 +28,7 @@ type eventsFlags struct {
 	log, daemon string
 }
 
-func newEventsLs(a *app) *cobra.Command {
+func newEventsLs(a *ui.App) *cobra.Command {
 	var fl eventsFlags
 	cmd := &cobra.Command{
 		Use:   "ls",
@@ -37,7 +38,7 @@ first, as in the API.`,
 		Example: `  graven events ls --since 24h
   graven events ls --log vm-1 --kind log-opened,log-taken-over
   graven events ls --since 2026-05-01T00:00:00Z --kind daemon-refused`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
 	f.StringVar(&fl.since, "since", "", "only entries since this `TIME`: RFC 3339, or how long ago, such as 90m or 24h")
@@ -49,21 +50,21 @@ first, as in the API.`,
 		if err != nil {
 			return err
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		return a.listEvents(cmd.Context(), api, params)
+		return listEvents(cmd.Context(), a, api, params)
 	}
 	return cmd
 }
 
 func (fl *eventsFlags) params(now time.Time) (openapi.ListJournalParams, error) {
-	p := openapi.ListJournalParams{Log: optional(fl.log), Daemon: optional(fl.daemon)}
+	p := openapi.ListJournalParams{Log: ui.Optional(fl.log), Daemon: ui.Optional(fl.daemon)}
 	for _, k := range fl.kinds {
 		kind := openapi.JournalKind(k)
 		if !kind.Valid() {
-			return p, usagef("--kind has the unknown kind %q: the KIND column of `graven events ls` has examples", k)
+			return p, ui.Usagef("--kind has the unknown kind %q: the KIND column of `graven events ls` has examples", k)
 		}
 		p.Kind = append(p.Kind, kind)
 	}
@@ -77,33 +78,33 @@ func (fl *eventsFlags) params(now time.Time) (openapi.ListJournalParams, error) 
 
 // pastTime parses a point in time, or how long ago it was.
 func pastTime(text string, now time.Time) (time.Time, error) {
-	if d, err := parseDuration(text); err == nil && d >= 0 {
+	if d, err := ui.ParseDuration(text); err == nil && d >= 0 {
 		return now.Add(-d).UTC(), nil
 	}
-	for _, layout := range []string{time.RFC3339, stampLayout, time.DateOnly} {
+	for _, layout := range []string{time.RFC3339, ui.StampLayout, time.DateOnly} {
 		if at, err := time.Parse(layout, text); err == nil {
 			return at.UTC(), nil
 		}
 	}
-	return time.Time{}, usagef("--since is %q: must be a time such as 2026-05-01T12:00:00Z, or how long ago, such as 90m", text)
+	return time.Time{}, ui.Usagef("--since is %q: must be a time such as 2026-05-01T12:00:00Z, or how long ago, such as 90m", text)
 }
 
-func (a *app) listEvents(ctx context.Context, api *openapi.ClientWithResponses, p openapi.ListJournalParams) error {
-	body, err := fetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+func listEvents(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, p openapi.ListJournalParams) error {
+	body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		p.Continue, p.Limit = from, limit
 		return api.ListJournalWithResponse(ctx, &p)
 	})
 	if err != nil {
 		return err
 	}
-	list, err := decoded[openapi.JournalList](body)
+	list, err := ui.Decoded[openapi.JournalList](body)
 	if err != nil {
 		return err
 	}
-	return a.show(body, func(t *table) {
-		t.row("TIME", "KIND", "SUBJECT", "DETAIL")
+	return a.Show(body, func(t *ui.Table) {
+		t.Row("TIME", "KIND", "SUBJECT", "DETAIL")
 		for _, e := range slices.Backward(list.Items) {
-			t.row(t.stamp(e.At), e.Kind, journalSubject(&e), journalDetail(&e))
+			t.Row(t.Stamp(e.At), e.Kind, journalSubject(&e), journalDetail(&e))
 		}
 	})
 }

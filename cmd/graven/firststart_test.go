@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // TestFailedDevLeavesTheMediumOpen: the next start may choose another one.
@@ -22,7 +24,7 @@ func TestFailedDevLeavesTheMediumOpen(t *testing.T) {
 	}
 	defer taken.Close()
 	dir := t.TempDir()
-	if _, errs, status := graven(t, nil, "dev", "--data", dir, "--media", "volatile", "--api", taken.Addr().String()); status != exitFailed || !strings.Contains(errs, "in use") {
+	if _, errs, status := graven(t, nil, "dev", "--data", dir, "--media", "volatile", "--api", taken.Addr().String()); status != ui.ExitFailed || !strings.Contains(errs, "in use") {
 		t.Errorf("exit status %d, %s", status, errs)
 	}
 	startDev(t, dir, "--media", "file", "--daemons", "1", "--pool-size", smallPool)
@@ -58,9 +60,9 @@ func TestFailedFirstStartLeavesNothing(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "d1")
 		var out bytes.Buffer
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // an agent that starts goes on
-		status := run(ctx, append([]string{"agent", "--api", "http://127.0.0.1:1", "--dir", dir}, args...), streams{out: &out, err: &out})
+		status := run(ctx, append([]string{"agent", "--api", "http://127.0.0.1:1", "--dir", dir}, args...), ui.Streams{Out: &out, Err: &out})
 		cancel()
-		if status == exitOK || !strings.Contains(out.String(), want) {
+		if status == ui.ExitOK || !strings.Contains(out.String(), want) {
 			t.Errorf("%q: exit status %d, %s; want %q", args, status, out.String(), want)
 		}
 		if left, err := os.ReadDir(dir); !errors.Is(err, fs.ErrNotExist) && len(left) > 0 {

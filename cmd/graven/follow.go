@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 )
@@ -19,7 +20,7 @@ const patientLooks = 25
 // follow writes records as they are committed, until ctx ends. It never disturbs the writer. A replica set that changes, or a
 // daemon that restarts, is looked up again.
 func (r *reader) follow(ctx context.Context, name string) error {
-	daemons, err := r.app.reach(r.way)
+	daemons, err := r.app.Daemons(r.way)
 	if err != nil {
 		return err
 	}
@@ -47,12 +48,12 @@ func (r *reader) follow(ctx context.Context, name string) error {
 		case openapi.IsProblem(err, openapi.ProblemNotFound):
 			return err // it was deleted
 		case errors.Is(err, replog.ErrTrimmed):
-			return withHint(err, "read again without --from to continue with the oldest record")
+			return ui.WithHint(err, "read again without --from to continue with the oldest record")
 		case errors.Is(err, replog.ErrStopped):
 			return err
 		default: // replicas are away, or have moved
 			if failures++; failures == patientLooks && ctx.Err() == nil {
-				note(r.app.err, "note: no new records can be read at present: %v; retrying", err)
+				ui.Note(r.app.Err, "note: no new records can be read at present: %v; retrying", err)
 			}
 			l, err = replog.Log{}, nil
 		}
@@ -66,7 +67,7 @@ func (r *reader) follow(ctx context.Context, name string) error {
 
 // ended returns nil if the user has ended the command, which is the normal end.
 func (*reader) ended(ctx context.Context, err error) error {
-	if errors.Is(context.Cause(ctx), errSignal) {
+	if errors.Is(context.Cause(ctx), ui.ErrSignal) {
 		return nil
 	}
 	return errors.Join(err, context.Cause(ctx))

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // TestGatewayMetricsAddress: what an agent's settings say must not keep a gateway from its disk, nor an agent from its port.
@@ -26,19 +28,19 @@ func TestGatewayMetricsAddress(t *testing.T) {
 	} {
 		a, cmd, notes := commandNamed(t, "volume serve")
 		if tt.file != "" {
-			a.config = filepath.Join(t.TempDir(), "file.yaml")
-			writeFile(t, a.config, tt.file)
+			a.Config = filepath.Join(t.TempDir(), "file.yaml")
+			writeFile(t, a.Config, tt.file)
 		}
-		if err := a.applySettings(cmd, tt.env); err != nil {
+		if err := a.ApplySettings(cmd, tt.env); err != nil {
 			t.Fatal(err)
 		}
 		fl := serveFlags{metrics: cmd.Flags().Lookup("metrics-listen").Value.String()}
-		if err := fl.ownMetrics(a); err != nil || fl.metrics != tt.want || !strings.Contains(notes.String(), tt.says) || tt.says == "" && notes.Len() > 0 {
+		if err := fl.ownMetrics(bridge(a)); err != nil || fl.metrics != tt.want || !strings.Contains(notes.String(), tt.says) || tt.says == "" && notes.Len() > 0 {
 			t.Errorf("%s: %q, %v, %s; want %q and %q", name, fl.metrics, err, notes, tt.want, tt.says)
 		}
 	}
 	fl := serveFlags{metrics: "10.0.0.1:7072"}
-	if err := fl.ownMetrics(&app{}); exitStatus(err) != exitUsage {
+	if err := fl.ownMetrics(&app{}); ui.ExitStatus(err) != ui.ExitUsage {
 		t.Errorf("the flag with an address for other machines: %v", err)
 	}
 }
@@ -59,7 +61,7 @@ func TestGatewayBySettings(t *testing.T) {
 		gateway.await(t, `is ready at `+socket)
 		gateway.await(t, says)
 		gateway.signal(t, syscall.SIGTERM)
-		if status := gateway.exit(t); status != exitOK {
+		if status := gateway.exit(t); status != ui.ExitOK {
 			t.Errorf("exit status %d: %s", status, gateway.stderr())
 		}
 	}

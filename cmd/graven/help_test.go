@@ -7,14 +7,16 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // Help fits into a terminal of 80 columns.
 func TestHelpFitsTerminal(t *testing.T) {
 	t.Parallel()
-	root := newRoot(&app{})
-	wrapFlags(root, 80)
-	visitCommands(root, func(c *cobra.Command) {
+	root := newRootCommand(&ui.App{})
+	ui.WrapFlags(root, 80)
+	ui.VisitCommands(root, func(c *cobra.Command) {
 		if c.Name() == "completion" || c.HasParent() && c.Parent().Name() == "completion" {
 			return // its text is cobra's
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -46,42 +47,42 @@ func (fl *identityFlags) flags(f *pflag.FlagSet) {
 
 // options returns the server's options. Without a certificate, tokens or JSON Web Tokens, clients are
 // not authenticated.
-func (fl *identityFlags) options(a *app, log *slog.Logger) (server.Options, error) {
+func (fl *identityFlags) options(a *ui.App, log *slog.Logger) (server.Options, error) {
 	o := server.Options{Logger: log, Version: version, Hosts: fl.hosts, Origins: fl.origins, RateLimit: fl.rate}
 	if fl.rate < 0 {
-		return o, usagef("--rate-limit is %d: must be 0 or more", fl.rate)
+		return o, ui.Usagef("--rate-limit is %d: must be 0 or more", fl.rate)
 	}
 	if err := checkOrigins(fl.origins); err != nil {
 		return o, err
 	}
 	who := &identity.Authenticator{}
 	var err error
-	if a.files.Cert != "" {
-		if who.TLS, err = a.tls(false, log); err != nil {
+	if a.Files.Cert != "" {
+		if who.TLS, err = a.TLS(false, log); err != nil {
 			return o, err
 		}
 		if o.TLS, err = who.TLS.Server(tls.RequestClientCert); err != nil {
-			return o, trimmed(err)
+			return o, ui.TrimIdentityError(err)
 		}
 	}
 	if fl.tokens != "" {
 		if who.Tokens, err = identity.LoadTokens(fl.tokens, log); err != nil {
-			return o, withHint(trimmed(err), "create the file with `graven token new NAME --role ROLE --file %s`", shellWord(fl.tokens))
+			return o, ui.WithHint(ui.TrimIdentityError(err), "create the file with `graven token new NAME --role ROLE --file %s`", ui.ShellWord(fl.tokens))
 		}
 	}
 	if fl.jwt.Keys != "" || fl.jwt.Issuer != "" || fl.jwt.Audience != "" {
 		if fl.jwt.Keys == "" || fl.jwt.Issuer == "" || fl.jwt.Audience == "" {
-			return o, usagef("--jwt-keys, --jwt-issuer and --jwt-audience go together: set all three")
+			return o, ui.Usagef("--jwt-keys, --jwt-issuer and --jwt-audience go together: set all three")
 		}
 		if who.JWTs, err = identity.LoadJWTs(fl.jwt, log); err != nil {
-			return o, fmt.Errorf("--jwt-keys: %w", trimmed(err))
+			return o, fmt.Errorf("--jwt-keys: %w", ui.TrimIdentityError(err))
 		}
 	}
 	switch {
 	case who.TLS == nil && who.Tokens == nil && who.JWTs == nil:
 		return o, nil
-	case a.files.CA == "" && who.Tokens == nil && who.JWTs == nil:
-		return o, usagef("with TLS, clients must authenticate, but no method is configured: set --tls-ca, --tokens or --jwt-keys")
+	case a.Files.CA == "" && who.Tokens == nil && who.JWTs == nil:
+		return o, ui.Usagef("with TLS, clients must authenticate, but no method is configured: set --tls-ca, --tokens or --jwt-keys")
 	}
 	o.Identities = who
 	return o, nil
@@ -95,7 +96,7 @@ func (fl *identityFlags) etcd(log *slog.Logger) (store.DialOptions, error) {
 	}
 	t, err := identity.Load(fl.etcdTLS, log)
 	if err != nil {
-		return o, withHint(trimmed(err), "check --etcd-ca, --etcd-cert and --etcd-key")
+		return o, ui.WithHint(ui.TrimIdentityError(err), "check --etcd-ca, --etcd-cert and --etcd-key")
 	}
 	o.TLS, fl.etcdLoaded = t.Client, t
 	return o, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -14,16 +15,16 @@ import (
 const troubleshootingPage = "docs/operate/troubleshooting.md"
 
 // incidentRows shows what is wrong, or that nothing is.
-func incidentRows(t *table, s *openapi.Status, now time.Time) {
+func incidentRows(t *ui.Table, s *openapi.Status, now time.Time) {
 	if s.Summary != "" && (len(s.Incidents) == 0 || s.Incidents[0].Severity == openapi.SeverityInfo) {
-		t.row(printable(s.Summary) + "\n")
+		t.Row(ui.Printable(s.Summary) + "\n")
 	}
 	for i := range s.Incidents {
 		in := &s.Incidents[i]
-		t.row(printable(strings.ToUpper(string(in.Severity)) + ": " + in.Sentence(now, t.zone)))
+		t.Row(ui.Printable(strings.ToUpper(string(in.Severity)) + ": " + in.Sentence(now, t.Zone)))
 		row := func(name, text string) {
 			if text != "" {
-				t.row("  "+name, printable(text))
+				t.Row("  "+name, ui.Printable(text))
 			}
 		}
 		names := func(noun string, all openapi.IncidentNames) {
@@ -46,10 +47,10 @@ func incidentRows(t *table, s *openapi.Status, now time.Time) {
 			row([...]string{"next", "or"}[min(i, 1)], step.Command+"  # "+step.Purpose)
 		}
 		row("manual", troubleshootingPage+"#"+string(in.Kind))
-		fmt.Fprintln(t.w)
+		fmt.Fprintln(t)
 	}
 	if more := s.IncidentCount - len(s.Incidents); more > 0 {
-		t.row(fmt.Sprintf("and %d more, which are less serious\n", more))
+		t.Row(fmt.Sprintf("and %d more, which are less serious\n", more))
 	}
 }
 

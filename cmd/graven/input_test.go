@@ -8,17 +8,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
 func TestLabelsHoweverTheyAreTyped(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"a=b c=d", "a=b, c=d;", "a = b c= d", `a="b" c='d'`, "a =b\r\nc=d\n"} {
-		if got, err := parseLabels([]string{text}); err != nil || fmt.Sprint(got) != "map[a:b c:d]" {
+		if got, err := ui.ParseLabels([]string{text}); err != nil || fmt.Sprint(got) != "map[a:b c:d]" {
 			t.Errorf("%q is %v, %v", text, got, err)
 		}
 	}
-	if got, err := parseLabels([]string{"a= c=d"}); err != nil || fmt.Sprint(got) != "map[a: c:d]" {
+	if got, err := ui.ParseLabels([]string{"a= c=d"}); err != nil || fmt.Sprint(got) != "map[a: c:d]" {
 		t.Errorf("an empty value: %v, %v", got, err)
 	}
 
@@ -44,7 +45,7 @@ func TestLabelsHoweverTheyAreTyped(t *testing.T) {
 		{[]string{"place", "--label", "room"}, `--label is "room": must be KEY=VALUE`},
 	} {
 		var out bytes.Buffer
-		if status := run(t.Context(), append(c.args, "--api", "http://127.0.0.1:1"), streams{out: &out, err: &out}); status != exitUsage || !strings.Contains(out.String(), c.want) {
+		if status := run(t.Context(), append(c.args, "--api", "http://127.0.0.1:1"), ui.Streams{Out: &out, Err: &out}); status != ui.ExitUsage || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%q: status %d, %s; want %q", c.args, status, &out, c.want)
 		}
 	}
@@ -69,19 +70,19 @@ func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	}
 	t.Setenv("AWS_PROFILE", "own")
 	a, cmd, notes := commandNamed(t, "volume serve")
-	a.config = filepath.Join(t.TempDir(), "volume.env")
-	writeFile(t, a.config, "# the hosts' API\r\n; another\r\n\r\nGRAVEN_HOSTNAME = \"h 1\"\r\nGRAVEN_LOG_LEVEL=warn\r\nAWS_REGION=r1\r\nAWS_PROFILE=other\r\n")
-	if err := a.applySettings(cmd, []string{"GRAVEN_LOG_LEVEL=debug"}); err != nil {
+	a.Config = filepath.Join(t.TempDir(), "volume.env")
+	writeFile(t, a.Config, "# the hosts' API\r\n; another\r\n\r\nGRAVEN_HOSTNAME = \"h 1\"\r\nGRAVEN_LOG_LEVEL=warn\r\nAWS_REGION=r1\r\nAWS_PROFILE=other\r\n")
+	if err := a.ApplySettings(cmd, []string{"GRAVEN_LOG_LEVEL=debug"}); err != nil {
 		t.Fatal(err)
 	}
 	flag := func(name string) string { return cmd.Flags().Lookup(name).Value.String() }
 	if got := strings.Join([]string{flag("hostname"), flag("log-level"), os.Getenv("AWS_REGION"), os.Getenv("AWS_PROFILE"), notes.String()}, "|"); got != "h 1|debug|r1|own|" {
 		t.Errorf("it sets %q", got)
 	}
-	writeFile(t, a.config, "hostname: h2\n") // YAML with such a name
+	writeFile(t, a.Config, "hostname: h2\n") // YAML with such a name
 	a2, cmd, _ := commandNamed(t, "volume serve")
-	a2.config = a.config
-	if err := a2.applySettings(cmd, nil); err != nil || cmd.Flags().Lookup("hostname").Value.String() != "h2" {
+	a2.Config = a.Config
+	if err := a2.ApplySettings(cmd, nil); err != nil || cmd.Flags().Lookup("hostname").Value.String() != "h2" {
 		t.Errorf("YAML: %v", err)
 	}
 	if page, err := os.ReadFile("../../docs/operate/deployment.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {

@@ -8,54 +8,55 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
 // keyPoll is the interval between checks of the keys while daemons store a new one.
 const keyPoll = 200 * time.Millisecond
 
-func newKey(a *app) *cobra.Command {
-	return group("key", "Show and rotate the keys that sign grants",
+func newKey(a *ui.App) *cobra.Command {
+	return ui.Group("key", "Show and rotate the keys that sign grants",
 		`Show and rotate the keys that sign grants. A grant allows a writer to write a
 log; the API servers issue it, and daemons verify it. All servers share the
 private key. See docs/operate/security.md.`,
 		newKeyLs(a), newKeyRotate(a), newKeyRetire(a))
 }
 
-func newKeyLs(a *app) *cobra.Command {
+func newKeyLs(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:     "ls",
 		Short:   "List the keys, the newest last",
 		Example: `  graven key ls`,
-		Args:    exactly(),
+		Args:    ui.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			rsp, err := checked(api.ListKeysWithResponse(cmd.Context()))
+			rsp, err := ui.Checked(api.ListKeysWithResponse(cmd.Context()))
 			if err != nil {
 				return err
 			}
-			return a.showKeys(rsp.Body)
+			return showKeys(a, rsp.Body)
 		},
 	}
 }
 
-func (a *app) showKeys(body []byte) error {
-	ring, err := decoded[openapi.KeyRing](body)
+func showKeys(a *ui.App, body []byte) error {
+	ring, err := ui.Decoded[openapi.KeyRing](body)
 	if err != nil {
 		return err
 	}
-	return a.show(body, func(t *table) {
-		t.row("KEY", "STATE", "CREATED", "PUBLIC KEY")
+	return a.Show(body, func(t *ui.Table) {
+		t.Row("KEY", "STATE", "CREATED", "PUBLIC KEY")
 		for _, k := range ring.Items {
-			t.row(k.KeyID, k.State, t.stamp(k.CreatedAt), k.PublicKey)
+			t.Row(k.KeyID, k.State, t.Stamp(k.CreatedAt), k.PublicKey)
 		}
 	})
 }
 
-func newKeyRotate(a *app) *cobra.Command {
+func newKeyRotate(a *ui.App) *cobra.Command {
 	var noWait bool
 	var timeout time.Duration
 	cmd := &cobra.Command{
@@ -69,53 +70,53 @@ The rotation continues if this command is interrupted, or with --no-wait. If
 you run the command again, it waits for the same key.`,
 		Example: `  graven key rotate
   graven key rotate --timeout 1m`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return as soon as the key is published")
-	timeoutFlag(cmd.Flags(), &timeout)
+	ui.TimeoutFlag(cmd.Flags(), &timeout)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, cancel, err := withTimeout(cmd.Context(), timeout)
+		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
 			return err
 		}
 		defer cancel()
-		return a.rotateKeys(ctx, noWait)
+		return rotateKeys(ctx, a, noWait)
 	}
 	return cmd
 }
 
-func (a *app) rotateKeys(ctx context.Context, noWait bool) error {
-	api, err := a.client()
+func rotateKeys(ctx context.Context, a *ui.App, noWait bool) error {
+	api, err := a.Client()
 	if err != nil {
 		return err
 	}
-	rsp, err := checked(api.RotateKeysWithResponse(ctx))
+	rsp, err := ui.Checked(api.RotateKeysWithResponse(ctx))
 	if openapi.IsProblem(err, openapi.ProblemKeyInUse) {
-		return withHint(err, "list the keys with `graven key ls`, and retire old ones with `graven key retire KEY`")
+		return ui.WithHint(err, "list the keys with `graven key ls`, and retire old ones with `graven key retire KEY`")
 	}
 	if err != nil {
 		return err
 	}
 	body := rsp.Body
 	for told := ""; ; {
-		ring, err := decoded[openapi.KeyRing](body)
+		ring, err := ui.Decoded[openapi.KeyRing](body)
 		if err != nil {
 			return err
 		}
 		if noWait || !published(&ring) {
-			return a.showKeys(body)
+			return showKeys(a, body)
 		}
 		if now := strings.Join(ring.Waiting, ", "); now != told && now != "" {
 			told = now
-			note(a.err, "waiting for %s to store the new key", now)
+			ui.Note(a.Err, "waiting for %s to store the new key", now)
 		}
 		select {
 		case <-time.After(keyPoll):
 		case <-ctx.Done():
-			return withHint(fmt.Errorf("the new key is not in use yet, %s: %w", waitingText(told), context.Cause(ctx)),
+			return ui.WithHint(fmt.Errorf("the new key is not in use yet, %s: %w", waitingText(told), context.Cause(ctx)),
 				"it will be when those daemons have stored it or are down; check with `graven key ls`")
 		}
-		now, err := checked(api.ListKeysWithResponse(ctx))
+		now, err := ui.Checked(api.ListKeysWithResponse(ctx))
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
@@ -141,7 +142,7 @@ func waitingText(daemons string) string {
 	return "it waits for " + daemons
 }
 
-func newKeyRetire(a *app) *cobra.Command {
+func newKeyRetire(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "retire KEY",
 		Short: "Invalidate an old key, such as one that has leaked",
@@ -150,23 +151,23 @@ whose grants it has signed. Writers that a daemon already serves can continue
 and reconnect. All other writers get a new grant within seconds, when they renew
 their lease.`,
 		Example: `  graven key retire 9f86d081884c7d65`,
-		Args:    exactly("KEY"),
+		Args:    ui.Exactly("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			rsp, err := checked(api.RetireKeyWithResponse(cmd.Context(), args[0]))
+			rsp, err := ui.Checked(api.RetireKeyWithResponse(cmd.Context(), args[0]))
 			if openapi.IsProblem(err, openapi.ProblemKeyInUse) {
-				return withHint(err, "rotate the keys first, with `graven key rotate`")
+				return ui.WithHint(err, "rotate the keys first, with `graven key rotate`")
 			}
 			if openapi.IsProblem(err, openapi.ProblemNotFound) {
-				return withHint(err, "list the keys with `graven key ls`")
+				return ui.WithHint(err, "list the keys with `graven key ls`")
 			}
 			if err != nil {
 				return err
 			}
-			return a.showKeys(rsp.Body)
+			return showKeys(a, rsp.Body)
 		},
 	}
 }

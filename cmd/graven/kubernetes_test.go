@@ -10,7 +10,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/gravenio/graven/settings"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/settings"
 )
 
 // podSpec is what the tests need to know of a Deployment or StatefulSet.
@@ -76,8 +77,8 @@ func TestKubernetesSettings(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{"server.yaml", "agent.yaml"} {
 		c := containerOf(t, file)
-		a := &app{streams: streams{err: t.Output()}}
-		cmd, args, err := newRoot(a).Find(c.Args)
+		a := &ui.App{Streams: ui.Streams{Err: t.Output()}}
+		cmd, args, err := newRootCommand(a).Find(c.Args)
 		if err == nil {
 			err = cmd.ParseFlags(args)
 		}
@@ -85,11 +86,11 @@ func TestKubernetesSettings(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 		env := c.environ(podFields)
-		if err := a.applySettings(cmd, env); err != nil {
+		if err := a.ApplySettings(cmd, env); err != nil {
 			t.Errorf("%s: %v", file, err)
 		}
 		known := map[string]bool{}
-		cmd.Flags().VisitAll(func(f *pflag.Flag) { known[settings.Variable(f.Name)] = isSetting(f) })
+		cmd.Flags().VisitAll(func(f *pflag.Flag) { known[settings.Variable(f.Name)] = ui.IsSetting(f) })
 		for _, e := range env {
 			if name, _, _ := strings.Cut(e, "="); strings.HasPrefix(name, "GRAVEN_") && !known[name] {
 				t.Errorf("%s: graven %s has no setting %s", file, cmd.Name(), name)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
 )
@@ -33,19 +34,19 @@ const (
 
 // libvirtHook does for a guest's volumes what an operator would.
 type libvirtHook struct {
-	*app
+	*ui.App
 	domain string
 	root   string // the folder with etc and run
 	state  hookState
 }
 
-func newLibvirtHook(a *app) *cobra.Command {
+func newLibvirtHook(a *ui.App) *cobra.Command {
 	var root string
 	cmd := &cobra.Command{
 		Use:    "libvirt-hook DOMAIN OPERATION",
 		Short:  "Start and stop the gateways of the libvirt domain on the standard input",
 		Hidden: true,
-		Args:   exactly("DOMAIN", "OPERATION"),
+		Args:   ui.Exactly("DOMAIN", "OPERATION"),
 	}
 	cmd.Flags().StringVar(&root, "root", "/", "`FOLDER` in which etc and run are")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -55,7 +56,7 @@ func newLibvirtHook(a *app) *cobra.Command {
 		if args[1] == "release" {
 			return h.release(ctx)
 		}
-		disks, err := readDisks(a.in)
+		disks, err := readDisks(a.In)
 		switch {
 		case err != nil || len(disks.volumes) == 0:
 			return err
@@ -124,7 +125,7 @@ func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 	migrates := h.state.expected(volumes[0], filepath.Join(h.root, "etc/libvirt/qemu", h.domain+".xml"))
 	for _, name := range volumes {
 		if used, err := h.state.use(name); err == nil && used.Domain != h.domain {
-			return withHint(fmt.Errorf("volume %s is used by domain %s on this host", name, used.Domain), "stop that domain, or give this one a clone")
+			return ui.WithHint(fmt.Errorf("volume %s is used by domain %s on this host", name, used.Domain), "stop that domain, or give this one a clone")
 		}
 		entry, err := h.list(ctx, name, migrates)
 		if err != nil {
@@ -133,12 +134,12 @@ func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 		if err := h.state.begin(name, volumeUse{h.domain, entry}); err != nil {
 			return err
 		}
-		if err := systemctl(ctx, "start", name); err != nil {
-			return withHint(fmt.Errorf("start the gateway of volume %s: %w", name, err), "`journalctl -u graven-volume@%s` says why", name)
+		if err := ui.Systemctl(ctx, "start", name); err != nil {
+			return ui.WithHint(fmt.Errorf("start the gateway of volume %s: %w", name, err), "`journalctl -u graven-volume@%s` says why", name)
 		}
 		if socket := filepath.Join(h.root, unitSocket(name)); isPrivate(socket) { // its gateway was started by hand
 			if err := shareSocket(socket, qemuUser()); err != nil {
-				note(h.err, "warning: %v", err)
+				ui.Note(h.Err, "warning: %v", err)
 			}
 		}
 	}
@@ -148,21 +149,21 @@ func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 // list returns the ID of the host's entry, or "" if a gateway runs here that has to decide alone.
 func (h *libvirtHook) list(ctx context.Context, name string, migrates bool) (entry string, err error) {
 	if migrates {
-		if entry, err = h.graven(ctx, name, "join"); !isHookProblem(err, openapi.ProblemNotServed) {
+		if entry, err = h.graven(ctx, name, "join"); !ui.IsChildProblem(err, openapi.ProblemNotServed) {
 			return entry, err
 		}
 	}
 	for begun := time.Now(); ; {
 		entry, err = h.graven(ctx, name, "takeover", "--if-free")
-		if err == nil || isHookProblem(err, openapi.ProblemOtherHost) {
+		if err == nil || ui.IsChildProblem(err, openapi.ProblemOtherHost) {
 			return entry, err
 		}
-		if systemctl(ctx, "is-active", name) == nil {
-			note(h.err, "warning: volume %s is not pinned to this host: %v", name, err)
+		if ui.Systemctl(ctx, "is-active", name) == nil {
+			ui.Note(h.Err, "warning: volume %s is not pinned to this host: %v", name, err)
 			return "", nil
 		}
-		away := isHookProblem(err, openapi.ProblemUnavailable) || isHookProblem(err, openapi.ProblemBlank) && strings.Contains(err.Error(), "does not answer")
-		if !away || time.Since(begun) > bootTime || pause(ctx, time.Second) != nil {
+		away := ui.IsChildProblem(err, openapi.ProblemUnavailable) || ui.IsChildProblem(err, openapi.ProblemBlank) && strings.Contains(err.Error(), "does not answer")
+		if !away || time.Since(begun) > bootTime || ui.Sleep(ctx, time.Second) != nil {
 			return "", err
 		}
 	}
@@ -172,9 +173,9 @@ func (h *libvirtHook) list(ctx context.Context, name string, migrates bool) (ent
 func (h *libvirtHook) release(ctx context.Context) (failed error) {
 	for name, used := range h.state.uses(h.domain) {
 		if used.Entry != "" {
-			if systemctl(ctx, "is-enabled", name) != nil { // else the operator wants it to run
+			if ui.Systemctl(ctx, "is-enabled", name) != nil { // else the operator wants it to run
 				// While the host shuts down, the unit's stop waits for libvirt-guests, which waits for this hook.
-				failed = errors.Join(failed, systemctl(ctx, "stop", name, "--job-mode=ignore-dependencies"))
+				failed = errors.Join(failed, ui.Systemctl(ctx, "stop", name, "--job-mode=ignore-dependencies"))
 			}
 			_, err := h.graven(ctx, name, "release", "--entry", used.Entry)
 			failed = errors.Join(failed, err)
@@ -207,9 +208,9 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 		err = json.Unmarshal(out, &r)
 		return r.EntryID, err
 	}
-	p, ok := lastProblem(said.Bytes())
+	p, ok := ui.LastProblem(said.Bytes())
 	if !ok {
 		return "", fmt.Errorf("graven volume %s %s: %w: %s", args[0], volume, cmp.Or(context.Cause(ctx), err), said.String())
 	}
-	return "", withHint(&p, "%s", p.Hint)
+	return "", ui.WithHint(&p, "%s", p.Hint)
 }

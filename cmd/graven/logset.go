@@ -1,9 +1,13 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
 
-func newLogSet(a *app) *cobra.Command {
-	var fl ownerFlags
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+)
+
+func newLogSet(a *ui.App) *cobra.Command {
+	var fl ui.OwnerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
 		Short: "Change a log's owner and groups",
@@ -11,28 +15,28 @@ func newLogSet(a *app) *cobra.Command {
 do that. While a writer has the log open, groups can only be added.`,
 		Example: `  graven log set l1 --owner vm-h2
   graven log set l1 --group team-a --group team-b`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
-	fl.register(cmd.Flags())
+	fl.Register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		r, err := fl.request(cmd.Flags())
+		r, err := fl.Request(cmd.Flags())
 		if err != nil {
 			return err
 		}
 		if r == nil {
-			return usagef("--owner or --group is missing")
+			return ui.Usagef("--owner or --group is missing")
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		l, err := setOwner(cmd.Context(), api, args[0], r)
+		l, err := ui.SetOwner(cmd.Context(), api, args[0], r)
 		if err != nil {
 			return err
 		}
-		return a.showValue(map[string]any{"log": l.Name, "owner": l.Owner, "groups": l.Groups}, func(t *table) {
-			t.row("log", l.Name)
-			t.row("owner", ownerText(&l))
+		return a.ShowValue(map[string]any{"log": l.Name, "owner": l.Owner, "groups": l.Groups}, func(t *ui.Table) {
+			t.Row("log", l.Name)
+			t.Row("owner", ui.OwnerText(&l))
 		})
 	}
 	return cmd

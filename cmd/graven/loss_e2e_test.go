@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -137,7 +138,7 @@ func TestReplaceDuringAppend(t *testing.T) {
 	if !s.Complete || s.Bytes != int64(sent) || s.MaxSeconds < s.P999Seconds || s.P999Seconds < s.P99Seconds || s.P50Seconds <= 0 {
 		t.Errorf("summary %+v, want all of %d bytes", s, sent)
 	}
-	t.Logf("%d appends while the replica moved from %s to %s: max %v", s.Records, from, to, seconds(s.MaxSeconds))
+	t.Logf("%d appends while the replica moved from %s to %s: max %v", s.Records, from, to, ui.Seconds(s.MaxSeconds))
 
 	after := c.daemonsOf("l1")
 	if slices.Contains(after, from) || !slices.Contains(after, to) || len(after) != 3 {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"runtime/debug"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/release"
 )
 
@@ -23,22 +24,22 @@ func main() {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		commit, date = stamped(info, commit, date)
 	}
-	cleanVariables()
-	ctx, stop := signals(context.Background())
-	code := run(ctx, os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr})
+	ui.CleanVariables()
+	ctx, stop := ui.Signals(context.Background())
+	code := run(ctx, os.Args[1:], ui.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	stop()
 	os.Exit(code)
 }
 
 // run executes a command line and returns the exit status.
-func run(ctx context.Context, args []string, s streams) int {
-	a := &app{streams: s}
-	root := newRoot(a)
-	wrapFlags(root, s.width())
+func run(ctx context.Context, args []string, s ui.Streams) int {
+	a := &ui.App{Streams: s}
+	root := newRootCommand(a)
+	ui.WrapFlags(root, s.Width())
 	root.SetArgs(args)
-	root.SetIn(s.in)
-	root.SetOut(s.out)
-	root.SetErr(s.err)
+	root.SetIn(s.In)
+	root.SetOut(s.Out)
+	root.SetErr(s.Err)
 	cmd, err := root.ExecuteContextC(ctx)
-	return a.finish(cmd, args, err)
+	return a.Finish(cmd, args, err)
 }

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // Every graven command in the manual exists, and has the flags that the manual gives it.
@@ -45,7 +47,7 @@ func TestManualNamesRealCommands(t *testing.T) {
 }
 
 func checkCommandLine(line string) error {
-	c, rest, err := newRoot(&app{}).Find(strings.Fields(line))
+	c, rest, err := newRootCommand(&ui.App{}).Find(strings.Fields(line))
 	if err != nil {
 		return err
 	}

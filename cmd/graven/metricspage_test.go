@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/golden"
@@ -77,7 +78,7 @@ func TestMetricsPage(t *testing.T) {
 	check(err)
 	files, err := (&devTLS{dir, ca}).party("server", identity.RoleViewer)
 	check(err)
-	own, err := (&credentials{files: files}).tls(true, nil)
+	own, err := (&ui.Credentials{Files: files}).TLS(true, nil)
 	check(err)
 	_, err = server.New(nil, server.Options{Registry: ofServer, Identities: &identity.Authenticator{TLS: own}})
 	check(err)
@@ -92,7 +93,7 @@ func TestMetricsPage(t *testing.T) {
 	defer func() { check(a.Close()) }()
 	page, err := os.ReadFile(metricsPage)
 	check(err)
-	tables := []string{metricsTable(t, ofServer), metricsTable(t, ofAgent), metricsTable(t, newVolumeMetrics("v1"), newWriterMetrics(&replog.Writer{}))}
+	tables := []string{metricsTable(t, ofServer), metricsTable(t, ofAgent), metricsTable(t, newVolumeMetrics("v1"), ui.NewWriterMetrics(&replog.Writer{}))}
 	golden.Text(t, metricsPage, regexp.MustCompile(`(?m)^\| Metric \|.*\n(\|.*\n)*`).ReplaceAllStringFunc(string(page), func(string) (table string) {
 		table, tables = tables[0], tables[1:]
 		return table
@@ -122,7 +123,7 @@ func promtool(t *testing.T, text string, args ...string) {
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, 0, store.Options{})
-	metrics, err := (&bundle{app: &app{}}).metricsOf(t.Context(), s.api, true)
+	metrics, err := (&bundle{App: &ui.App{}}).metricsOf(t.Context(), s.api, true)
 	s.must(err)
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	s.must(err)

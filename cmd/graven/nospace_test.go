@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -39,7 +40,7 @@ func TestEtcdHasNoSpace(t *testing.T) {
 	}
 
 	out, _, status := graven(t, nil, "doctor", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", s.Endpoints()[0])
-	if status != exitFailed || !strings.Contains(out, "alarm nospace; compact, defragment") {
+	if status != ui.ExitFailed || !strings.Contains(out, "alarm nospace; compact, defragment") {
 		t.Errorf("doctor: status %d, %s", status, out)
 	}
 
@@ -47,7 +48,7 @@ func TestEtcdHasNoSpace(t *testing.T) {
 	if status != 1 || !strings.Contains(errs, "etcd has reached its quota") || !strings.Contains(errs, "defragment") {
 		t.Errorf("create: status %d, %s", status, errs)
 	}
-	api, err := (&app{endpoints: s.api}).client()
+	api, err := (&ui.App{Endpoints: s.api}).Client()
 	s.ok(err)
 	rsp, err := api.CreateLogWithResponse(s.ctx(), nil, openapi.CreateLogRequest{Name: "l2", Replicas: 3, CapacityBytes: 1 << 20})
 	s.ok(err)

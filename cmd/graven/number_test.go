@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // Whole numbers are what people take them for, whichever way Go writes others.
@@ -13,7 +15,7 @@ func TestWholeNumbers(t *testing.T) {
 		"0x3": "must be a whole number", "1_000": "must be a whole number", "three": "must be a whole number",
 		"99999999999": "out of range",
 	} {
-		cmd, _, err := newRoot(&app{}).Find([]string{"log", "create"})
+		cmd, _, err := newRootCommand(&ui.App{}).Find([]string{"log", "create"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,15 +13,17 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // newPackageFiles writes what packages contain besides the program: it all follows from the commands.
-func newPackageFiles(*app) *cobra.Command {
+func newPackageFiles(*ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:    "package-files FOLDER",
 		Short:  "Write the man pages, completions and settings files for a package",
 		Hidden: true,
-		Args:   exactly("FOLDER"),
+		Args:   ui.Exactly("FOLDER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			root := cmd.Root()
 			for name, write := range map[string]func(out *bytes.Buffer) error{
@@ -65,7 +67,7 @@ func manPages(dir string, root *cobra.Command) error {
 	header := &doc.GenManHeader{Section: "1", Source: "graven " + version, Manual: "Graven", Date: &made}
 	root.DisableAutoGenTag = true
 	var failed error
-	visitCommands(root, func(c *cobra.Command) {
+	ui.VisitCommands(root, func(c *cobra.Command) {
 		if c.Hidden || c.Name() == "help" || failed != nil {
 			return
 		}
@@ -94,7 +96,7 @@ func settingsFile(out *bytes.Buffer, root *cobra.Command, name string, set map[s
 	}
 	fmt.Fprintf(out, "# Settings of `graven %s`, which graven-%s.service runs. Remove the # of what you set, then\n# systemctl restart graven-%s. Certificates are read again by themselves.\n", name, name, name)
 	write := func(f *pflag.Flag) {
-		if !isSetting(f) || f.Hidden || slices.Contains([]string{"config", "output", "local-time", "check-rdma"}, f.Name) {
+		if !ui.IsSetting(f) || f.Hidden || slices.Contains([]string{"config", "output", "local-time", "check-rdma"}, f.Name) {
 			return
 		}
 		_, usage := pflag.UnquoteUsage(f)
@@ -109,7 +111,7 @@ func settingsFile(out *bytes.Buffer, root *cobra.Command, name string, set map[s
 		}
 		fmt.Fprintln(out, strings.TrimSpace("# "+f.Name+": "+value))
 	}
-	asSettings(root.PersistentFlags())
+	ui.AsSettings(root.PersistentFlags())
 	cmd.NonInheritedFlags().VisitAll(write)
 	cmd.InheritedFlags().VisitAll(write)
 	return nil

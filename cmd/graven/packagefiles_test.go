@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/settings"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/settings"
 )
 
 // The settings files of the package have every setting, and each default that they show is accepted.
@@ -38,7 +39,7 @@ func TestPackageFiles(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", command, err, strings.Join(lines, "\n"))
 		}
-		root := newRoot(&app{})
+		root := newRootCommand(&ui.App{})
 		cmd, _, err := root.Find([]string{command})
 		if err != nil {
 			t.Fatal(err)
@@ -50,11 +51,11 @@ func TestPackageFiles(t *testing.T) {
 func checkSettings(t *testing.T, cmd *cobra.Command, text string, given map[string]settings.Value) {
 	t.Helper()
 	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
-		if isSetting(f) && f.Name != "check-rdma" && !strings.Contains(text, "\n# "+f.Name+":") && !strings.Contains(text, "\n"+f.Name+":") {
+		if ui.IsSetting(f) && f.Name != "check-rdma" && !strings.Contains(text, "\n# "+f.Name+":") && !strings.Contains(text, "\n"+f.Name+":") {
 			t.Errorf("%s.yaml lacks %s", cmd.Name(), f.Name)
 		}
 		if v, ok := given[f.Name]; ok {
-			if err := applySetting(v, cmd.Flags(), f); err != nil {
+			if err := ui.ApplySetting(v, cmd.Flags(), f); err != nil {
 				t.Errorf("%s.yaml: %v", cmd.Name(), err)
 			}
 		}

@@ -3,54 +3,55 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newPlace(a *app) *cobra.Command {
-	var r rules
+func newPlace(a *ui.App) *cobra.Command {
+	var r ui.PlacementFlags
 	replicas := int32(3)
-	bytes := size(256 << 20)
+	bytes := ui.Size(256 << 20)
 	cmd := &cobra.Command{
 		Use:   "place",
 		Short: "Show where a log would be placed, without creating it",
 		Example: `  graven place --replicas 3 --capacity 256MiB
   graven place --capacity 1GiB --failure-domain zone --label rack=r1`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
 	f.Int32Var(&replicas, "replicas", replicas, "number of replicas, 1 to 7")
 	f.Var(&bytes, "capacity", "capacity of the log")
-	formerFlag(f, "capacity", "size")
-	r.register(f)
+	ui.FormerFlag(f, "capacity", "size")
+	r.Register(f)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := r.check(); err != nil {
+		if err := r.Check(); err != nil {
 			return err
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		labels, _ := parseLabels(r.labels) // they were checked
-		rsp, err := checked(api.GetPlacementWithResponse(cmd.Context(), &openapi.GetPlacementParams{
+		labels, _ := ui.ParseLabels(r.Labels) // they were checked
+		rsp, err := ui.Checked(api.GetPlacementWithResponse(cmd.Context(), &openapi.GetPlacementParams{
 			Replicas:      replicas,
 			ReplicaSize:   int64(bytes),
-			FailureDomain: optional(openapi.FailureDomain(r.domain)),
-			Transport:     optional(openapi.Transport(r.transport)),
-			Media:         optional(openapi.Media(r.media)),
-			Label:         labelSelectors(labels),
-			Exclude:       r.exclude,
+			FailureDomain: ui.Optional(openapi.FailureDomain(r.Domain)),
+			Transport:     ui.Optional(openapi.Transport(r.Transport)),
+			Media:         ui.Optional(openapi.Media(r.Media)),
+			Label:         ui.LabelSelectors(labels),
+			Exclude:       r.Exclude,
 		}))
 		if err != nil {
-			return r.explain(err)
+			return r.Explain(err)
 		}
-		p, err := decoded[openapi.Placement](rsp.Body)
+		p, err := ui.Decoded[openapi.Placement](rsp.Body)
 		if err != nil {
 			return err
 		}
-		return a.show(rsp.Body, func(t *table) {
-			t.row("DAEMON", "MEDIA", "FREE", "LABELS")
+		return a.Show(rsp.Body, func(t *ui.Table) {
+			t.Row("DAEMON", "MEDIA", "FREE", "LABELS")
 			for _, d := range p.Daemons {
-				t.row(d.DaemonID, d.Media, humanSize(d.FreeBytes), labelText(d.Labels))
+				t.Row(d.DaemonID, d.Media, ui.HumanSize(d.FreeBytes), ui.LabelText(d.Labels))
 			}
 		})
 	}

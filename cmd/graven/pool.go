@@ -14,12 +14,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
-func newPool(a *app) *cobra.Command {
-	return group("pool", "Create, inspect and check pools, without a server", `Create, inspect and check pools, and read their data, without a server.
+func newPool(a *ui.App) *cobra.Command {
+	return ui.Group("pool", "Create, inspect and check pools, without a server", `Create, inspect and check pools, and read their data, without a server.
 
 PATH is the pool's file, a block device, or the folder of an agent (its --dir).
 Stop the agent first. Only format and remove change a pool.`,
@@ -56,7 +57,7 @@ func (v *poolView) usable() error {
 	if v.Known {
 		return nil
 	}
-	return withHint(fmt.Errorf("%s: %w", v.path, v.Refused), "check the pool with `graven pool check %s`", v.path)
+	return ui.WithHint(fmt.Errorf("%s: %w", v.path, v.Refused), "check the pool with `graven pool check %s`", v.path)
 }
 
 func (v *poolView) close() { _ = v.bare.Close() }
@@ -101,9 +102,9 @@ func poolPath(path string) (string, error) {
 	}
 	err = fmt.Errorf("folder %s has no file named %s: it is not an agent's folder, or the agent's pool is elsewhere (see its --pool) or in memory", path, agent.PoolFile)
 	if deeper, _ := filepath.Glob(filepath.Join(path, "*", agent.PoolFile)); len(deeper) > 0 {
-		return "", withHint(err, "name one of %s", strings.Join(deeper, ", "))
+		return "", ui.WithHint(err, "name one of %s", strings.Join(deeper, ", "))
 	}
-	return "", withHint(err, "name the pool's file, or create a pool with `graven pool format %s`", path)
+	return "", ui.WithHint(err, "name the pool's file, or create a pool with `graven pool format %s`", path)
 }
 
 // poolFailed adds the pool's path to an error, and what to do.
@@ -112,9 +113,9 @@ func poolFailed(path string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		return withHint(fmt.Errorf("%s: no such file", path), "name a pool's file, or the folder of an agent (its --dir)")
+		return ui.WithHint(fmt.Errorf("%s: no such file", path), "name a pool's file, or the folder of an agent (its --dir)")
 	case errors.Is(err, pmemlog.ErrLocked):
-		return withHint(err, "stop the agent first; while it runs, use `graven daemon show`, `graven log show` and `graven log verify`")
+		return ui.WithHint(err, "stop the agent first; while it runs, use `graven daemon show`, `graven log show` and `graven log verify`")
 	case strings.HasPrefix(err.Error(), path+":"):
 		return err
 	default:
@@ -162,9 +163,9 @@ func (v *poolView) notFound(text string, logs bool) error {
 	}
 	err := fmt.Errorf("%s has no %s %s", v.path, what, text)
 	if len(v.Regions) == 0 {
-		return withHint(err, "the pool is empty")
+		return ui.WithHint(err, "the pool is empty")
 	}
-	return withHint(err, "it has %s", replicaList(v.Regions))
+	return ui.WithHint(err, "it has %s", replicaList(v.Regions))
 }
 
 // findOne is like find, but fails if there are several.
@@ -174,7 +175,7 @@ func (v *poolView) findOne(ctx context.Context, text string, w wanted) (pmemlog.
 		return pmemlog.Region{}, err
 	}
 	if len(found) > 1 {
-		return pmemlog.Region{}, withHint(fmt.Errorf("%s matches %d replicas in %s", text, len(found), v.path), "name one of %s", replicaList(found))
+		return pmemlog.Region{}, ui.WithHint(fmt.Errorf("%s matches %d replicas in %s", text, len(found), v.path), "name one of %s", replicaList(found))
 	}
 	return found[0], nil
 }

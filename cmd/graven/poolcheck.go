@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 )
 
-func newPoolCheck(a *app) *cobra.Command {
+func newPoolCheck(a *ui.App) *cobra.Command {
 	var replica string
 	cmd := &cobra.Command{
 		Use:   "check PATH",
@@ -27,7 +28,7 @@ the replicas of a log with each other, use ` + "`graven log verify`" + ` while t
 run.`,
 		Example: `  graven pool check /var/lib/graven
   graven pool check ./graven-data/d1 -o json | jq '.findings[].what'`,
-		Args: exactly("PATH"),
+		Args: ui.Exactly("PATH"),
 	}
 	cmd.Flags().StringVar(&replica, "replica", "", "check only the replica with this `ID`, or the start of one")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -36,7 +37,7 @@ run.`,
 			return err
 		}
 		defer v.close()
-		c := &poolChecker{app: a, v: v}
+		c := &poolChecker{App: a, v: v}
 		c.result.Path, c.result.Findings = v.path, []poolFinding{}
 		if err := c.run(cmd.Context(), replica); err != nil {
 			return err
@@ -78,7 +79,7 @@ const (
 // poolChecker is one run of `pool check`. It prints findings at once, since reading a large pool
 // takes long.
 type poolChecker struct {
-	*app
+	*ui.App
 	v      *poolView
 	result poolCheck
 }
@@ -127,8 +128,8 @@ func (c *poolChecker) found(f pmemlog.Finding) {
 	c.result.Findings = append(c.result.Findings, poolFinding{
 		Severity: f.Severity.String(), Part: f.Part, Offset: f.Offset, ReplicaID: idText(f.Replica), What: f.What, Advice: f.Advice,
 	})
-	if c.output == outputTable {
-		fmt.Fprint(c.out, findingText(&f))
+	if c.Output == ui.OutputTable {
+		fmt.Fprint(c.Out, findingText(&f))
 	}
 }
 
@@ -149,19 +150,19 @@ func findingText(f *pmemlog.Finding) string {
 func (c *poolChecker) finish() error {
 	r := &c.result
 	counts := fmt.Sprintf("damage %d, heals %d, notes %d; read %s with %s",
-		r.Damage, r.Heals, r.Notes, count(uint64(r.Replicas), "replica"), count(r.Records, "record"))
+		r.Damage, r.Heals, r.Notes, ui.Count(uint64(r.Replicas), "replica"), ui.Count(r.Records, "record"))
 	var err error
 	r.Verdict = poolSound
 	if r.Damage > 0 {
 		r.Verdict = verdictFail
 		err = fmt.Errorf("pool %s is damaged: %s", r.Path, counts)
 	}
-	if c.output == outputJSON {
-		if shown := c.showValue(r, nil); shown != nil {
+	if c.Output == ui.OutputJSON {
+		if shown := c.ShowValue(r, nil); shown != nil {
 			return shown
 		}
 	} else if err == nil {
-		fmt.Fprintf(c.out, "pool %s is sound: %s\n", r.Path, counts)
+		fmt.Fprintf(c.Out, "pool %s is sound: %s\n", r.Path, counts)
 	}
 	return err
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // TestPoolFormatOnADevice: what is on a device is overwritten only when that is
@@ -34,12 +36,12 @@ func TestPoolFormatOnADevice(t *testing.T) {
 		status int
 		says   []string
 	}{
-		{nil, exitFailed, []string{"ext4 file system", "--overwrite"}},
-		{[]string{"--overwrite"}, exitOK, []string{"16 MiB"}},
-		{[]string{"--overwrite"}, exitFailed, []string{"exists already", "is on this medium"}},
+		{nil, ui.ExitFailed, []string{"ext4 file system", "--overwrite"}},
+		{[]string{"--overwrite"}, ui.ExitOK, []string{"16 MiB"}},
+		{[]string{"--overwrite"}, ui.ExitFailed, []string{"exists already", "is on this medium"}},
 	} {
 		var said bytes.Buffer
-		status := run(t.Context(), append([]string{"pool", "format", dev}, tt.args...), streams{out: &said, err: &said})
+		status := run(t.Context(), append([]string{"pool", "format", dev}, tt.args...), ui.Streams{Out: &said, Err: &said})
 		if status != tt.status {
 			t.Errorf("pool format %v: exit status %d, want %d", tt.args, status, tt.status)
 		}

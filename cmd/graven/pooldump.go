@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -26,7 +27,7 @@ type poolDumpFlags struct {
 // previewBytes is how many bytes of a payload are shown.
 const previewBytes = 64
 
-func newPoolDump(a *app) *cobra.Command {
+func newPoolDump(a *ui.App) *cobra.Command {
 	var fl poolDumpFlags
 	cmd := &cobra.Command{
 		Use:   "dump PATH [REPLICA]",
@@ -41,7 +42,7 @@ each record, beyond for each record beyond the end, and end.`,
 		Example: `  graven pool dump /var/lib/graven
   graven pool dump ./graven-data/d1 4f1c --from 1048576 --records 20 --payload
   graven pool dump ./graven-data/d1 -o json | jq '.record.lsn // empty'`,
-		Args: exactly("PATH", "[REPLICA]"),
+		Args: ui.Exactly("PATH", "[REPLICA]"),
 	}
 	f := cmd.Flags()
 	f.Uint64Var(&fl.from, "from", 0, "list records from this `LSN`")
@@ -57,11 +58,11 @@ each record, beyond for each record beyond the end, and end.`,
 				}
 			}
 			if len(regions) == 0 {
-				note(a.err, "note: the pool has no replicas")
+				ui.Note(a.Err, "note: the pool has no replicas")
 			}
-			out := bufio.NewWriterSize(a.out, 64<<10)
+			out := bufio.NewWriterSize(a.Out, 64<<10)
 			for n, r := range regions {
-				if err := a.dump(cmd.Context(), v, r, fl, out, n == 0); err != nil {
+				if err := dump(cmd.Context(), a, v, r, fl, out, n == 0); err != nil {
 					return errors.Join(err, out.Flush())
 				}
 			}
@@ -79,9 +80,9 @@ type dumper interface {
 	end(e *dumpEnd)
 }
 
-func (a *app) dump(ctx context.Context, v *poolView, r pmemlog.Region, fl poolDumpFlags, out *bufio.Writer, first bool) error {
+func dump(ctx context.Context, a *ui.App, v *poolView, r pmemlog.Region, fl poolDumpFlags, out *bufio.Writer, first bool) error {
 	var d dumper = &dumpText{out: out, first: first}
-	if a.output == outputJSON {
+	if a.Output == ui.OutputJSON {
 		d = dumpJSON{json.NewEncoder(out)}
 	}
 	header := v.Header(r)
@@ -297,7 +298,7 @@ func (d *dumpText) replica(r *dumpReplica) {
 		fmt.Fprintln(d.out)
 	}
 	d.line("replica", "%s of log %s, cluster %s", r.ReplicaID, r.LogID, r.ClusterID)
-	d.line("region", "at byte %d, ring of %s at byte %d", r.Offset, exactSize(int64(r.Capacity)), r.Offset+format.RingOffset)
+	d.line("region", "at byte %d, ring of %s at byte %d", r.Offset, ui.ExactSize(int64(r.Capacity)), r.Offset+format.RingOffset)
 	for n, s := range r.Slots {
 		key := "header slot " + string(rune('A'+n))
 		if s.Error != "" {
@@ -305,7 +306,7 @@ func (d *dumpText) replica(r *dumpReplica) {
 			continue
 		}
 		d.line(key, "generation %d%s: fenced %s, trim %s (crc %s), hint %s, %s",
-			s.Generation, countsText(s.Counts), s.Fenced, s.Trim, s.TrimCRC, s.Hint, count(uint64(s.Seals), "seal"))
+			s.Generation, countsText(s.Counts), s.Fenced, s.Trim, s.TrimCRC, s.Hint, ui.Count(uint64(s.Seals), "seal"))
 	}
 	for n, l := range r.Lines {
 		key := "hint line " + string(rune('A'+n))
@@ -360,13 +361,13 @@ func (d *dumpText) end(e *dumpEnd) {
 		fmt.Fprintln(d.out)
 	}
 	if e.NotListed > 0 {
-		d.line("not listed", "%s", count(e.NotListed, "more record"))
+		d.line("not listed", "%s", ui.Count(e.NotListed, "more record"))
 	}
 	if e.Stop != "" {
 		d.line("ends", "at LSN %d: %s", e.LSN, e.Stop)
 	}
 	if e.Beyond > 0 {
-		d.line("beyond", "%s beyond the end", count(e.Beyond, "whole record"))
+		d.line("beyond", "%s beyond the end", ui.Count(e.Beyond, "whole record"))
 	}
 	for n, p := range e.Pairs {
 		if n+1 < len(e.Pairs) && e.Pairs[n+1].First == p.First {

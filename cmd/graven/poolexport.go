@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -21,7 +22,7 @@ type poolExportFlags struct {
 	damaged bool
 }
 
-func newPoolExport(a *app) *cobra.Command {
+func newPoolExport(a *ui.App) *cobra.Command {
 	var fl poolExportFlags
 	cmd := &cobra.Command{
 		Use:   "export PATH REPLICA-or-LOG",
@@ -37,7 +38,7 @@ what is missing.`,
 		Example: `  graven pool export ./graven-data/d1 4f1c > FILE
   graven pool export /var/lib/graven 4f1c --out FILE --from 1048576
   graven pool export /var/lib/graven 4f1c --damaged --out FILE`,
-		Args: exactly("PATH", "REPLICA-or-LOG"),
+		Args: ui.Exactly("PATH", "REPLICA-or-LOG"),
 	}
 	f := cmd.Flags()
 	f.Uint64Var(&fl.from, "from", 0, "write from this `LSN`, at which a record must begin (default the trim LSN)")
@@ -49,13 +50,13 @@ what is missing.`,
 			if err != nil {
 				return err
 			}
-			return a.exportReplica(cmd.Context(), v, r, fl)
+			return exportReplica(cmd.Context(), a, v, r, fl)
 		})
 	}
 	return cmd
 }
 
-func (a *app) exportReplica(ctx context.Context, v *poolView, r pmemlog.Region, fl poolExportFlags) error {
+func exportReplica(ctx context.Context, a *ui.App, v *poolView, r pmemlog.Region, fl poolExportFlags) error {
 	o := pmemlog.ExportOptions{From: fl.from, Doubtful: fl.damaged}
 	var res pmemlog.Exported
 	write := func(out io.Writer) error {
@@ -68,27 +69,27 @@ func (a *app) exportReplica(ctx context.Context, v *poolView, r pmemlog.Region, 
 	if fl.out != "" {
 		err = writeNew(fl.out, write)
 	} else {
-		err = write(a.out)
+		err = write(a.Out)
 	}
 	if errors.Is(err, pmemlog.ErrDoubtful) {
-		return withHint(err, "recover the log from its other replicas if possible; --damaged writes what is readable")
+		return ui.WithHint(err, "recover the log from its other replicas if possible; --damaged writes what is readable")
 	}
 	if err != nil {
 		return err
 	}
-	a.exported(&res)
+	exported(a, &res)
 	return nil
 }
 
 // exported reports what was written, and what is missing.
-func (a *app) exported(res *pmemlog.Exported) {
-	note(a.err, "note: %s, %s, LSN %d to %d of replica %s", count(res.Records, "record"), exactSize(res.Bytes), res.From, res.To, res.View.Replica)
+func exported(a *ui.App, res *pmemlog.Exported) {
+	ui.Note(a.Err, "note: %s, %s, LSN %d to %d of replica %s", ui.Count(res.Records, "record"), ui.ExactSize(res.Bytes), res.From, res.To, res.View.Replica)
 	if res.From > 0 && res.From == res.View.Slot.Trim.LSN {
-		note(a.err, "note: the log was trimmed up to LSN %d", res.From)
+		ui.Note(a.Err, "note: the log was trimmed up to LSN %d", res.From)
 	}
 	for _, f := range res.View.Findings {
 		if f.Severity == pmemlog.SeverityDamage {
-			note(a.err, "note: incomplete: %s: %s", f.Part, f.What)
+			ui.Note(a.Err, "note: incomplete: %s: %s", f.Part, f.What)
 		}
 	}
 }
@@ -97,7 +98,7 @@ func (a *app) exported(res *pmemlog.Exported) {
 func writeNew(path string, fill func(io.Writer) error) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return withHint(fmt.Errorf("%s already exists", path), "choose another file with --out, or delete this one")
+		return ui.WithHint(fmt.Errorf("%s already exists", path), "choose another file with --out, or delete this one")
 	}
 	if err != nil {
 		return err

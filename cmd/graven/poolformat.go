@@ -11,19 +11,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
 // poolFormatFlags are the flags of `pool format`.
 type poolFormatFlags struct {
-	size                       size
+	size                       ui.Size
 	replicas                   int
 	media, durability, cluster string
 	overwrite                  bool
 }
 
-func newPoolFormat(a *app) *cobra.Command {
+func newPoolFormat(a *ui.App) *cobra.Command {
 	fl := poolFormatFlags{size: agent.DefaultPoolSize}
 	cmd := &cobra.Command{
 		Use:   "format PATH",
@@ -39,13 +40,13 @@ is used.`,
 		Example: `  graven pool format /var/lib/graven --size 64GiB
   graven pool format ./d4/pool --size 1GiB --replicas 64
   graven pool format /mnt/pmem0/graven --size 64GiB --media pmem`,
-		Args: exactly("PATH"),
+		Args: ui.Exactly("PATH"),
 	}
 	f := cmd.Flags()
 	f.Var(&fl.size, "size", "size of the pool; on a device, the default is the whole device")
 	f.IntVar(&fl.replicas, "replicas", pmemlog.DefaultReplicas, fmt.Sprintf("maximum number of replicas, 1 to %d", pmemlog.MaxReplicas))
 	f.StringVar(&fl.media, "media", agent.MediaFile, "`MEDIUM` of the pool: file or pmem (persistent memory)")
-	durabilityFlag(f, &fl.durability)
+	ui.DurabilityFlag(f, &fl.durability)
 	f.StringVar(&fl.cluster, "cluster", "", "`UUID` of the cluster that may use the pool (default the first one that does)")
 	f.BoolVar(&fl.overwrite, "overwrite", false, "overwrite other data on a device")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -58,7 +59,7 @@ is used.`,
 		}
 		return withPool(cmd.Context(), o.path, func(v *poolView) error {
 			info := v.info()
-			return a.showValue(info, info.identityRows)
+			return a.ShowValue(info, info.identityRows)
 		})
 	}
 	return cmd
@@ -73,21 +74,21 @@ type newPoolOptions struct {
 }
 
 func (fl *poolFormatFlags) options(path string, sized bool) (*newPoolOptions, error) {
-	if err := oneOf("media", fl.media, agent.MediaFile, agent.MediaPmem); err != nil {
+	if err := ui.OneOf("media", fl.media, agent.MediaFile, agent.MediaPmem); err != nil {
 		return nil, err
 	}
-	if err := checkPoolMedia(fl.media, fl.durability); err != nil {
+	if err := ui.CheckPoolMedia(fl.media, fl.durability); err != nil {
 		return nil, err
 	}
 	if fl.replicas < 1 || fl.replicas > pmemlog.MaxReplicas {
-		return nil, usagef("--replicas is %d: must be 1 to %d", fl.replicas, pmemlog.MaxReplicas)
+		return nil, ui.Usagef("--replicas is %d: must be 1 to %d", fl.replicas, pmemlog.MaxReplicas)
 	}
 	o := &newPoolOptions{path: path, media: fl.media, durability: pmemlog.Durability(fl.durability)}
 	o.PoolID, o.Size, o.Replicas, o.Overwrite = format.ID(uuid.New()), int64(fl.size), fl.replicas, fl.overwrite
 	if fl.cluster != "" {
 		id, err := uuid.Parse(fl.cluster)
 		if err != nil || id == uuid.Nil {
-			return nil, usagef("--cluster is %q: must be the UUID of a cluster, which `graven status` shows", fl.cluster)
+			return nil, ui.Usagef("--cluster is %q: must be the UUID of a cluster, which `graven status` shows", fl.cluster)
 		}
 		o.ClusterID = format.ID(id)
 	}
@@ -113,11 +114,11 @@ func (o *newPoolOptions) make() error {
 	}
 	switch {
 	case errors.Is(err, pmemlog.ErrRange):
-		return usagef("%s", err)
+		return ui.Usagef("%s", err)
 	case errors.Is(err, fs.ErrNotExist):
-		return withHint(fmt.Errorf("folder %s does not exist", filepath.Dir(o.path)), "create it first; the user that runs the agent needs write access")
+		return ui.WithHint(fmt.Errorf("folder %s does not exist", filepath.Dir(o.path)), "create it first; the user that runs the agent needs write access")
 	case errors.Is(err, pmemlog.ErrForeign):
-		return withHint(poolFailed(o.path, err), "--overwrite replaces the data on the device")
+		return ui.WithHint(poolFailed(o.path, err), "--overwrite replaces the data on the device")
 	case err != nil:
 		return poolFailed(o.path, err)
 	}

@@ -8,10 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 )
 
-func newPoolInfo(a *app) *cobra.Command {
+func newPoolInfo(a *ui.App) *cobra.Command {
 	var noScan bool
 	cmd := &cobra.Command{
 		Use:   "info PATH",
@@ -21,7 +22,7 @@ reads all records to find where each replica ends; --no-scan reads only
 headers.`,
 		Example: `  graven pool info /var/lib/graven
   graven pool info ./graven-data/d1 -o json | jq '.replicas[] | {log_id, state}'`,
-		Args: exactly("PATH"),
+		Args: ui.Exactly("PATH"),
 	}
 	cmd.Flags().BoolVar(&noScan, "no-scan", false, "read only headers: don't show where replicas end, or whether records are lost")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -31,9 +32,9 @@ headers.`,
 				return err
 			}
 			if info.Refused != "" || info.bad > 0 {
-				note(a.err, "note: the pool is damaged; for details use `graven pool check %s`", args[0])
+				ui.Note(a.Err, "note: the pool is damaged; for details use `graven pool check %s`", args[0])
 			}
-			return a.showValue(info, info.rows)
+			return a.ShowValue(info, info.rows)
 		})
 	}
 	return cmd
@@ -161,46 +162,46 @@ func replicaOf(v *pmemlog.ReplicaView) poolReplica {
 }
 
 // identityRows prints all but the replicas.
-func (i *poolInfo) identityRows(t *table) {
-	t.row("pool", i.PoolID+" in "+i.Path)
-	t.row("cluster", cmp.Or(i.ClusterID, "none yet"))
+func (i *poolInfo) identityRows(t *ui.Table) {
+	t.Row("pool", i.PoolID+" in "+i.Path)
+	t.Row("cluster", cmp.Or(i.ClusterID, "none yet"))
 	daemon := "none yet"
 	if i.DaemonID != "" {
 		daemon = fmt.Sprintf("%s, incarnation %d, confirmed %d", i.DaemonID, i.Incarnation, i.Confirmed)
 	}
-	t.row("daemon", daemon)
+	t.Row("daemon", daemon)
 	media := fmt.Sprintf("%s (as stored in the pool), in a %s", i.Media, i.LiesIn)
 	if i.Volatile != "" {
 		media += ", volatile: " + i.Volatile
 	}
-	t.row("media", media)
-	t.row("size", exactSize(i.Size))
-	room := fmt.Sprintf("room for a ring of up to %s", humanSize(i.LargestRing))
+	t.Row("media", media)
+	t.Row("size", ui.ExactSize(i.Size))
+	room := fmt.Sprintf("room for a ring of up to %s", ui.HumanSize(i.LargestRing))
 	if i.LargestRing == 0 {
 		room = "no room for a ring"
 	}
-	t.row("free", fmt.Sprintf("%s, %s", humanSize(i.Free), room))
-	t.row("entries", fmt.Sprintf("%d, %d free, %d of them with the ID of a removed replica", i.Entries, i.FreeEntries, i.Removed))
+	t.Row("free", fmt.Sprintf("%s, %s", ui.HumanSize(i.Free), room))
+	t.Row("entries", fmt.Sprintf("%d, %d free, %d of them with the ID of a removed replica", i.Entries, i.FreeEntries, i.Removed))
 	if i.Refused != "" {
-		t.row("refused", i.Refused)
+		t.Row("refused", i.Refused)
 	}
 }
 
-func (i *poolInfo) rows(t *table) {
+func (i *poolInfo) rows(t *ui.Table) {
 	i.identityRows(t)
-	_ = t.w.Flush()
-	t.row()
+	_ = t.Flush()
+	t.Row()
 	if len(i.Replicas) == 0 {
-		t.row("no replicas")
+		t.Row("no replicas")
 		return
 	}
-	t.row("REPLICA", "LOG", "CAPACITY", "EPOCH", "TRIM", "TAIL", "RECORDS", "HINT", "STATE")
+	t.Row("REPLICA", "LOG", "CAPACITY", "EPOCH", "TRIM", "TAIL", "RECORDS", "HINT", "STATE")
 	for _, r := range i.Replicas {
 		if r.FencedNonce == "" {
-			t.row(r.ReplicaID, r.LogID, humanSize(r.Capacity), "", "", "", "", "", r.State)
+			t.Row(r.ReplicaID, r.LogID, ui.HumanSize(r.Capacity), "", "", "", "", "", r.State)
 			continue
 		}
-		t.row(r.ReplicaID, r.LogID, humanSize(r.Capacity), r.FencedEpoch, r.TrimLSN, numberText(r.TailLSN), numberText(r.Records), r.Hint, r.State)
+		t.Row(r.ReplicaID, r.LogID, ui.HumanSize(r.Capacity), r.FencedEpoch, r.TrimLSN, numberText(r.TailLSN), numberText(r.Records), r.Hint, r.State)
 	}
 }
 

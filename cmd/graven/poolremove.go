@@ -9,10 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 )
 
-func newPoolRemove(a *app) *cobra.Command {
+func newPoolRemove(a *ui.App) *cobra.Command {
 	var yes bool
 	var durability string
 	cmd := &cobra.Command{
@@ -27,23 +28,23 @@ does not remove (see ` + "`graven daemon show`" + `). To delete a log, use
 ID, so that the replica can't be created again without its data.`,
 		Example: `  graven pool remove /var/lib/graven 4f1c0e6a-2b51-4f0e-8a57-0d2f0f6f8b11
   graven pool remove /var/lib/graven 4f1c --yes`,
-		Args: exactly("PATH", "REPLICA"),
+		Args: ui.Exactly("PATH", "REPLICA"),
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
-	durabilityFlag(cmd.Flags(), &durability)
+	ui.DurabilityFlag(cmd.Flags(), &durability)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if !yes && !isTerminal(a.in) {
-			return usagef("the command asks for the replica's ID, but standard input is not a terminal: confirm with --yes")
+		if !yes && !ui.IsTerminal(a.In) {
+			return ui.Usagef("the command asks for the replica's ID, but standard input is not a terminal: confirm with --yes")
 		}
-		if err := checkPoolMedia(agent.MediaPmem, durability); err != nil {
+		if err := ui.CheckPoolMedia(agent.MediaPmem, durability); err != nil {
 			return err
 		}
-		r, kind, err := a.givenUpReplica(cmd.Context(), args[0], args[1])
+		r, kind, err := givenUpReplica(cmd.Context(), a, args[0], args[1])
 		if err != nil {
 			return err
 		}
 		if !yes {
-			if err := a.confirm(cmd.Context(), "replica's ID", r.Replica.String()); err != nil {
+			if err := a.Confirm(cmd.Context(), "replica's ID", r.Replica.String()); err != nil {
 				return err
 			}
 		}
@@ -55,19 +56,19 @@ ID, so that the replica can't be created again without its data.`,
 		if err != nil {
 			return err
 		}
-		return a.removeReplica(path, p, r)
+		return removeReplica(a, path, p, r)
 	}
 	return cmd
 }
 
 // givenUpReplica finds the replica and shows what would be deleted. It unlocks the pool again, so
 // that an agent can start while the user decides.
-func (a *app) givenUpReplica(ctx context.Context, path, text string) (pmemlog.Region, pmemlog.Kind, error) {
+func givenUpReplica(ctx context.Context, a *ui.App, path, text string) (pmemlog.Region, pmemlog.Kind, error) {
 	var r pmemlog.Region
 	var kind pmemlog.Kind
 	err := withPool(ctx, path, func(v *poolView) error {
 		if v.Refused != nil {
-			return withHint(fmt.Errorf("%s: can't delete from this pool: %w", v.path, v.Refused), "check the pool with `graven pool check %s`", path)
+			return ui.WithHint(fmt.Errorf("%s: can't delete from this pool: %w", v.path, v.Refused), "check the pool with `graven pool check %s`", path)
 		}
 		kind = v.Identity.Kind
 		var err error
@@ -78,7 +79,7 @@ func (a *app) givenUpReplica(ctx context.Context, path, text string) (pmemlog.Re
 		if err != nil {
 			return err
 		}
-		note(a.err, "%s", givenUpText(v, &view))
+		ui.Note(a.Err, "%s", givenUpText(v, &view))
 		return nil
 	})
 	return r, kind, err
@@ -90,7 +91,7 @@ func givenUpText(v *poolView, view *pmemlog.ReplicaView) string {
 	switch {
 	case view.Scanned:
 		fmt.Fprintf(&b, "  %s, LSN %d to %d, the last one of epoch %d\n",
-			count(view.Scan.Records, "record"), view.Slot.Trim.LSN, view.Scan.Chain.LSN, view.Scan.Last.Epoch)
+			ui.Count(view.Scan.Records, "record"), view.Slot.Trim.LSN, view.Scan.Chain.LSN, view.Scan.Last.Epoch)
 	default:
 		b.WriteString("  its records are unreadable\n")
 	}
@@ -113,13 +114,13 @@ type poolRemoved struct {
 }
 
 // removeReplica deletes a replica from a pool, and closes the pool.
-func (a *app) removeReplica(path string, p *pmemlog.Pool, r pmemlog.Region) error {
+func removeReplica(a *ui.App, path string, p *pmemlog.Pool, r pmemlog.Region) error {
 	err := p.Delete(r.Replica)
 	res := poolRemoved{Path: path, ReplicaID: r.Replica.String(), LogID: r.Log.String(), Freed: r.Bytes, Free: p.Free().Free}
 	if err := errors.Join(poolFailed(path, err), p.Close()); err != nil {
 		return err
 	}
-	return a.showValue(res, func(t *table) {
-		t.row(fmt.Sprintf("removed replica %s: %s freed, %s free now", res.ReplicaID, humanSize(res.Freed), humanSize(res.Free)))
+	return a.ShowValue(res, func(t *ui.Table) {
+		t.Row(fmt.Sprintf("removed replica %s: %s freed, %s free now", res.ReplicaID, ui.HumanSize(res.Freed), ui.HumanSize(res.Free)))
 	})
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // Values of --progress.
@@ -37,7 +39,7 @@ type progress struct {
 // newProgress begins to show progress on out; stop ends it.
 func newProgress(out io.Writer, how string, total int64, p *pump) *progress {
 	s := &progress{p: p, out: out, total: total, done: make(chan struct{})}
-	if how == progressAuto && isTerminal(out) {
+	if how == progressAuto && ui.IsTerminal(out) {
 		how = progressBar
 	}
 	switch how {
@@ -59,7 +61,7 @@ func (s *progress) note(text string) {
 		_, _ = fmt.Fprintln(s.bars, "note: "+text) // not part of the result
 		return
 	}
-	note(s.out, "note: %s", text)
+	ui.Note(s.out, "note: %s", text)
 }
 
 func (s *progress) setBars(bars *mpb.Progress) {

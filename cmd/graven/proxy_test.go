@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // tunnels is a proxy that passes connections on.
@@ -43,8 +44,8 @@ func tunnels(t *testing.T) *url.URL {
 func TestCertificatesBehindAProxy(t *testing.T) {
 	skipShort(t)
 	c := startDev(t, t.TempDir(), "--tls", "--daemons", "1", "--pool-size", smallPool)
-	a := &app{credentials: credentials{files: c.files("admin")}}
-	o, err := a.apiOptions([]string{c.api}, nil)
+	a := &ui.App{Credentials: ui.Credentials{Files: c.files("admin")}}
+	o, err := a.APIOptions([]string{c.api}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func TestCertificatesBehindAProxy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := checked(client.API().GetStatusWithResponse(t.Context())); err != nil {
+	if _, err := ui.Checked(client.API().GetStatusWithResponse(t.Context())); err != nil {
 		t.Error(err)
 	}
 }

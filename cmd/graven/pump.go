@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -311,20 +312,20 @@ func (p *pump) summary(name string, complete bool) appendSummary {
 	return s
 }
 
-func (s *appendSummary) rows(t *table) {
+func (s *appendSummary) rows(t *ui.Table) {
 	what := "committed"
 	if !s.Complete {
 		what = "committed before it stopped"
 	}
-	t.row(what, fmt.Sprintf("%d records, %s (%d bytes)", s.Records, humanSize(s.Bytes), s.Bytes))
-	t.row("commit LSN", s.CommitLSN)
+	t.Row(what, fmt.Sprintf("%d records, %s (%d bytes)", s.Records, ui.HumanSize(s.Bytes), s.Bytes))
+	t.Row("commit LSN", s.CommitLSN)
 	if s.TrimLSN > 0 {
-		t.row("trim LSN", s.TrimLSN)
+		t.Row("trim LSN", s.TrimLSN)
 	}
-	t.row("rate", fmt.Sprintf("%s/s, %.0f records/s, in %v", humanSize(int64(s.BytesPerSecond)), s.RecordsPerSecond, roundDuration(seconds(s.Seconds))))
-	t.row("latency", fmt.Sprintf("p50 %v, p99 %v, p99.9 %v, max %v", spell(s.P50Seconds), spell(s.P99Seconds), spell(s.P999Seconds), spell(s.MaxSeconds)))
+	t.Row("rate", fmt.Sprintf("%s/s, %.0f records/s, in %v", ui.HumanSize(int64(s.BytesPerSecond)), s.RecordsPerSecond, ui.RoundDuration(ui.Seconds(s.Seconds))))
+	t.Row("latency", fmt.Sprintf("p50 %v, p99 %v, p99.9 %v, max %v", ui.SecondsText(s.P50Seconds), ui.SecondsText(s.P99Seconds), ui.SecondsText(s.P999Seconds), ui.SecondsText(s.MaxSeconds)))
 	if s.lacking != "" {
-		t.row("replicas", s.lacking)
+		t.Row("replicas", s.lacking)
 	}
 	writtenRows(t, s.Replicas)
 	if s.Latency != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -17,11 +18,11 @@ import (
 	"github.com/gravenio/graven/replog/control"
 )
 
-func newLogRead(a *app) *cobra.Command {
+func newLogRead(a *ui.App) *cobra.Command {
 	var from uint64
 	var takeover, framed, follow bool
 	var timeout time.Duration
-	var by way
+	var by ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "read NAME",
 		Short: "Write the payloads of a log's records to standard output",
@@ -35,28 +36,28 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 		Example: `  graven log read l1 > FILE
   graven log read l1 --from 1048576 | head -c 4096
   graven log read l1 --follow`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
 	f := cmd.Flags()
 	f.Uint64Var(&from, "from", 0, "read from this `LSN`, at which a record must begin (default the trim LSN)")
 	f.BoolVar(&takeover, "takeover", false, "fence a live writer first")
 	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/logs.md)")
 	f.BoolVarP(&follow, "follow", "f", false, "continue with new records as they are committed, until interrupted")
-	timeoutFlag(f, &timeout)
-	by.register(f, verbs.TCP)
+	ui.TimeoutFlag(f, &timeout)
+	by.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx, cancel, err := withTimeout(cmd.Context(), timeout)
+		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
 			return err
 		}
 		defer cancel()
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		r := reader{app: a, api: api, way: by, from: from, framed: framed, out: bufio.NewWriterSize(a.out, 1<<20)}
+		r := reader{app: a, api: api, way: by, from: from, framed: framed, out: bufio.NewWriterSize(a.Out, 1<<20)}
 		if follow && takeover {
-			return usagef("--follow reads beside the writer: leave out --takeover")
+			return ui.Usagef("--follow reads beside the writer: leave out --takeover")
 		}
 		if follow {
 			return r.follow(ctx, args[0])
@@ -69,9 +70,9 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 
 // reader writes payloads to out.
 type reader struct {
-	app  *app
+	app  *ui.App
 	api  *openapi.ClientWithResponses
-	way  way
+	way  ui.TransportFlags
 	from uint64
 	out  *bufio.Writer
 
@@ -96,17 +97,17 @@ func (r *reader) visit(h format.Header, payload []byte) error {
 
 func (r *reader) read(ctx context.Context, name string, takeover bool) error {
 	var err error
-	if r.daemons, err = r.app.reach(r.way); err != nil {
+	if r.daemons, err = r.app.Daemons(r.way); err != nil {
 		return err
 	}
-	w, err := r.app.openLog(ctx, logOpenOf(r.api, r.daemons, "log read", replog.OpenRequest{Log: name, Takeover: takeover, Reading: true}, replog.Options{}))
+	w, err := r.app.OpenLog(ctx, ui.LogOpenOf(r.api, r.daemons, "log read", replog.OpenRequest{Log: name, Takeover: takeover, Reading: true}, replog.Options{}))
 	if errors.Is(err, replog.ErrInUse) || !takeover && (errors.Is(err, replog.ErrSuperseded) || errors.Is(err, replog.ErrFenced)) {
 		return r.beside(ctx, name, err)
 	}
 	if err != nil {
 		return err
 	}
-	defer r.app.closeLog(w)
+	defer r.app.CloseLog(w)
 	return r.recovered(ctx, w)
 }
 
@@ -136,12 +137,12 @@ func (r *reader) beside(ctx context.Context, name string, inUse error) error {
 	}
 	commit, err := replog.ReadProven(ctx, l, r.from, r.daemons.Options(replog.Options{}), r.visit)
 	if err != nil {
-		return withHint(fmt.Errorf("%w: %w", inUse, err), "wait until that writer has closed the log, or fence it with --takeover")
+		return ui.WithHint(fmt.Errorf("%w: %w", inUse, err), "wait until that writer has closed the log, or fence it with --takeover")
 	}
 	if r.from > commit {
 		return beyond(r.from, commit)
 	}
-	note(r.app.err, "note: log %s has a live writer: read up to LSN %d, which is proven to be committed; to read everything, fence the writer with --takeover", name, commit)
+	ui.Note(r.app.Err, "note: log %s has a live writer: read up to LSN %d, which is proven to be committed; to read everything, fence the writer with --takeover", name, commit)
 	return nil
 }
 
@@ -151,21 +152,21 @@ func beyond(from, end uint64) error {
 
 // describeLog returns what is needed to read a log's replicas without opening the log.
 func describeLog(ctx context.Context, api *openapi.ClientWithResponses, daemons *sdk.Daemons, name string) (replog.Log, error) {
-	status, err := checked(api.GetStatusWithResponse(ctx))
+	status, err := ui.Checked(api.GetStatusWithResponse(ctx))
 	if err != nil {
 		return replog.Log{}, err
 	}
-	log, err := checked(api.GetLogWithResponse(ctx, name))
+	log, err := ui.Checked(api.GetLogWithResponse(ctx, name))
 	if err != nil {
 		return replog.Log{}, err
 	}
-	all, err := fetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+	all, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{Continue: from, Limit: limit})
 	})
 	if err != nil {
 		return replog.Log{}, err
 	}
-	list, err := decoded[openapi.DaemonList](all)
+	list, err := ui.Decoded[openapi.DaemonList](all)
 	if err != nil {
 		return replog.Log{}, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
@@ -21,10 +22,10 @@ type recoverFlags struct {
 	yes        bool
 	takeover   bool
 	timeout    time.Duration
-	way        way
+	way        ui.TransportFlags
 }
 
-func newLogRecover(a *app) *cobra.Command {
+func newLogRecover(a *ui.App) *cobra.Command {
 	var fl recoverFlags
 	cmd := &cobra.Command{
 		Use:   "recover NAME",
@@ -45,36 +46,36 @@ records the loss, and the lost replicas are replaced on other daemons.`,
 		Example: `  graven log recover l1
   graven log recover l1 --timeout 30s -o json | jq .commit_lsn
   graven log recover l1 --accept-data-loss  # shows what is lost, and asks`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
 	f := cmd.Flags()
 	f.BoolVar(&fl.acceptLoss, "accept-data-loss", false, "if too many replicas are lost, give up the records that only they had")
 	f.BoolVar(&fl.yes, "yes", false, "don't ask before giving up data")
 	f.BoolVar(&fl.takeover, "takeover", false, "fence a live writer of the log and take its place")
-	timeoutFlag(f, &fl.timeout)
-	fl.way.register(f, verbs.TCP)
+	ui.TimeoutFlag(f, &fl.timeout)
+	fl.way.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := fl.check(a); err != nil {
 			return err
 		}
-		return a.recoverLog(cmd.Context(), args[0], fl)
+		return recoverLog(cmd.Context(), a, args[0], fl)
 	}
 	return cmd
 }
 
-func (fl *recoverFlags) check(a *app) error {
+func (fl *recoverFlags) check(a *ui.App) error {
 	switch {
 	case fl.yes && !fl.acceptLoss:
-		return usagef("--yes answers the question of --accept-data-loss, which is not set")
-	case fl.acceptLoss && !fl.yes && !isTerminal(a.in):
-		return usagef("--accept-data-loss asks for the log's name, but standard input is not a terminal: confirm with --yes")
+		return ui.Usagef("--yes answers the question of --accept-data-loss, which is not set")
+	case fl.acceptLoss && !fl.yes && !ui.IsTerminal(a.In):
+		return ui.Usagef("--accept-data-loss asks for the log's name, but standard input is not a terminal: confirm with --yes")
 	}
 	return nil
 }
 
 // recovery is one run of `log recover`.
 type recovery struct {
-	*app
+	*ui.App
 	recoverFlags
 	api   *openapi.ClientWithResponses
 	log   string // its name
@@ -92,31 +93,31 @@ const (
 	awayBound = 5 * time.Second
 )
 
-func (a *app) recoverLog(ctx context.Context, name string, fl recoverFlags) error {
-	ctx, cancel, err := withTimeout(ctx, fl.timeout)
+func recoverLog(ctx context.Context, a *ui.App, name string, fl recoverFlags) error {
+	ctx, cancel, err := ui.WithTimeout(ctx, fl.timeout)
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	api, err := a.client()
+	api, err := a.Client()
 	if err != nil {
 		return err
 	}
-	rsp, err := checked(api.GetLogWithResponse(ctx, name))
+	rsp, err := ui.Checked(api.GetLogWithResponse(ctx, name))
 	if err != nil {
 		return err
 	}
-	l, err := decoded[openapi.Log](rsp.Body)
+	l, err := ui.Decoded[openapi.Log](rsp.Body)
 	if err != nil {
 		return err
 	}
 	if l.Volume != "" {
-		return withHint(fmt.Errorf("log %s belongs to volume %s, whose gateway recovers it when it opens the volume", l.Name, l.Volume),
+		return ui.WithHint(fmt.Errorf("log %s belongs to volume %s, whose gateway recovers it when it opens the volume", l.Name, l.Volume),
 			"run `graven volume serve %s`; if too many replicas are permanently lost, `graven volume recover %s`", l.Volume, l.Volume)
 	}
-	r := &recovery{app: a, recoverFlags: fl, api: api, log: l.Name}
+	r := &recovery{App: a, recoverFlags: fl, api: api, log: l.Name}
 	r.names.addLog(&l)
-	r.notes = &replicaNotes{out: a.err, names: &r.names}
+	r.notes = &replicaNotes{out: a.Err, names: &r.names}
 	return r.run(ctx)
 }
 
@@ -126,40 +127,40 @@ func (r *recovery) run(ctx context.Context) error {
 		return err
 	}
 	if r.acceptLoss && w.Loss() == nil {
-		note(r.err, "no data was lost")
+		ui.Note(r.Err, "no data was lost")
 	} else if r.acceptLoss {
-		note(r.err, "the loss is recorded in the journal")
+		ui.Note(r.Err, "the loss is recorded in the journal")
 	}
 	err = r.wait(ctx, w)
 	r.names.lookUp(ctx, r.api, r.log)
 	result := r.result(w)
 	r.notes.mute()
-	r.closeLog(w)
+	r.CloseLog(w)
 	if err != nil {
 		err = fmt.Errorf("log %s is recovered up to LSN %d, but: %s", r.log, result.CommitLSN, r.names.explain(err.Error()))
 	} else if away := result.away(); len(away) > 0 {
-		note(r.err, "note: the log works without the replicas on %s: restart the agents, or replace a replica with `graven log replace %s --from %s`",
-			listed(away), r.log, away[0])
+		ui.Note(r.Err, "note: the log works without the replicas on %s: restart the agents, or replace a replica with `graven log replace %s --from %s`",
+			ui.Listed(away), r.log, away[0])
 	}
-	return errors.Join(err, r.showValue(result, result.rows))
+	return errors.Join(err, r.ShowValue(result, result.rows))
 }
 
 // open opens the log. It waits for replicas, for the user's answer if data would be lost, and for
 // new replicas in place of lost ones.
 func (r *recovery) open(ctx context.Context) (*replog.Writer, error) {
-	daemons, err := r.reach(r.way)
+	daemons, err := r.Daemons(r.way)
 	if err != nil {
 		return nil, err
 	}
-	o := logOpenOf(r.api, daemons, "log recover", replog.OpenRequest{Log: r.log, Takeover: r.takeover}, replog.Options{Log: slog.New(r.notes)})
+	o := ui.LogOpenOf(r.api, daemons, "log recover", replog.OpenRequest{Log: r.log, Takeover: r.takeover}, replog.Options{Log: slog.New(r.notes)})
 	if r.acceptLoss {
-		o.acceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
+		o.AcceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
 			return (&lossQuestion{recovery: r, refuse: refuse, before: quiet}).ask
 		}
 	}
-	w, err := r.openLog(ctx, o)
-	if lacksReplicas(err) && !r.acceptLoss {
-		return nil, withHint(err, "restart those daemons; if too many are permanently lost, --accept-data-loss continues with the best replica "+
+	w, err := r.OpenLog(ctx, o)
+	if ui.LacksReplicas(err) && !r.acceptLoss {
+		return nil, ui.WithHint(err, "restart those daemons; if too many are permanently lost, --accept-data-loss continues with the best replica "+
 			"that answers, and gives up the records that only the others had")
 	}
 	return w, err
@@ -176,9 +177,9 @@ func (r *recovery) wait(ctx context.Context, w *replog.Writer) error {
 		if why == "" || err != nil {
 			return err
 		}
-		if !said && time.Since(began) > silence {
+		if !said && time.Since(began) > ui.NoteDelay {
 			said = true
-			note(r.err, "note: the log is recovered; waiting, because %s (--timeout limits this)", r.names.explain(why))
+			ui.Note(r.Err, "note: the log is recovered; waiting, because %s (--timeout limits this)", r.names.explain(why))
 		}
 		select {
 		case <-tick.C:
@@ -199,7 +200,7 @@ func (r *recovery) unsettled(w *replog.Writer, after time.Duration) (why string,
 	for _, s := range w.Status() {
 		switch {
 		case !s.Settled && after < recoverBound:
-			return fmt.Sprintf("replica %s is %s, %s behind", s.ID, s.Stage, humanSize(s.Lag)), nil
+			return fmt.Sprintf("replica %s is %s, %s behind", s.ID, s.Stage, ui.HumanSize(s.Lag)), nil
 		case s.Stage == stageAway && w.Loss() != nil && !r.notes.refused():
 			return fmt.Sprintf("replica %s will be replaced", s.ID), nil
 		case s.Stage == stageAway && after < awayBound:

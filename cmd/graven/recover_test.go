@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
@@ -21,7 +22,7 @@ var (
 )
 
 func recoveryFor(in io.Reader, errs io.Writer) *recovery {
-	r := &recovery{app: &app{streams: streams{in: in, err: errs}}, log: "l1"}
+	r := &recovery{App: &ui.App{Streams: ui.Streams{In: in, Err: errs}}, log: "l1"}
 	r.names.addLog(&openapi.Log{Replicas: []openapi.Replica{
 		{ReplicaID: idOfD1.String(), DaemonID: "d1"}, {ReplicaID: idOfD3.String(), DaemonID: "d3"},
 	}})
@@ -64,7 +65,7 @@ func TestDataIsGivenUpOnlyByName(t *testing.T) {
 			if got := q.ask(t.Context(), tt.loss); got != tt.agreed {
 				t.Errorf("agreed: %v\n%s", got, &errs)
 			}
-			var refused *refusedLoss
+			var refused *ui.RefusedLoss
 			if errors.As(context.Cause(opening), &refused) == tt.agreed {
 				t.Errorf("the open ends with %v", context.Cause(opening))
 			}

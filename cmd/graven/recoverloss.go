@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/replog/control"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -14,7 +15,7 @@ type lossQuestion struct {
 	*recovery
 	refuse context.CancelCauseFunc // ends the open
 	before func()                  // to be called before anything is written to stderr
-	person *question               // nil until the first question
+	person *ui.Question            // nil until the first question
 }
 
 // ask is the callback Options.AcceptLoss of replog. If the user refuses, the open ends. If ctx ends,
@@ -22,9 +23,9 @@ type lossQuestion struct {
 func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 	q.before()
 	g := q.givenUp(&l)
-	note(q.err, "%s", g.text(q.log))
+	ui.Note(q.Err, "%s", g.text(q.log))
 	if l.Trim > l.Last.LSN {
-		q.refuse(&refusedLoss{fmt.Sprintf("log %s begins at LSN %d, but the replica on %s ends before that: another replica is needed; nothing was changed",
+		q.refuse(&ui.RefusedLoss{fmt.Sprintf("log %s begins at LSN %d, but the replica on %s ends before that: another replica is needed; nothing was changed",
 			q.log, l.Trim, g.Chosen)})
 		return false
 	}
@@ -33,19 +34,19 @@ func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 		case !ok:
 			return false
 		case answer != q.log:
-			q.refuse(&refusedLoss{fmt.Sprintf("the answer is not %s: nothing was changed", q.log)})
+			q.refuse(&ui.RefusedLoss{fmt.Sprintf("the answer is not %s: nothing was changed", q.log)})
 			return false
 		}
 	}
-	note(q.err, "confirmed; waiting until an ack quorum of replicas works")
+	ui.Note(q.Err, "confirmed; waiting until an ack quorum of replicas works")
 	return true
 }
 
 func (q *lossQuestion) answer(ctx context.Context) (text string, ok bool) {
 	if q.person == nil {
-		q.person = &question{in: q.in, out: q.err}
+		q.person = &ui.Question{In: q.In, Out: q.Err}
 	}
-	return q.person.ask(ctx, "Type the log's name to give up this data permanently: ")
+	return q.person.Ask(ctx, "Type the log's name to give up this data permanently: ")
 }
 
 // givenUp describes the data that a recovery gives up.

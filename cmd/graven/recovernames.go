@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -63,9 +64,9 @@ const namesBound = 2 * time.Second
 // lookUp adds the log's replicas from the API. It ignores errors: the names only make messages
 // clearer.
 func (n *names) lookUp(ctx context.Context, api *openapi.ClientWithResponses, log string) {
-	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), namesBound, errSilent)
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), namesBound, ui.ErrSlowAPI)
 	defer cancel()
-	if rsp, err := checked(api.GetLogWithResponse(ctx, log)); err == nil && rsp.JSON200 != nil {
+	if rsp, err := ui.Checked(api.GetLogWithResponse(ctx, log)); err == nil && rsp.JSON200 != nil {
 		n.addLog(rsp.JSON200)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -70,24 +71,24 @@ func (res *recoverResult) away() []string {
 	return ids
 }
 
-func (res *recoverResult) rows(t *table) {
-	t.row("log", res.Log+" ("+res.LogID+")")
-	t.row("epoch", res.Epoch)
-	t.row("trim LSN", res.TrimLSN)
-	t.row("commit LSN", res.CommitLSN)
+func (res *recoverResult) rows(t *ui.Table) {
+	t.Row("log", res.Log+" ("+res.LogID+")")
+	t.Row("epoch", res.Epoch)
+	t.Row("trim LSN", res.TrimLSN)
+	t.Row("commit LSN", res.CommitLSN)
 	if g := res.GivenUp; g != nil {
 		var who []string
 		for _, u := range g.Unknown {
 			who = append(who, u.DaemonID)
 		}
-		t.row("given up", fmt.Sprintf("the records of %s after LSN %d of epoch %d", listed(who), g.LSN, g.Epoch))
+		t.Row("given up", fmt.Sprintf("the records of %s after LSN %d of epoch %d", ui.Listed(who), g.LSN, g.Epoch))
 	}
-	_ = t.w.Flush()
-	t.row()
-	t.row("REPLICA ON", "STATE", "SESSION", "DURABLE", "BEHIND")
+	_ = t.Flush()
+	t.Row()
+	t.Row("REPLICA ON", "STATE", "SESSION", "DURABLE", "BEHIND")
 	part := 0
 	for _, r := range res.Replicas {
-		session, durable, behind := r.Stage, fmt.Sprint(r.DurableLSN), humanSize(r.Lag)
+		session, durable, behind := r.Stage, fmt.Sprint(r.DurableLSN), ui.HumanSize(r.Lag)
 		switch {
 		case r.TakesPart:
 			part++
@@ -95,13 +96,13 @@ func (res *recoverResult) rows(t *table) {
 		case r.Stage == stageAway:
 			durable, behind = "", ""
 		}
-		t.row(r.DaemonID, r.State, session, durable, behind)
+		t.Row(r.DaemonID, r.State, session, durable, behind)
 	}
-	_ = t.w.Flush()
+	_ = t.Flush()
 	for _, r := range res.Replicas {
 		if r.Error != "" {
-			t.row(r.DaemonID + ": " + r.Error)
+			t.Row(r.DaemonID + ": " + r.Error)
 		}
 	}
-	t.row(fmt.Sprintf("recovered; %d of %d replicas take part", part, len(res.Replicas)))
+	t.Row(fmt.Sprintf("recovered; %d of %d replicas take part", part, len(res.Replicas)))
 }

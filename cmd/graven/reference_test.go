@@ -11,8 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/golden"
-	"github.com/gravenio/graven/settings"
+	"github.com/gravenio/graven/internal/settings"
 )
 
 // generatedMark ends the written part of a reference page.
@@ -34,7 +35,7 @@ func TestReference(t *testing.T) {
 			t.Fatalf("%s lacks the line %s", path, generatedMark)
 		}
 		var out strings.Builder
-		generate(&out, newRoot(&app{}))
+		generate(&out, newRootCommand(&ui.App{}))
 		golden.Text(t, path, written+generatedMark+out.String())
 	}
 }
@@ -84,9 +85,9 @@ func commandReference(out *strings.Builder, root *cobra.Command) {
 }
 
 func settingsReference(out *strings.Builder, root *cobra.Command) {
-	asSettings(root.PersistentFlags())
+	ui.AsSettings(root.PersistentFlags())
 	names := func(f *pflag.Flag) string {
-		if !isSetting(f) {
+		if !ui.IsSetting(f) {
 			return ""
 		}
 		return fmt.Sprintf("`%s`<br>`%s`", f.Name, settings.Variable(f.Name))
@@ -94,7 +95,7 @@ func settingsReference(out *strings.Builder, root *cobra.Command) {
 	out.WriteString("\n## All commands\n")
 	flagTable(out, root.PersistentFlags(), "Setting and variable", names)
 	for _, c := range documented(root) {
-		if runsForLong(c) {
+		if ui.RunsForLong(c) {
 			fmt.Fprintf(out, "\n## %s\n", c.CommandPath())
 			flagTable(out, c.NonInheritedFlags(), "Setting and variable", names)
 		}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
@@ -169,7 +170,7 @@ func (r *released) checkDaemons() {
 	r.t.Helper()
 	r.awaitState("d4", openapi.DaemonDown)
 	lost := start(r.t, nil, "agent", "--id", "d5", "--dir", filepath.Join(r.dir, "data", "d5"), "--listen", "127.0.0.1:0", "--api", r.api)
-	if status := lost.exit(r.t); status != exitFailed || !strings.Contains(lost.stderr(), "was removed") {
+	if status := lost.exit(r.t); status != ui.ExitFailed || !strings.Contains(lost.stderr(), "was removed") {
 		r.t.Errorf("the lost daemon ends with %d: %s", status, lost.stderr())
 	}
 }

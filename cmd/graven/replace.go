@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -19,7 +20,7 @@ type replaceFlags struct {
 	abandon  bool
 }
 
-func newLogReplace(a *app) *cobra.Command {
+func newLogReplace(a *ui.App) *cobra.Command {
 	var fl replaceFlags
 	cmd := &cobra.Command{
 		Use:   "replace NAME --from DAEMON",
@@ -35,7 +36,7 @@ replacement.`,
 		Example: `  graven log replace l1 --from d2
   graven log replace l1 --from d2 --to d5 --no-wait
   graven log replace l1 --abandon`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
 	f := cmd.Flags()
 	f.StringVar(&fl.from, "from", "", "`DAEMON` whose replica is replaced")
@@ -46,14 +47,14 @@ replacement.`,
 		if err := fl.check(); err != nil {
 			return err
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
 		if fl.abandon {
-			return a.abandonReplacement(cmd.Context(), api, args[0])
+			return abandonReplacement(cmd.Context(), a, api, args[0])
 		}
-		return a.replace(cmd.Context(), api, args[0], fl)
+		return replace(cmd.Context(), a, api, args[0], fl)
 	}
 	return cmd
 }
@@ -61,50 +62,50 @@ replacement.`,
 func (fl *replaceFlags) check() error {
 	switch {
 	case fl.abandon && (fl.from != "" || fl.to != "" || fl.noWait):
-		return usagef("--abandon takes no other flag: a log has at most one replacement")
+		return ui.Usagef("--abandon takes no other flag: a log has at most one replacement")
 	case fl.abandon:
 		return nil
 	case fl.from == "":
-		return usagef("--from is missing: name the daemon whose replica to replace, or cancel a replacement with --abandon")
+		return ui.Usagef("--from is missing: name the daemon whose replica to replace, or cancel a replacement with --abandon")
 	case fl.from == fl.to:
-		return usagef("--to is %s, the same as --from: name another daemon, or omit --to", fl.to)
+		return ui.Usagef("--to is %s, the same as --from: name another daemon, or omit --to", fl.to)
 	}
 	return nil
 }
 
-func (a *app) abandonReplacement(ctx context.Context, api *openapi.ClientWithResponses, log string) error {
-	err := remove(ctx, func(ctx context.Context) (*openapi.AbandonReplacementResponse, error) {
+func abandonReplacement(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, log string) error {
+	err := ui.Remove(ctx, func(ctx context.Context) (*openapi.AbandonReplacementResponse, error) {
 		return api.AbandonReplacementWithResponse(ctx, log, nil)
 	})
 	if err != nil {
 		return err
 	}
-	return a.showValue(map[string]any{"log": log, "abandoned": true}, func(t *table) { t.row("cancelled", "the replacement in log "+log) })
+	return a.ShowValue(map[string]any{"log": log, "abandoned": true}, func(t *ui.Table) { t.Row("cancelled", "the replacement in log "+log) })
 }
 
-func (a *app) replace(ctx context.Context, api *openapi.ClientWithResponses, log string, fl replaceFlags) error {
+func replace(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, log string, fl replaceFlags) error {
 	key := uuid.NewString()
-	rsp, err := checked(api.StartReplacementWithResponse(ctx, log, &openapi.StartReplacementParams{IdempotencyKey: &key},
+	rsp, err := ui.Checked(api.StartReplacementWithResponse(ctx, log, &openapi.StartReplacementParams{IdempotencyKey: &key},
 		openapi.StartReplacementRequest{Replica: fl.from, To: fl.to}))
 	if openapi.IsProblem(err, openapi.ProblemNoPlacement) {
-		return withHint(err, "start a daemon that shares no failure domain with the remaining replicas; see `graven daemon ls`")
+		return ui.WithHint(err, "start a daemon that shares no failure domain with the remaining replicas; see `graven daemon ls`")
 	}
 	if err != nil {
 		return err
 	}
-	l, err := decoded[openapi.Log](rsp.Body)
+	l, err := ui.Decoded[openapi.Log](rsp.Body)
 	if err != nil {
 		return err
 	}
 	learner := learnerOf(&l)
 	if learner == nil {
-		return withHint(fmt.Errorf("the replacement in log %s has already ended", log), "check the log with `graven log show %s`", log)
+		return ui.WithHint(fmt.Errorf("the replacement in log %s has already ended", log), "check the log with `graven log show %s`", log)
 	}
-	note(a.err, "%s", startedText(&l, learner))
+	ui.Note(a.Err, "%s", startedText(&l, learner))
 	if fl.noWait {
-		return a.show(rsp.Body, func(t *table) { logDetails(t, &l) })
+		return a.Show(rsp.Body, func(t *ui.Table) { logDetails(t, &l) })
 	}
-	w := replaceWait{waitLine: waitLine{app: a}, api: api, log: log, from: fl.from, learner: *learner}
+	w := replaceWait{WaitLine: ui.WaitLine{App: a}, api: api, log: log, from: fl.from, learner: *learner}
 	return w.run(ctx)
 }
 
@@ -118,18 +119,18 @@ func learnerOf(l *openapi.Log) *openapi.Replica {
 
 func startedText(l *openapi.Log, learner *openapi.Replica) string {
 	return fmt.Sprintf("log %s: the new replica on %s replaces the one on %s; %s",
-		l.Name, learner.DaemonID, daemonOf(l, learner.Replaces), carrier(l, learner))
+		l.Name, learner.DaemonID, ui.DaemonOf(l, learner.Replaces), carrier(l, learner))
 }
 
 // carrier says which process fills the learner.
 func carrier(l *openapi.Log, learner *openapi.Replica) string {
 	switch {
 	case l.Writer != nil && !l.Writer.Recovering:
-		return "the log's writer fills it: " + writerText(l.Writer)
+		return "the log's writer fills it: " + ui.WriterText(l.Writer)
 	case learner.DaemonState == openapi.DaemonDown:
 		return "the log has no writer and " + learner.DaemonID + " is down: it will be filled when one of them returns"
 	case l.Writer != nil:
-		return "the log has no writer; an agent fills it: " + writerText(l.Writer)
+		return "the log has no writer; an agent fills it: " + ui.WriterText(l.Writer)
 	}
 	return "the log has no writer, so the agent of " + learner.DaemonID + " fills it"
 }

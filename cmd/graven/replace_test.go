@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -143,7 +144,7 @@ func TestReplace(t *testing.T) {
 			defer web.Close()
 			var out, errs bytes.Buffer
 			args := append([]string{"log", "replace", "l1", "--api", web.URL}, tt.args...)
-			if status := run(t.Context(), args, streams{out: &out, err: &errs}); status != tt.status {
+			if status := run(t.Context(), args, ui.Streams{Out: &out, Err: &errs}); status != tt.status {
 				t.Errorf("exit status %d, want %d", status, tt.status)
 			}
 			if !strings.Contains(out.String(), tt.stdout) || tt.stdout == "" && out.Len() > 0 {
@@ -177,11 +178,11 @@ func TestInterruptedReplace(t *testing.T) {
 	var out, errs bytes.Buffer
 	until := writerFunc(func(b []byte) (int, error) {
 		if bytes.Contains(b, []byte("not started")) {
-			cancel(errSignal)
+			cancel(ui.ErrSignal)
 		}
 		return errs.Write(b)
 	})
-	if status := run(ctx, []string{"log", "replace", "l1", "--from", "d2", "--api", web.URL}, streams{out: &out, err: until}); status != 1 {
+	if status := run(ctx, []string{"log", "replace", "l1", "--from", "d2", "--api", web.URL}, ui.Streams{Out: &out, Err: until}); status != 1 {
 		t.Errorf("exit status %d", status)
 	}
 	if got := errs.String(); !strings.Contains(got, "interrupted while waiting; the replacement of the replica on d2 continues") ||
@@ -198,7 +199,7 @@ func TestInterruptedReplace(t *testing.T) {
 func TestWatchShowsTheJournal(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
-	w := &watcher{app: &app{streams: streams{out: &out}}, shown: map[string]shownLine{}}
+	w := &watcher{app: &ui.App{Streams: ui.Streams{Out: &out}}, shown: map[string]shownLine{}}
 	entry := openapi.Event{Revision: 9, Kind: openapi.EventJournal, ID: "e1", Journal: &openapi.JournalEntry{
 		At: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Kind: openapi.JournalDataLossAccepted, LogName: "l1", Detail: "opened without d2",
 		GivenUp: []openapi.GivenUpReplica{{ReplicaID: "r2", Detail: "no answer"}},

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
 // replaceWait follows one replacement to its end.
 type replaceWait struct {
-	waitLine
+	ui.WaitLine
 	api     *openapi.ClientWithResponses
 	log     string
 	from    string
@@ -23,14 +24,14 @@ type replaceWait struct {
 // API, which the replacement needs only at its end.
 func (w *replaceWait) run(ctx context.Context) error {
 	for {
-		rsp, err := checked(w.api.GetLogWithResponse(ctx, w.log))
+		rsp, err := ui.Checked(w.api.GetLogWithResponse(ctx, w.log))
 		switch {
 		case ctx.Err() != nil:
 			return w.interrupted(ctx)
 		case openapi.IsProblem(err, openapi.ProblemNotFound):
-			return w.ended(fmt.Errorf("log %s was deleted while its replica on %s was being replaced", w.log, w.from))
+			return w.Ended(fmt.Errorf("log %s was deleted while its replica on %s was being replaced", w.log, w.from))
 		case err != nil:
-			w.progress(fmt.Sprintf("can't get the progress: %v; retrying", err))
+			w.Progress(fmt.Sprintf("can't get the progress: %v; retrying", err))
 		default:
 			if done, err := w.look(rsp.Body); done || err != nil {
 				return err
@@ -47,23 +48,23 @@ func (w *replaceWait) run(ctx context.Context) error {
 // look reports whether the replacement is complete, and then shows the log. It returns an error if
 // the replacement was cancelled.
 func (w *replaceWait) look(body []byte) (done bool, err error) {
-	l, err := decoded[openapi.Log](body)
+	l, err := ui.Decoded[openapi.Log](body)
 	if err != nil {
-		return false, w.ended(err)
+		return false, w.Ended(err)
 	}
 	i := slices.IndexFunc(l.Replicas, func(r openapi.Replica) bool { return r.ReplicaID == w.learner.ReplicaID })
 	if i >= 0 && l.Replicas[i].State == openapi.ReplicaLearner {
-		w.progress(filledText(&l, &l.Replicas[i]) + "; " + carrier(&l, &l.Replicas[i]))
+		w.Progress(filledText(&l, &l.Replicas[i]) + "; " + carrier(&l, &l.Replicas[i]))
 		return false, nil
 	}
 	// If both are gone, the new replica was complete and has been replaced again.
 	stays := slices.ContainsFunc(l.Replicas, func(r openapi.Replica) bool { return r.ReplicaID == w.learner.Replaces })
 	if i < 0 && stays {
-		return false, w.ended(withHint(
+		return false, w.Ended(ui.WithHint(
 			fmt.Errorf("the replacement was cancelled: log %s keeps its replica on %s", w.log, w.from),
 			"start it again with `graven log replace %s --from %s`", w.log, w.from))
 	}
-	return true, errors.Join(w.ended(nil), w.app.show(body, func(t *table) { logDetails(t, &l) }))
+	return true, errors.Join(w.Ended(nil), w.App.Show(body, func(t *ui.Table) { logDetails(t, &l) }))
 }
 
 // filledText compares the learner with the fullest other replica, by the daemons' last reports.
@@ -78,15 +79,15 @@ func filledText(l *openapi.Log, learner *openapi.Replica) string {
 		}
 	}
 	has := max(0, learner.Reported.DurableLSN-learner.Reported.TrimLSN)
-	return fmt.Sprintf("%s has %s of %s", learner.DaemonID, humanSize(has), humanSize(max(has, most)))
+	return fmt.Sprintf("%s has %s of %s", learner.DaemonID, ui.HumanSize(has), ui.HumanSize(max(has, most)))
 }
 
 func (w *replaceWait) interrupted(ctx context.Context) error {
 	why := "interrupted"
-	if cause := context.Cause(ctx); !errors.Is(cause, errSignal) {
+	if cause := context.Cause(ctx); !errors.Is(cause, ui.ErrSignal) {
 		why = cause.Error()
 	}
-	return w.ended(withHint(
+	return w.Ended(ui.WithHint(
 		fmt.Errorf("%s while waiting; the replacement of the replica on %s continues", why, w.from),
 		"follow it with `graven log show %s`, or cancel it with `graven log replace %s --abandon`", w.log, w.log))
 }

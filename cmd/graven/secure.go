@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 )
 
@@ -31,11 +32,11 @@ func insecureFlag(f *pflag.FlagSet, insecure *bool) {
 func checkExposed(flag, address string, secured, insecure bool) error {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
-		return usagef("%s is %q: must be HOST:PORT", flag, address)
+		return ui.Usagef("%s is %q: must be HOST:PORT", flag, address)
 	}
-	if secured || insecure || loopback(host) {
+	if secured || insecure || ui.Loopback(host) {
 		return nil
 	}
-	return usagef("%s is %q: serving other machines requires TLS, or anyone who can connect can read and change everything; "+
+	return ui.Usagef("%s is %q: serving other machines requires TLS, or anyone who can connect can read and change everything; "+
 		"set --tls-ca, --tls-cert and --tls-key (`graven ca` makes the files), or --insecure", flag, address)
 }

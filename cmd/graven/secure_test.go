@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 func TestCheckExposed(t *testing.T) {
@@ -28,7 +30,7 @@ func TestCheckExposed(t *testing.T) {
 		{"10.0.0.1", false, true, false},
 	} {
 		err := checkExposed("--listen", c.address, c.secured, c.insecure)
-		var usage *usageError
+		var usage *ui.UsageError
 		if (err == nil) != c.ok || (err != nil && (!errors.As(err, &usage) || !strings.Contains(err.Error(), "--listen"))) {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/volume/objects"
@@ -33,15 +34,15 @@ type serverFlags struct {
 // register adds the flags. All are settings.
 func (fl *serverFlags) register(f *pflag.FlagSet) {
 	f.StringSliceVar(&fl.endpoints, "etcd-endpoints", nil, "`URLS` of etcd, separated by commas")
-	f.StringVar(&fl.listen, "listen", defaultAPI, "`HOST:PORT` to serve the API on")
-	durationVar(f, &fl.ttl, "ttl", 10*time.Second, "default lease of daemons and writers")
+	f.StringVar(&fl.listen, "listen", ui.DefaultAPI, "`HOST:PORT` to serve the API on")
+	ui.DurationVar(f, &fl.ttl, "ttl", 10*time.Second, "default lease of daemons and writers")
 	fl.who.flags(f)
 	f.StringVar(&fl.audit, "audit-log", "", "append audit records, as JSON lines, to this `FILE` (default the server's log)")
 	f.StringVar(&fl.volumes, "volume-store", "", "`FOLDER`, S3 URL or cluster:// where clients create volumes unless they name another store")
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
 	fullFlag(f, &fl.full)
 	downgradeFlag(f, &fl.downgrade)
-	asSettings(f)
+	ui.AsSettings(f)
 }
 
 func fullFlag(f *pflag.FlagSet, full *percent) {
@@ -53,7 +54,7 @@ func downgradeFlag(f *pflag.FlagSet, allow *bool) {
 	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for releases 0.4.0 to 0.6.0; releases before 0.4.0, which destroy clones, are then not refused either")
 }
 
-func newServer(a *app) *cobra.Command {
+func newServer(a *ui.App) *cobra.Command {
 	var fl serverFlags
 	cmd := &cobra.Command{
 		Use:   "server",
@@ -72,11 +73,11 @@ rights.`,
     --etcd-ca ca.crt --etcd-cert api1.crt --etcd-key api1.key \
     --tls-ca ca.crt --tls-cert api1.crt --tls-key api1.key \
     --listen 10.0.0.9:7070 --tokens tokens`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	fl.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		log, err := newLogger(a.logTo(), fl.level)
+		log, err := ui.NewLogger(a.LogTo(), fl.level)
 		if err != nil {
 			return err
 		}
@@ -94,21 +95,21 @@ rights.`,
 		if err != nil {
 			return err
 		}
-		defer watchExpiry(cmd.Context(), a.loaded, fl.who.etcdLoaded)()
+		defer watchExpiry(cmd.Context(), a.Loaded, fl.who.etcdLoaded)()
 		return serveExternal(cmd.Context(), fl.endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, FullPercent: int(fl.full), AllowDowngrade: fl.downgrade}, o)
 	}
 	return cmd
 }
 
 // options checks the flags, and reads the files that they name. It opens no connection.
-func (fl *serverFlags) options(a *app, log *slog.Logger) (o server.Options, dial store.DialOptions, err error) {
+func (fl *serverFlags) options(a *ui.App, log *slog.Logger) (o server.Options, dial store.DialOptions, err error) {
 	if len(fl.endpoints) == 0 {
-		return o, dial, usagef("--etcd-endpoints is missing; `graven dev` runs a cluster without an external etcd")
+		return o, dial, ui.Usagef("--etcd-endpoints is missing; `graven dev` runs a cluster without an external etcd")
 	}
 	if err := checkTTL(fl.ttl); err != nil {
 		return o, dial, err
 	}
-	if err := checkExposed("--listen", fl.listen, a.files.Cert != "", fl.who.insecure); err != nil {
+	if err := checkExposed("--listen", fl.listen, a.Files.Cert != "", fl.who.insecure); err != nil {
 		return o, dial, err
 	}
 	if o, err = fl.who.options(a, log); err != nil {
@@ -126,7 +127,7 @@ func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptio
 	log := o.Logger
 	etcd, err := store.Dial(ctx, endpoints, dial)
 	if err != nil {
-		return withHint(err, "%s", noEtcdHint(endpoints, http.ProxyFromEnvironment))
+		return ui.WithHint(err, "%s", ui.NoEtcdHint(endpoints, http.ProxyFromEnvironment))
 	}
 	defer etcd.Close()
 	so.Logger, so.Lease = log, etcd.Lease
@@ -152,7 +153,7 @@ func serveAPI(ctx context.Context, st *store.Store, ln net.Listener, o server.Op
 	g.Go(func() error { return st.Run(storeCtx) })
 	g.Go(func() error {
 		if st.WaitReady(ctx) == nil {
-			notifyReady()
+			ui.NotifyReady()
 		}
 		return nil
 	})
@@ -176,7 +177,7 @@ func volumeStore(text string) (string, error) {
 		where, err = where.Complete(os.Getenv)
 	}
 	if err != nil {
-		return "", usagef("--volume-store: %s", err)
+		return "", ui.Usagef("--volume-store: %s", err)
 	}
 	return where.String(), nil
 }
@@ -184,7 +185,7 @@ func volumeStore(text string) (string, error) {
 // checkTTL refuses leases that the store does not support.
 func checkTTL(ttl time.Duration) error {
 	if ttl < store.MinLeaseTTL || ttl > store.MaxLeaseTTL || ttl%time.Second != 0 {
-		return usagef("--ttl is %v: must be whole seconds from %v to %v", ttl, store.MinLeaseTTL, store.MaxLeaseTTL)
+		return ui.Usagef("--ttl is %v: must be whole seconds from %v to %v", ttl, store.MinLeaseTTL, store.MaxLeaseTTL)
 	}
 	return nil
 }
@@ -192,12 +193,12 @@ func checkTTL(ttl time.Duration) error {
 // listenTCP listens on an address. Its error names the port if another program uses it.
 func listenTCP(flag, address string) (net.Listener, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
-		return nil, usagef("%s is %q: must be HOST:PORT", flag, address)
+		return nil, ui.Usagef("%s is %q: must be HOST:PORT", flag, address)
 	}
 	ln, err := net.Listen("tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		_, port, _ := net.SplitHostPort(address)
-		return nil, withHint(fmt.Errorf("port %s is in use: another program listens on %s", port, address),
+		return nil, ui.WithHint(fmt.Errorf("port %s is in use: another program listens on %s", port, address),
 			"stop it (`ss -ltnp 'sport = :%s'` shows it), or choose another address with %s", port, flag)
 	}
 	if err != nil {
@@ -213,7 +214,7 @@ func originsFlag(f *pflag.FlagSet, origins *[]string) {
 func checkOrigins(origins []string) error {
 	for _, o := range origins {
 		if err := server.CheckOrigin(o); err != nil {
-			return usagef("--origins: %s", err)
+			return ui.Usagef("--origins: %s", err)
 		}
 	}
 	return nil

@@ -18,16 +18,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/pmemlog"
 )
 
 // commandNamed is one of a program of its own.
-func commandNamed(t *testing.T, name string) (*app, *cobra.Command, *bytes.Buffer) {
+func commandNamed(t *testing.T, name string) (*ui.App, *cobra.Command, *bytes.Buffer) {
 	t.Helper()
 	var notes bytes.Buffer
-	a := &app{streams: streams{err: &notes}}
-	cmd, _, err := newRoot(a).Find(strings.Fields(name))
+	a := &ui.App{Streams: ui.Streams{Err: &notes}}
+	cmd, _, err := newRootCommand(a).Find(strings.Fields(name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,15 +71,15 @@ func TestEveryFlagIsASetting(t *testing.T) {
 			}
 			text, shown := sampleOf(f)
 			a, cmd, _ := commandNamed(t, name)
-			if err := a.applySettings(cmd, []string{settings.Variable(f.Name) + "=" + text + "\r\n"}); err != nil {
+			if err := a.ApplySettings(cmd, []string{settings.Variable(f.Name) + "=" + text + "\r\n"}); err != nil {
 				t.Errorf("%s: %v", settings.Variable(f.Name), err)
 			} else if got := cmd.Flags().Lookup(f.Name).Value.String(); got != shown {
 				t.Errorf("%s=%s has %s %s be %s, want %s", settings.Variable(f.Name), text, name, f.Name, got, shown)
 			}
 			a, cmd, _ = commandNamed(t, name)
-			a.config = filepath.Join(t.TempDir(), "file.yaml")
-			writeFile(t, a.config, f.Name+": "+text+"\n")
-			if err := a.applySettings(cmd, nil); err != nil {
+			a.Config = filepath.Join(t.TempDir(), "file.yaml")
+			writeFile(t, a.Config, f.Name+": "+text+"\n")
+			if err := a.ApplySettings(cmd, nil); err != nil {
 				t.Errorf("%s in a file: %v", f.Name, err)
 			} else if got := cmd.Flags().Lookup(f.Name).Value.String(); got != shown {
 				t.Errorf("%s: %s has %s's be %s, want %s", f.Name, text, name, got, shown)
@@ -102,16 +103,16 @@ func TestConfigFileHoweverItIsSaved(t *testing.T) {
 		"shared parts": []byte("id: &n 010\nlabel: [host=h1, {Row: 1.10}]\nttl: 2m\nadvertise: *n\n"),
 	} {
 		a, cmd, _ := commandNamed(t, "agent")
-		a.config = filepath.Join(t.TempDir(), "file.yaml")
-		if err := os.WriteFile(a.config, b, 0o600); err != nil {
+		a.Config = filepath.Join(t.TempDir(), "file.yaml")
+		if err := os.WriteFile(a.Config, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := a.applySettings(cmd, nil); err != nil {
+		if err := a.ApplySettings(cmd, nil); err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		given, _ := cmd.Flags().GetStringArray(labelName)
-		labels, err := parseLabels(given)
+		given, _ := cmd.Flags().GetStringArray(ui.LabelName)
+		labels, err := ui.ParseLabels(given)
 		if id := cmd.Flags().Lookup("id").Value.String(); err != nil || id != "010" || len(labels) != 2 || labels["host"] != "h1" || labels["Row"] != "1.10" {
 			t.Errorf("%s: id %s, labels %v, %v", name, id, labels, err)
 		}
@@ -136,9 +137,9 @@ func TestAgentNamesTheSetting(t *testing.T) {
 		var out bytes.Buffer
 		args := []string{"agent", "--config", config, "--id", "d1", "--dir", dir, "--pool-size", "1MiB", "--api", "http://127.0.0.1:1"}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // an agent that starts goes on
-		status := run(ctx, args, streams{out: &out, err: &out})
+		status := run(ctx, args, ui.Streams{Out: &out, Err: &out})
 		cancel()
-		if status != exitUsage || !strings.Contains(out.String(), want) {
+		if status != ui.ExitUsage || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: exit status %d, %s; want %q", line, status, out.String(), want)
 		}
 	}
@@ -152,18 +153,18 @@ func TestWordsHoweverTheyAreTyped(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := []string{"GRAVEN_OUTPUT=JSON", "GRAVEN_LOG_LEVEL=WARNING", `GRAVEN_LABEL="host=H1", 'rack=r1' `}
-	if err := a.applySettings(cmd, env); err != nil {
+	if err := a.ApplySettings(cmd, env); err != nil {
 		t.Fatal(err)
 	}
-	for flag, want := range map[string]string{"media": "file", "output": "json", labelName: "[host=H1,rack=r1]", "id": "D1"} {
+	for flag, want := range map[string]string{"media": "file", "output": "json", ui.LabelName: "[host=H1,rack=r1]", "id": "D1"} {
 		if got := cmd.Flags().Lookup(flag).Value.String(); got != want {
 			t.Errorf("--%s is %s, want %s", flag, got, want)
 		}
 	}
-	if log, err := newLogger(io.Discard, "WARNING"); err != nil || log.Enabled(t.Context(), slog.LevelInfo) || !log.Enabled(t.Context(), slog.LevelWarn) {
+	if log, err := ui.NewLogger(io.Discard, "WARNING"); err != nil || log.Enabled(t.Context(), slog.LevelInfo) || !log.Enabled(t.Context(), slog.LevelWarn) {
 		t.Errorf("log level WARNING: %v", err)
 	}
-	err := a.applySettings(cmd, []string{"GRAVEN_INSECURE=maybe"})
+	err := a.ApplySettings(cmd, []string{"GRAVEN_INSECURE=maybe"})
 	if want := `GRAVEN_INSECURE is "maybe": must be yes or no`; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
@@ -174,13 +175,13 @@ func TestQuotedItems(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{`"http://a:1","http://b:1"`, "'http://a:1', 'http://b:1'", `"http://a:1",http://b:1`} {
 		a, cmd, _ := commandNamed(t, "server")
-		if err := a.applySettings(cmd, []string{"GRAVEN_ETCD_ENDPOINTS=" + text, "GRAVEN_API=" + text}); err != nil {
+		if err := a.ApplySettings(cmd, []string{"GRAVEN_ETCD_ENDPOINTS=" + text, "GRAVEN_API=" + text}); err != nil {
 			t.Fatal(err)
 		}
 		if got := cmd.Flags().Lookup("etcd-endpoints").Value.String(); got != "[http://a:1,http://b:1]" {
 			t.Errorf("GRAVEN_ETCD_ENDPOINTS=%s: %s", text, got)
 		}
-		if got, err := parseEndpoints(a.endpoints); err != nil || !slices.Equal(got, []string{"http://a:1", "http://b:1"}) {
+		if got, err := ui.ParseEndpoints(a.Endpoints); err != nil || !slices.Equal(got, []string{"http://a:1", "http://b:1"}) {
 			t.Errorf("GRAVEN_API=%s: %q, %v", text, got, err)
 		}
 	}
@@ -193,7 +194,7 @@ func TestNoScrubs(t *testing.T) {
 		id: "d1", dir: "d1", media: agent.MediaFile, durability: string(pmemlog.DurabilityAuto), listen: "127.0.0.1:0", level: "info",
 		pool: 1, recovered: 1, scrubRate: minScrubRate, createRate: minScrubRate,
 	}
-	o, err := fl.options(&app{endpoints: "http://127.0.0.1:1", streams: streams{err: io.Discard}})
+	o, err := fl.options(&ui.App{Endpoints: "http://127.0.0.1:1", Streams: ui.Streams{Err: io.Discard}})
 	if err != nil || o.ScrubEvery >= 0 {
 		t.Errorf("--scrub-every 0 makes agents scrub every %v, %v", o.ScrubEvery, err)
 	}
@@ -202,14 +203,14 @@ func TestNoScrubs(t *testing.T) {
 func TestDevListensWhereClientsLook(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"": defaultAPI, "127.0.0.1:7171": "127.0.0.1:7171", "https://localhost:7171/": "localhost:7171",
-		"http://10.0.0.9:7070": defaultAPI, "http://127.0.0.1:1,http://127.0.0.1:2": defaultAPI,
+		"": ui.DefaultAPI, "127.0.0.1:7171": "127.0.0.1:7171", "https://localhost:7171/": "localhost:7171",
+		"http://10.0.0.9:7070": ui.DefaultAPI, "http://127.0.0.1:1,http://127.0.0.1:2": ui.DefaultAPI,
 	} {
 		a, cmd, _ := commandNamed(t, "dev")
-		if err := a.applySettings(cmd, []string{"GRAVEN_API=" + text}); err != nil {
+		if err := a.ApplySettings(cmd, []string{"GRAVEN_API=" + text}); err != nil {
 			t.Fatal(err)
 		}
-		fl := devFlags{api: defaultAPI}
+		fl := devFlags{api: ui.DefaultAPI}
 		if fl.listenWhereClientsLook(a); fl.api != want {
 			t.Errorf("GRAVEN_API=%s: dev listens on %s, want %s", text, fl.api, want)
 		}
@@ -219,13 +220,13 @@ func TestDevListensWhereClientsLook(t *testing.T) {
 // People type a space after a comma.
 func TestListFlagWithSpaces(t *testing.T) {
 	t.Parallel()
-	a := &app{streams: streams{err: t.Output()}}
-	cmd, args, err := newRoot(a).Find([]string{"server", "--etcd-endpoints", " http://a:1, http://b:2", "--etcd-endpoints", "http://c:3"})
+	a := &ui.App{Streams: ui.Streams{Err: t.Output()}}
+	cmd, args, err := newRootCommand(a).Find([]string{"server", "--etcd-endpoints", " http://a:1, http://b:2", "--etcd-endpoints", "http://c:3"})
 	if err == nil {
 		err = cmd.ParseFlags(args)
 	}
 	if err == nil {
-		err = a.applySettings(cmd, nil)
+		err = a.ApplySettings(cmd, nil)
 	}
 	got, _ := cmd.Flags().GetStringSlice("etcd-endpoints")
 	if want := []string{"http://a:1", "http://b:2", "http://c:3"}; err != nil || !slices.Equal(got, want) {

@@ -13,6 +13,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fleet"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -69,7 +70,7 @@ func newSite(t *testing.T, agents int, etcd ...string) *site {
 		s.ok(a.Start())
 	}
 	s.up()
-	api, err := (&app{endpoints: s.api}).client()
+	api, err := (&ui.App{Endpoints: s.api}).Client()
 	s.ok(err)
 	s.ctl = control.New(api, "test", siteTTL)
 	return s

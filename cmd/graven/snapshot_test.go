@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 )
@@ -69,7 +70,7 @@ func (s *snapshotServer) graven(t *testing.T, args ...string) (status int, said 
 		last-- // what is to be completed
 	}
 	args = slices.Insert(slices.Clone(args), last, "--api", web.URL)
-	status = run(context.Background(), args, streams{in: strings.NewReader(""), out: &out, err: &out})
+	status = run(context.Background(), args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
 	return status, squeezed(out.String())
 }
 

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newStatus(a *app) *cobra.Command {
+func newStatus(a *ui.App) *cobra.Command {
 	var each bool
 	cmd := &cobra.Command{
 		Use:   "status",
@@ -26,24 +27,24 @@ few replicas have its acknowledged records), or if a volume is unavailable (none
 of its complete copies can be read). Other alarms do not change the exit status.`,
 		Example: `  graven status
   graven status --alarms`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			rsp, err := checked(api.GetStatusWithResponse(cmd.Context()))
+			rsp, err := ui.Checked(api.GetStatusWithResponse(cmd.Context()))
 			if err != nil {
 				return err
 			}
-			s, err := decoded[openapi.Status](rsp.Body)
+			s, err := ui.Decoded[openapi.Status](rsp.Body)
 			if err != nil {
 				return err
 			}
 			if !cmd.Flags().Changed("alarms") {
-				each = !isTerminal(a.out) // scripts look for these lines
+				each = !ui.IsTerminal(a.Out) // scripts look for these lines
 			}
-			return errors.Join(a.show(rsp.Body, func(t *table) { statusRows(t, &s, serverTime(rsp.HTTPResponse), each) }), serves(&s))
+			return errors.Join(a.Show(rsp.Body, func(t *ui.Table) { statusRows(t, &s, ui.ServerTime(rsp.HTTPResponse), each) }), serves(&s))
 		},
 	}
 	cmd.Flags().BoolVar(&each, "alarms", false, "also list each alarm (default unless the output is a terminal)")
@@ -67,49 +68,49 @@ func serves(s *openapi.Status) error {
 }
 
 // statusRows shows a status, and with each all its alarms. A server of an older release knows no causes, so its alarms are always listed.
-func statusRows(t *table, s *openapi.Status, now time.Time, each bool) {
+func statusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	incidentRows(t, s, now)
 	ready := "ready"
 	if !s.Ready {
 		ready = "not ready"
 	}
-	t.row("cluster", s.ClusterID)
-	t.row("server", ready+", version "+release.Number(s.Version))
+	t.Row("cluster", s.ClusterID)
+	t.Row("server", ready+", version "+release.Number(s.Version))
 	for _, name := range s.OlderServers {
-		t.row("older server", name+": upgrade this API server soon: it is older than 0.4.0, and a server of 0.1.0 lets commands for logs destroy volumes")
+		t.Row("older server", name+": upgrade this API server soon: it is older than 0.4.0, and a server of 0.1.0 lets commands for logs destroy volumes")
 	}
-	t.row("view", fmt.Sprintf("revision %d, at most %.1f s old", s.View.Revision, s.View.LagSeconds))
+	t.Row("view", fmt.Sprintf("revision %d, at most %.1f s old", s.View.Revision, s.View.LagSeconds))
 	if h := s.Hosts; h != nil {
-		t.row("hosts", fmt.Sprintf("%d up, %d down", h.Total-h.Down, h.Down))
+		t.Row("hosts", fmt.Sprintf("%d up, %d down", h.Total-h.Down, h.Down))
 	}
-	t.row("daemons", fmt.Sprintf("%d up, %d down, %d draining", s.Daemons.Up, s.Daemons.Down, s.Daemons.Draining))
-	t.row("space", fmt.Sprintf("%s free of %s, %s reserved", humanSize(s.Bytes.Free), humanSize(s.Bytes.Capacity), humanSize(s.Bytes.Reserved)))
+	t.Row("daemons", fmt.Sprintf("%d up, %d down, %d draining", s.Daemons.Up, s.Daemons.Down, s.Daemons.Draining))
+	t.Row("space", fmt.Sprintf("%s free of %s, %s reserved", ui.HumanSize(s.Bytes.Free), ui.HumanSize(s.Bytes.Capacity), ui.HumanSize(s.Bytes.Reserved)))
 	if s.Bytes.Condemned > 0 {
-		t.row("to be freed", humanSize(s.Bytes.Condemned)+" of the reserved space")
+		t.Row("to be freed", ui.HumanSize(s.Bytes.Condemned)+" of the reserved space")
 	}
 	if s.Bytes.Quarantined > 0 {
-		t.row("quarantined", humanSize(s.Bytes.Quarantined))
+		t.Row("quarantined", ui.HumanSize(s.Bytes.Quarantined))
 	}
 	if b := s.StoreBytes; b != nil && b.Size > 0 {
-		t.row("store disks", fmt.Sprintf("%s free of %s", humanSize(b.Free), humanSize(b.Size)))
+		t.Row("store disks", fmt.Sprintf("%s free of %s", ui.HumanSize(b.Free), ui.HumanSize(b.Size)))
 	}
 	if v := s.Volumes; v != nil {
-		t.row("volumes", fmt.Sprintf("%d served, %d idle, %d being deleted; %d with alarms", v.Served, v.Idle, v.Deleting, v.Troubled))
+		t.Row("volumes", fmt.Sprintf("%d served, %d idle, %d being deleted; %d with alarms", v.Served, v.Idle, v.Deleting, v.Troubled))
 	}
-	t.row("logs", fmt.Sprintf("%d closed, %d open, %d degraded, %d recovering, %d unavailable",
+	t.Row("logs", fmt.Sprintf("%d closed, %d open, %d degraded, %d recovering, %d unavailable",
 		s.Logs.Closed, s.Logs.Open, s.Logs.Degraded, s.Logs.Recovering, s.Logs.Unavailable))
-	t.row("tasks", taskText(&s.Operators))
+	t.Row("tasks", taskText(&s.Operators))
 	switch {
 	case len(s.Alarms) == 0:
-		t.row("alarms", "none")
+		t.Row("alarms", "none")
 	case !each && s.Summary != "":
-		t.row("alarms", fmt.Sprintf("%d; `graven status --alarms` lists them", s.AlarmCount))
+		t.Row("alarms", fmt.Sprintf("%d; `graven status --alarms` lists them", s.AlarmCount))
 	default:
 		for _, al := range s.Alarms {
-			t.row("alarm", printable(string(al.Kind)+": "+al.Detail))
+			t.Row("alarm", ui.Printable(string(al.Kind)+": "+al.Detail))
 		}
 		if more := s.AlarmCount - len(s.Alarms); more > 0 {
-			t.row("alarms", fmt.Sprintf("%d more", more))
+			t.Row("alarms", fmt.Sprintf("%d more", more))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/golden"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -141,7 +142,7 @@ func (s *scene) kill(names string) {
 // run runs a command, and returns both outputs and the exit status as text.
 func (s *scene) run(args ...string) string {
 	var out bytes.Buffer
-	status := run(s.Context(), append(args, "--api", s.api), streams{out: &out, err: &out})
+	status := run(s.Context(), append(args, "--api", s.api), ui.Streams{Out: &out, Err: &out})
 	return fmt.Sprintf("%sexit status %d\n", &out, status)
 }
 

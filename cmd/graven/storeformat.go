@@ -8,14 +8,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/volume/copies"
 )
 
-func newStoreCommand(a *app) *cobra.Command {
-	return group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a), newStoreRelease(a), newStoreRemove(a))
+func newStoreCommand(a *ui.App) *cobra.Command {
+	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a), newStoreRelease(a), newStoreRemove(a))
 }
 
-func newStoreRelease(a *app) *cobra.Command {
+func newStoreRelease(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "release DIR",
 		Short: "Release a lost daemon's store disk for use by another agent",
@@ -25,7 +26,7 @@ has started with --store-dir.
 
 Use the disk itself: an older image of the disk lacks the newer writes.`,
 		Example: `  graven store release /mnt/disk1`,
-		Args:    exactly("DIR"),
+		Args:    ui.Exactly("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(args[0])
 			if err != nil {
@@ -35,20 +36,20 @@ Use the disk itself: an older image of the disk lacks the newer writes.`,
 			if err != nil {
 				return err
 			}
-			return a.showDisk(storeDisk{DiskID: id, Dir: dir})
+			return showDisk(a, storeDisk{DiskID: id, Dir: dir})
 		},
 	}
 }
 
 // showDisk shows a disk that an agent can use now.
-func (a *app) showDisk(d storeDisk) error {
-	return a.showValue(d, func(t *table) {
-		t.row("disk", d.DiskID+" in "+d.Dir)
-		t.row("use it with", "graven agent --store-dir "+shellWord(d.Dir))
+func showDisk(a *ui.App, d storeDisk) error {
+	return a.ShowValue(d, func(t *ui.Table) {
+		t.Row("disk", d.DiskID+" in "+d.Dir)
+		t.Row("use it with", "graven agent --store-dir "+ui.ShellWord(d.Dir))
 	})
 }
 
-func newStoreFormat(a *app) *cobra.Command {
+func newStoreFormat(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "format DIR",
 		Short: "Prepare an empty folder as a store disk",
@@ -61,7 +62,7 @@ Run the command as the agent's user. It never changes a folder that is not
 empty.`,
 		Example: `  graven store format /var/lib/graven/store
   sudo -u graven graven store format /mnt/disk1`,
-		Args: exactly("DIR"),
+		Args: ui.Exactly("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(args[0])
 			if err != nil {
@@ -71,7 +72,7 @@ empty.`,
 			if err != nil {
 				return err
 			}
-			return a.showDisk(storeDisk{DiskID: id, Dir: dir})
+			return showDisk(a, storeDisk{DiskID: id, Dir: dir})
 		},
 	}
 }
@@ -85,7 +86,7 @@ type storeDisk struct {
 // storeDiskFlags are the flags of an agent's disk for copies of volumes.
 type storeDiskFlags struct {
 	dir, listen, advertise string
-	size                   size
+	size                   ui.Size
 }
 
 func (fl *storeDiskFlags) register(f *pflag.FlagSet) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/volume/copies"
 )
 
@@ -16,7 +17,7 @@ func TestStoreFormat(t *testing.T) {
 	dir := t.TempDir()
 	out, errs, status := graven(t, nil, "store", "format", dir, "-o", "json")
 	var made storeDisk
-	if err := json.Unmarshal([]byte(out), &made); err != nil || status != exitOK || made.Dir != dir || made.DiskID == "" {
+	if err := json.Unmarshal([]byte(out), &made); err != nil || status != ui.ExitOK || made.Dir != dir || made.DiskID == "" {
 		t.Fatalf("exit status %d, %s%s, %v", status, out, errs, err)
 	}
 	if out := must(t, "store", "format", dir); !strings.Contains(out, made.DiskID) { // no agent has used it
@@ -26,7 +27,7 @@ func TestStoreFormat(t *testing.T) {
 		t.Errorf("released: %s", out)
 	}
 	full := t.TempDir()
-	if _, errs, status := graven(t, nil, "store", "release", full); status != exitFailed || !strings.Contains(errs, full+" is no disk of an agent") {
+	if _, errs, status := graven(t, nil, "store", "release", full); status != ui.ExitFailed || !strings.Contains(errs, full+" is no disk of an agent") {
 		t.Errorf("release a folder: %d, %s", status, errs)
 	}
 	if err := os.WriteFile(filepath.Join(full, "photo.jpg"), nil, 0o600); err != nil {
@@ -35,7 +36,7 @@ func TestStoreFormat(t *testing.T) {
 	for want, args := range map[string][]string{
 		"photo.jpg": {full}, "create it": {filepath.Join(full, "missing")}, "DIR is missing": {},
 	} {
-		if _, errs, status := graven(t, nil, append([]string{"store", "format"}, args...)...); status == exitOK || !strings.Contains(errs, want) {
+		if _, errs, status := graven(t, nil, append([]string{"store", "format"}, args...)...); status == ui.ExitOK || !strings.Contains(errs, want) {
 			t.Errorf("%q: exit status %d, %s; want %q", args, status, errs, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -22,7 +23,7 @@ import (
 // listPatience is how long `store ls` waits for the API if it can do without.
 const listPatience = 5 * time.Second
 
-func newStoreLs(a *app) *cobra.Command {
+func newStoreLs(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls [PLACE]",
 		Short: "List the volumes in a store, even without etcd",
@@ -37,10 +38,10 @@ command then lists all volumes there, and works without a cluster.`,
 		Example: `  graven store ls
   graven store ls s3://volumes
   graven store ls /var/lib/graven/store  # on a host whose agent does not start`,
-		Args: exactly("[PLACE]"),
+		Args: ui.Exactly("[PLACE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, place := cmd.Context(), append(args, clusterStore)[0]
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
@@ -55,9 +56,9 @@ command then lists all volumes there, and works without a cluster.`,
 				return err
 			}
 			if !asked {
-				note(a.err, "note: the list does not say which volumes the cluster knows: %v", err)
+				ui.Note(a.Err, "note: the list does not say which volumes the cluster knows: %v", err)
 			}
-			c, _, err := a.readCatalog(ctx, api, &known, place)
+			c, _, err := readCatalog(ctx, a, api, &known, place)
 			if err != nil && !errors.Is(err, errIsDisk) {
 				return err
 			}
@@ -67,7 +68,7 @@ command then lists all volumes there, and works without a cluster.`,
 					items = append(items, storedVolumeOf(c, v, asked))
 				}
 			}
-			return a.showValue(map[string]any{"items": items}, func(t *table) { storedRows(t, items) })
+			return a.ShowValue(map[string]any{"items": items}, func(t *ui.Table) { storedRows(t, items) })
 		},
 	}
 }
@@ -75,14 +76,14 @@ command then lists all volumes there, and works without a cluster.`,
 // knownVolumes returns all volumes of the cluster, with what can be adopted.
 func knownVolumes(ctx context.Context, api *openapi.ClientWithResponses) (all openapi.VolumeList, err error) {
 	for params := (openapi.ListVolumesParams{Unlisted: new(true)}); ; {
-		rsp, err := checked(api.ListVolumesWithResponse(ctx, &params))
+		rsp, err := ui.Checked(api.ListVolumesWithResponse(ctx, &params))
 		if openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
 			return all, errors.New("an API server older than 0.7.0 answers, which can't adopt volumes: upgrade all API servers")
 		}
 		if err != nil {
 			return all, err
 		}
-		page, err := decoded[openapi.VolumeList](rsp.Body)
+		page, err := ui.Decoded[openapi.VolumeList](rsp.Body)
 		all.Items, all.Unlisted, all.Retired = append(all.Items, page.Items...), page.Unlisted, page.Retired
 		if err != nil || page.Continue == "" {
 			return all, err
@@ -95,21 +96,21 @@ func knownVolumes(ctx context.Context, api *openapi.ClientWithResponses) (all op
 var errIsDisk = errors.New("the folder is a store disk")
 
 // readCatalog returns the volumes in a place, and the store as a volume's record names it.
-func (a *app) readCatalog(ctx context.Context, api *openapi.ClientWithResponses, known *openapi.VolumeList, place string) (*adoption.Catalog, openapi.VolumeStore, error) {
-	defer a.showWhile(func() string { return "looking for volumes" })()
+func readCatalog(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, known *openapi.VolumeList, place string) (*adoption.Catalog, openapi.VolumeStore, error) {
+	defer a.ShowWhile(func() string { return "looking for volumes" })()
 	c, at := adoption.NewCatalog(known), openapi.VolumeStore{StoreID: uuid.NewString(), URL: clusterStore}
 	if place == clusterStore {
-		reach, err := a.reach(way{via: string(verbs.TCP)})
+		reach, err := a.Daemons(ui.TransportFlags{Via: string(verbs.TCP)})
 		if err != nil {
 			return nil, at, err
 		}
 		key, config := reach.Proof()
 		return c, at, c.ReadDisks(ctx, adoption.Disks{TLS: config, Copies: func(ctx context.Context, id string) (*openapi.CopySet, error) {
-			rsp, err := checked(api.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), id, openapi.ChangeCopiesRequest{ClientKey: key, Unlisted: true}))
+			rsp, err := ui.Checked(api.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), id, openapi.ChangeCopiesRequest{ClientKey: key, Unlisted: true}))
 			if err != nil {
 				return nil, err
 			}
-			set, err := decoded[openapi.CopySet](rsp.Body)
+			set, err := ui.Decoded[openapi.CopySet](rsp.Body)
 			return &set, err
 		}}, known.Unlisted)
 	}
@@ -124,7 +125,7 @@ func (a *app) readCatalog(ctx context.Context, api *openapi.ClientWithResponses,
 				return c, at, cmp.Or(err, errIsDisk)
 			}
 		}
-		return nil, at, withHint(err, "name the folder or the prefix that the volumes were created in, and check that it is mounted")
+		return nil, at, ui.WithHint(err, "name the folder or the prefix that the volumes were created in, and check that it is mounted")
 	}
 	if err != nil {
 		return nil, at, err
@@ -173,17 +174,17 @@ func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) storedV
 	return out
 }
 
-func storedRows(t *table, items []storedVolume) {
-	t.row("VOLUME ID", "NAME", "STATE", "SIZE", "STORED", "SNAPSHOTS", "CLONED FROM", "COPIES ON", "PROBLEM")
+func storedRows(t *ui.Table, items []storedVolume) {
+	t.Row("VOLUME ID", "NAME", "STATE", "SIZE", "STORED", "SNAPSHOTS", "CLONED FROM", "COPIES ON", "PROBLEM")
 	for i := range items {
 		v := &items[i]
 		size, problem := "", v.Problem
 		if v.SizeBytes > 0 {
-			size = humanSize(v.SizeBytes)
+			size = ui.HumanSize(v.SizeBytes)
 		}
 		if problem == "" && v.Missing > 0 {
-			problem = fmt.Sprintf("%s missing", count(uint64(v.Missing), "object"))
+			problem = fmt.Sprintf("%s missing", ui.Count(uint64(v.Missing), "object"))
 		}
-		t.row(v.VolumeID, v.Name, v.State, size, humanSize(v.StoredBytes), v.Snapshots, v.ClonedFrom, strings.Join(v.Daemons, ","), problem)
+		t.Row(v.VolumeID, v.Name, v.State, size, ui.HumanSize(v.StoredBytes), v.Snapshots, v.ClonedFrom, strings.Join(v.Daemons, ","), problem)
 	}
 }

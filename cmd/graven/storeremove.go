@@ -6,10 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newStoreRemove(a *app) *cobra.Command {
+func newStoreRemove(a *ui.App) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "remove DAEMON COPY",
@@ -22,41 +23,41 @@ Such a copy may be all that is left of a volume: ` + "`graven store ls`" + ` nam
 volumes, and ` + "`graven volume adopt`" + ` takes them back. The command asks for the
 copy's ID.`,
 		Example: `  graven store remove d4 4f1c0e6a-2b51-4f0e-8a57-0d2f0f6f8b11`,
-		Args:    exactly("DAEMON", "COPY"),
+		Args:    ui.Exactly("DAEMON", "COPY"),
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if !yes && !isTerminal(a.in) {
-			return usagef("the command asks for the copy's ID, but standard input is not a terminal: confirm with --yes")
+		if !yes && !ui.IsTerminal(a.In) {
+			return ui.Usagef("the command asks for the copy's ID, but standard input is not a terminal: confirm with --yes")
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
 		if !yes {
-			rsp, err := checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
+			rsp, err := ui.Checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return err
 			}
-			d, err := decoded[openapi.Daemon](rsp.Body)
+			d, err := ui.Decoded[openapi.Daemon](rsp.Body)
 			if err != nil {
 				return err
 			}
 			if d.Store != nil {
 				if i := slices.IndexFunc(d.Store.Unlisted, func(c openapi.UnlistedCopy) bool { return c.CopyID == args[1] }); i >= 0 {
 					c := &d.Store.Unlisted[i]
-					note(a.err, "This deletes a copy of volume %s (%s) on %s.", c.VolumeID, humanSize(c.Bytes), args[0])
+					ui.Note(a.Err, "This deletes a copy of volume %s (%s) on %s.", c.VolumeID, ui.HumanSize(c.Bytes), args[0])
 				}
 			}
-			if err := a.confirm(cmd.Context(), "copy's ID", args[1]); err != nil {
+			if err := a.Confirm(cmd.Context(), "copy's ID", args[1]); err != nil {
 				return err
 			}
 		}
-		if _, err := checked(api.RemoveStoredCopyWithResponse(cmd.Context(), args[0], args[1])); err != nil {
+		if _, err := ui.Checked(api.RemoveStoredCopyWithResponse(cmd.Context(), args[0], args[1])); err != nil {
 			return err
 		}
-		return a.showValue(map[string]any{"daemon_id": args[0], "copy_id": args[1]}, func(t *table) {
-			t.row(fmt.Sprintf("%s removes copy %s after its next report", args[0], args[1]))
+		return a.ShowValue(map[string]any{"daemon_id": args[0], "copy_id": args[1]}, func(t *ui.Table) {
+			t.Row(fmt.Sprintf("%s removes copy %s after its next report", args[0], args[1]))
 		})
 	}
 	return cmd

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/volume/copies"
 )
 
@@ -38,10 +39,10 @@ func TestStoreRemove(t *testing.T) {
 	if out := must(t, "daemon", "show", "d1", "--api", c.api); !strings.Contains(out, id+" of volume "+volume) {
 		t.Errorf("shown as %s", out)
 	}
-	if _, errs, status := graven(t, nil, "store", "remove", "d1", id, "--api", c.api); status != exitUsage || !strings.Contains(errs, "--yes") {
+	if _, errs, status := graven(t, nil, "store", "remove", "d1", id, "--api", c.api); status != ui.ExitUsage || !strings.Contains(errs, "--yes") {
 		t.Errorf("without an answer: %d, %s", status, errs)
 	}
-	if _, errs, status := graven(t, nil, "store", "remove", "d1", volume, "--yes", "--api", c.api); status != exitFailed || !strings.Contains(errs, "daemon d1 has no copy "+volume) {
+	if _, errs, status := graven(t, nil, "store", "remove", "d1", volume, "--yes", "--api", c.api); status != ui.ExitFailed || !strings.Contains(errs, "daemon d1 has no copy "+volume) {
 		t.Errorf("another copy: %d, %s", status, errs)
 	}
 	must(t, "store", "remove", "d1", id, "--yes", "--api", c.api)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // supportFlags are the flags of `graven support`.
@@ -23,7 +25,7 @@ type supportFlags struct {
 	metrics  []string
 }
 
-func newSupport(a *app) *cobra.Command {
+func newSupport(a *ui.App) *cobra.Command {
 	fl := supportFlags{since: 24 * time.Hour}
 	cmd := &cobra.Command{
 		Use:   "support [FILE]",
@@ -41,27 +43,27 @@ FILE is graven-support-TIME.tar.gz by default, or - for the standard output.`,
 		Example: `  graven support
   graven support --since 2h --metrics 127.0.0.1:9100 report.tar.gz
   ssh h2 graven support - > h2.tar.gz`,
-		Args: exactly("[FILE]"),
+		Args: ui.Exactly("[FILE]"),
 	}
 	f := cmd.Flags()
-	durationVar(f, &fl.since, "since", fl.since, "how far back the units' logs and the journal go")
+	ui.DurationVar(f, &fl.since, "since", fl.since, "how far back the units' logs and the journal go")
 	f.StringVar(&fl.settings, "settings", "/etc/graven", "`FOLDER` with this host's settings")
 	f.StringArrayVar(&fl.logs, "logs", nil, "a log `FILE`, or a folder of them; repeatable (default those of graven dev in this folder)")
 	f.StringArrayVar(&fl.metrics, "metrics", nil, "`ADDRESS` of an agent's or a gateway's --metrics-listen; repeatable")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if fl.since <= 0 {
-			return usagef("--since is %v: must be more than 0, such as 2h", fl.since)
+			return ui.Usagef("--since is %v: must be more than 0, such as 2h", fl.since)
 		}
-		b := &bundle{app: a, supportFlags: fl, known: settingNames(cmd.Root()), now: time.Now()}
+		b := &bundle{App: a, supportFlags: fl, known: ui.SettingNames(cmd.Root()), now: time.Now()}
 		file := b.folder() + ".tar.gz"
 		if len(args) > 0 {
 			file = args[0]
 		}
 		if file == "-" {
 			b.collect(cmd.Context())
-			return errors.Join(cmd.Context().Err(), b.write(a.out))
+			return errors.Join(cmd.Context().Err(), b.write(a.Out))
 		}
-		err := writeWhole(file, func(f *os.File) error {
+		err := ui.WriteWhole(file, func(f *os.File) error {
 			b.collect(cmd.Context())
 			return errors.Join(cmd.Context().Err(), b.write(f))
 		})
@@ -75,7 +77,7 @@ FILE is graven-support-TIME.tar.gz by default, or - for the standard output.`,
 
 // bundle is what `graven support` has collected.
 type bundle struct {
-	*app
+	*ui.App
 	supportFlags
 	known   []string // the names of settings
 	now     time.Time
@@ -126,10 +128,10 @@ func (b *bundle) tell(file string) error {
 	for _, text := range b.missing {
 		missing = append(missing, string(withoutSecrets([]byte(text), b.secrets)))
 	}
-	return b.showValue(map[string]any{"file": file, "files": names, "missing": missing}, func(t *table) {
-		t.row(fmt.Sprintf("wrote %s with %s; it has names and addresses, but no keys or tokens", filepath.Clean(file), count(uint64(len(names)), "file")))
+	return b.ShowValue(map[string]any{"file": file, "files": names, "missing": missing}, func(t *ui.Table) {
+		t.Row(fmt.Sprintf("wrote %s with %s; it has names and addresses, but no keys or tokens", filepath.Clean(file), ui.Count(uint64(len(names)), "file")))
 		for _, text := range missing {
-			t.row("missing: " + printable(text))
+			t.Row("missing: " + ui.Printable(text))
 		}
 	})
 }

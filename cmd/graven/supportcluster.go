@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -24,7 +25,7 @@ const (
 func (b *bundle) collect(ctx context.Context) {
 	b.collectHost(ctx)
 	b.collectCluster(ctx)
-	servers, _ := parseEndpoints(b.endpoints) // collectCluster has said what is wrong
+	servers, _ := ui.ParseEndpoints(b.Endpoints) // collectCluster has said what is wrong
 	for i, address := range servers {
 		data, err := b.metricsOf(ctx, address, true)
 		b.add(fmt.Sprintf("metrics/server-%d.txt", i+1), data, err)
@@ -38,7 +39,7 @@ func (b *bundle) collect(ctx context.Context) {
 func (b *bundle) collectCluster(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 4*supportTime)
 	defer cancel()
-	api, err := b.client()
+	api, err := b.Client()
 	if err == nil {
 		err = b.collectStatus(ctx, api)
 	}
@@ -47,7 +48,7 @@ func (b *bundle) collectCluster(ctx context.Context) {
 		return
 	}
 	list := func(name string, fetch func(from *string, limit *int32) (openapi.Response, error)) {
-		body, err := fetchAll(fetch)
+		body, err := ui.FetchAll(fetch)
 		b.addJSON(name, body, err)
 	}
 	list("daemons.json", func(from *string, limit *int32) (openapi.Response, error) {
@@ -65,7 +66,7 @@ func (b *bundle) collectCluster(ctx context.Context) {
 	list("journal.json", func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListJournalWithResponse(ctx, &openapi.ListJournalParams{Limit: limit, Continue: from, From: new(b.now.Add(-b.since))})
 	})
-	if rsp, err := checked(api.GetHistoryWithResponse(ctx, nil)); err != nil {
+	if rsp, err := ui.Checked(api.GetHistoryWithResponse(ctx, nil)); err != nil {
 		b.add("history.json", nil, err)
 	} else {
 		b.addJSON("history.json", rsp.Body, nil)
@@ -73,14 +74,14 @@ func (b *bundle) collectCluster(ctx context.Context) {
 }
 
 func (b *bundle) collectStatus(ctx context.Context, api *openapi.ClientWithResponses) error {
-	rsp, err := checked(api.GetStatusWithResponse(ctx))
+	rsp, err := ui.Checked(api.GetStatusWithResponse(ctx))
 	if err != nil {
 		return err
 	}
 	b.addJSON("status.json", rsp.Body, nil)
-	s, err := decoded[openapi.Status](rsp.Body)
+	s, err := ui.Decoded[openapi.Status](rsp.Body)
 	var text bytes.Buffer
-	err = errors.Join(err, (&app{streams: streams{out: &text}}).showTable(func(t *table) { statusRows(t, &s, serverTime(rsp.HTTPResponse), true) }))
+	err = errors.Join(err, (&ui.App{Streams: ui.Streams{Out: &text}}).ShowTable(func(t *ui.Table) { statusRows(t, &s, ui.ServerTime(rsp.HTTPResponse), true) }))
 	b.add("status.txt", text.Bytes(), err)
 	return nil
 }
@@ -88,7 +89,7 @@ func (b *bundle) collectStatus(ctx context.Context, api *openapi.ClientWithRespo
 func (b *bundle) addJSON(name string, body []byte, err error) {
 	var text bytes.Buffer
 	if err == nil {
-		err = (&app{streams: streams{out: &text}}).showJSON(body)
+		err = (&ui.App{Streams: ui.Streams{Out: &text}}).ShowJSON(body)
 	}
 	b.add(name, text.Bytes(), err)
 }
@@ -99,7 +100,7 @@ func (b *bundle) metricsOf(ctx context.Context, address string, isServer bool) (
 	if err != nil {
 		return nil, err
 	}
-	o, err := b.apiOptions([]string{u.String()}, nil)
+	o, err := b.APIOptions([]string{u.String()}, nil)
 	if err != nil {
 		return nil, err
 	}

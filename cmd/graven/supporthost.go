@@ -15,9 +15,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/settings"
-	"github.com/gravenio/graven/textfile"
+	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/textfile"
 )
 
 const (
@@ -33,8 +34,8 @@ func (b *bundle) collectHost(ctx context.Context) {
 	host, _ := os.Hostname() // what is not known stays empty
 	kernel, _ := os.ReadFile("/proc/version")
 	system, _ := os.ReadFile("/etc/os-release")
-	b.add("versions.txt", fmt.Appendf(nil, "%s\nhost %s with %d CPUs, at %s\n%s\n%s", thisBuild(), host, runtime.NumCPU(), stamp(b.now), kernel, system), nil)
-	if token, err := b.token(); err == nil {
+	b.add("versions.txt", fmt.Appendf(nil, "%s\nhost %s with %d CPUs, at %s\n%s\n%s", thisBuild(), host, runtime.NumCPU(), ui.Stamp(b.now), kernel, system), nil)
+	if token, err := b.Token(); err == nil {
 		b.secrets = append(b.secrets, token)
 	}
 	b.collectSettings()
@@ -78,7 +79,7 @@ func (b *bundle) collectSettings() {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		b.add("settings", nil, err)
 	}
-	for _, own := range []string{b.config, os.Getenv(settings.Variable("config"))} {
+	for _, own := range []string{b.Config, os.Getenv(settings.Variable("config"))} {
 		if own != "" && !slices.Contains(paths, own) {
 			paths = append(paths, own)
 		}

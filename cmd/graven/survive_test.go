@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -99,19 +100,19 @@ func TestReaderOfTheLogHangs(t *testing.T) {
 	cmd, _, line := piped(t, "serving the API", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", etcd)
 	_, address, _ := strings.Cut(line, "address=")
 	address, _, _ = strings.Cut(address, " ")
-	api, err := (&app{endpoints: address}).client()
+	api, err := (&ui.App{Endpoints: address}).Client()
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	eventually(t, func() string { return "the server has read the cluster's state" }, func() bool {
-		_, err := checked(api.ListLogsWithResponse(ctx, nil))
+		_, err := ui.Checked(api.ListLogsWithResponse(ctx, nil))
 		return err == nil
 	})
 	for i := range 100 { // each leaves a line of the audit log
 		name := fmt.Sprint("none", i)
-		if _, err := checked(api.DeleteLogWithResponse(ctx, name, nil)); !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		if _, err := ui.Checked(api.DeleteLogWithResponse(ctx, name, nil)); !openapi.IsProblem(err, openapi.ProblemNotFound) {
 			t.Fatalf("request %d: %v", i, err)
 		}
 	}
@@ -123,7 +124,7 @@ func TestReaderOfTheLogHangs(t *testing.T) {
 func TestDevOnAFullDisk(t *testing.T) {
 	skipShort(t)
 	_, errs, status := graven(t, nil, "dev", "--data", disk.Tmpfs(t, 20<<10), "--api", "127.0.0.1:0")
-	if status != exitFailed || !regexp.MustCompile(`(?m)^error: .* are free in .*\nhint: .*\n\z`).MatchString(errs) {
+	if status != ui.ExitFailed || !regexp.MustCompile(`(?m)^error: .* are free in .*\nhint: .*\n\z`).MatchString(errs) {
 		t.Errorf("exit status %d\n%s", status, errs)
 	}
 
@@ -137,10 +138,10 @@ func TestDevOnAFullDisk(t *testing.T) {
 	}
 	eventually(t, func() string { return "etcd finds room" }, func() bool {
 		_, _, status := graven(t, nil, "log", "create", fmt.Sprint("l", time.Now().UnixNano()), "--replicas", "1", "--capacity", "1MiB", "--media", "volatile", "--api", api)
-		return status != exitOK
+		return status != ui.ExitOK
 	})
 	status = dev.exit(t)
-	if errs := dev.stderr(); status != exitFailed || !strings.Contains(errs, "error: no space is left for") || strings.Contains(errs, "goroutine") {
+	if errs := dev.stderr(); status != ui.ExitFailed || !strings.Contains(errs, "error: no space is left for") || strings.Contains(errs, "goroutine") {
 		t.Errorf("exit status %d\n%s", status, errs)
 	}
 	if err := os.Remove(filler); err != nil {
@@ -149,7 +150,7 @@ func TestDevOnAFullDisk(t *testing.T) {
 	dev = start(t, nil, args...)
 	dev.await(t, `(?m)^ready `)
 	dev.signal(t, syscall.SIGTERM)
-	if status := dev.exit(t); status != exitOK {
+	if status := dev.exit(t); status != ui.ExitOK {
 		t.Errorf("exit status %d\n%s", status, dev.stderr())
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -15,11 +16,11 @@ import (
 // maxTail bounds --records: the command keeps them in memory, up to 1 MiB each.
 const maxTail = 1000
 
-func newLogTail(a *app) *cobra.Command {
+func newLogTail(a *ui.App) *cobra.Command {
 	var records int
 	var framed, follow bool
 	var timeout time.Duration
-	var by way
+	var by ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "tail NAME",
 		Short: "Write the payloads of a log's last records to standard output",
@@ -29,28 +30,28 @@ disturbs the log's writer.`,
 		Example: `  graven log tail l1
   graven log tail l1 --records 1 | xxd
   graven log tail l1 --follow`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
 	f := cmd.Flags()
 	f.IntVarP(&records, "records", "n", 10, "how many records, 1 to 1000")
 	f.BoolVarP(&follow, "follow", "f", false, "continue with new records as they are committed, until interrupted")
 	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/logs.md)")
-	timeoutFlag(f, &timeout)
-	by.register(f, verbs.TCP)
+	ui.TimeoutFlag(f, &timeout)
+	by.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if records < 1 || records > maxTail {
-			return usagef("--records is %d: must be 1 to %d", records, maxTail)
+			return ui.Usagef("--records is %d: must be 1 to %d", records, maxTail)
 		}
-		ctx, cancel, err := withTimeout(cmd.Context(), timeout)
+		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
 			return err
 		}
 		defer cancel()
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		r := reader{app: a, api: api, way: by, framed: framed, out: bufio.NewWriterSize(a.out, 1<<20), last: records}
+		r := reader{app: a, api: api, way: by, framed: framed, out: bufio.NewWriterSize(a.Out, 1<<20), last: records}
 		if follow {
 			return r.follow(ctx, args[0])
 		}

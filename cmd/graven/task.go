@@ -10,11 +10,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newOperator(a *app) *cobra.Command {
-	return group("operator", "Show and control the tasks of the control plane",
+func newOperator(a *ui.App) *cobra.Command {
+	return ui.Group("operator", "Show and control the tasks of the control plane",
 		`Show and control tasks: work that the control plane schedules on its own, such
 as replacing, recovering and scrubbing replicas. In the API they are called
 operators.`,
@@ -22,7 +23,7 @@ operators.`,
 		newTaskPause(a), newTaskResume(a), newTaskLimits(a))
 }
 
-func newTaskLs(a *app) *cobra.Command {
+func newTaskLs(a *ui.App) *cobra.Command {
 	var state, kind, daemon, log string
 	cmd := &cobra.Command{
 		Use:   "ls",
@@ -30,7 +31,7 @@ func newTaskLs(a *app) *cobra.Command {
 		Example: `  graven operator ls
   graven operator ls --state failed
   graven operator ls --daemon d2`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
 	f.StringVar(&state, "state", "", "only tasks in this `STATE`: planned, running, done, failed or cancelled")
@@ -38,38 +39,38 @@ func newTaskLs(a *app) *cobra.Command {
 	f.StringVar(&daemon, "daemon", "", "only tasks that involve this `DAEMON`")
 	f.StringVar(&log, "log", "", "only tasks of this log: its `NAME` or ID")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := oneOf("state", state, openapi.OperatorPlanned, openapi.OperatorRunning, openapi.OperatorDone, openapi.OperatorFailed, openapi.OperatorCancelled); err != nil {
+		if err := ui.OneOf("state", state, openapi.OperatorPlanned, openapi.OperatorRunning, openapi.OperatorDone, openapi.OperatorFailed, openapi.OperatorCancelled); err != nil {
 			return err
 		}
-		if err := oneOf("kind", kind, openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub); err != nil {
+		if err := ui.OneOf("kind", kind, openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub); err != nil {
 			return err
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		body, err := fetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 			return api.ListOperatorsWithResponse(cmd.Context(), &openapi.ListOperatorsParams{
-				State: optional(openapi.OperatorState(state)), Kind: optional(openapi.OperatorPurpose(kind)),
-				Daemon: optional(daemon), Log: optional(log), Limit: limit, Continue: from,
+				State: ui.Optional(openapi.OperatorState(state)), Kind: ui.Optional(openapi.OperatorPurpose(kind)),
+				Daemon: ui.Optional(daemon), Log: ui.Optional(log), Limit: limit, Continue: from,
 			})
 		})
 		if err != nil {
 			return err
 		}
-		list, err := decoded[openapi.OperatorList](body)
+		list, err := ui.Decoded[openapi.OperatorList](body)
 		if err != nil {
 			return err
 		}
-		return a.show(body, func(t *table) { taskRows(t, list.Items) })
+		return a.Show(body, func(t *ui.Table) { taskRows(t, list.Items) })
 	}
 	return cmd
 }
 
-func taskRows(t *table, ops []openapi.OperatorStatus) {
-	t.row("TASK", "STATE", "REASON", "LOG", "DAEMON", "TO", "TRIES", "NOTE")
+func taskRows(t *ui.Table, ops []openapi.OperatorStatus) {
+	t.Row("TASK", "STATE", "REASON", "LOG", "DAEMON", "TO", "TRIES", "NOTE")
 	for _, o := range ops {
-		t.row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID), o.DaemonID, o.To, o.Attempts, taskNote(&o))
+		t.Row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID), o.DaemonID, o.To, o.Attempts, taskNote(&o))
 	}
 }
 
@@ -99,35 +100,35 @@ func taskEnded(o *openapi.OperatorStatus) bool {
 	return o.State != openapi.OperatorPlanned && o.State != openapi.OperatorRunning
 }
 
-func newTaskShow(a *app) *cobra.Command {
+func newTaskShow(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show TASK",
 		Short:   "Show one task",
 		Example: `  graven operator show scrub-d1`,
-		Args:    exactly("TASK"),
+		Args:    ui.Exactly("TASK"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			rsp, err := checked(api.GetOperatorWithResponse(cmd.Context(), args[0]))
+			rsp, err := ui.Checked(api.GetOperatorWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return taskHint(err)
 			}
-			o, err := decoded[openapi.OperatorStatus](rsp.Body)
+			o, err := ui.Decoded[openapi.OperatorStatus](rsp.Body)
 			if err != nil {
 				return err
 			}
-			return a.show(rsp.Body, func(t *table) { taskDetails(t, &o) })
+			return a.Show(rsp.Body, func(t *ui.Table) { taskDetails(t, &o) })
 		},
 	}
 }
 
-func taskDetails(t *table, o *openapi.OperatorStatus) {
-	t.row("task", o.OperatorID)
-	t.row("kind", o.Kind)
-	t.row("state", o.State)
-	t.row("reason", o.Reason)
+func taskDetails(t *ui.Table, o *openapi.OperatorStatus) {
+	t.Row("task", o.OperatorID)
+	t.Row("kind", o.Kind)
+	t.Row("state", o.State)
+	t.Row("reason", o.Reason)
 	for _, f := range [][2]string{
 		{"log", o.LogName},
 		{"log ID", o.LogID},
@@ -139,16 +140,16 @@ func taskDetails(t *table, o *openapi.OperatorStatus) {
 		{"error", o.Error},
 	} {
 		if f[1] != "" {
-			t.row(f[0], f[1])
+			t.Row(f[0], f[1])
 		}
 	}
-	t.row("tries", o.Attempts)
-	t.row("created", t.stamp(o.CreatedAt))
+	t.Row("tries", o.Attempts)
+	t.Row("created", t.Stamp(o.CreatedAt))
 	if !o.StartedAt.IsZero() {
-		t.row("started", t.stamp(o.StartedAt))
+		t.Row("started", t.Stamp(o.StartedAt))
 	}
 	if !o.EndedAt.IsZero() {
-		t.row("ended", t.stamp(o.EndedAt))
+		t.Row("ended", t.Stamp(o.EndedAt))
 	}
 }
 
@@ -156,14 +157,14 @@ func taskDetails(t *table, o *openapi.OperatorStatus) {
 func taskHint(err error) error {
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNotFound):
-		return withHint(err, "list the tasks with `graven operator ls`; those that ended hours ago are no longer listed")
+		return ui.WithHint(err, "list the tasks with `graven operator ls`; those that ended hours ago are no longer listed")
 	case openapi.IsProblem(err, openapi.ProblemConflict):
-		return withHint(err, "check its state with `graven operator ls`")
+		return ui.WithHint(err, "check its state with `graven operator ls`")
 	}
 	return err
 }
 
-func newTaskCancel(a *app) *cobra.Command {
+func newTaskCancel(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "cancel TASK",
 		Short: "Cancel a task that waits or runs",
@@ -172,21 +173,21 @@ stays, unless the replacement is already complete. The same task is not planned
 again for an hour. To stop it for longer, undrain the daemon or pause all
 tasks.`,
 		Example: `  graven operator cancel drain-5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11`,
-		Args:    exactly("TASK"),
+		Args:    ui.Exactly("TASK"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			if _, err := checked(api.CancelOperatorWithResponse(cmd.Context(), args[0])); err != nil {
+			if _, err := ui.Checked(api.CancelOperatorWithResponse(cmd.Context(), args[0])); err != nil {
 				return taskHint(err)
 			}
-			return a.showValue(map[string]any{"operator_id": args[0], "cancelled": true}, func(t *table) { t.row("cancelled", args[0]) })
+			return a.ShowValue(map[string]any{"operator_id": args[0], "cancelled": true}, func(t *ui.Table) { t.Row("cancelled", args[0]) })
 		},
 	}
 }
 
-func newTaskPause(a *app) *cobra.Command {
+func newTaskPause(a *ui.App) *cobra.Command {
 	return newTaskSwitch(a, "pause", "Start no new tasks", `Start no new tasks until `+"`graven operator resume`"+`. Running tasks continue; you
 can cancel them. Replicas of deleted logs are still removed, and replacements
 that a user or a writer requests are still made.`,
@@ -195,28 +196,28 @@ that a user or a writer requests are still made.`,
 		})
 }
 
-func newTaskResume(a *app) *cobra.Command {
+func newTaskResume(a *ui.App) *cobra.Command {
 	return newTaskSwitch(a, "resume", "Start tasks again", "",
 		func(ctx context.Context, api *openapi.ClientWithResponses) (openapi.Response, error) {
 			return api.ResumeOperatorsWithResponse(ctx)
 		})
 }
 
-func newTaskSwitch(a *app, use, short, long string, call func(context.Context, *openapi.ClientWithResponses) (openapi.Response, error)) *cobra.Command {
+func newTaskSwitch(a *ui.App, use, short, long string, call func(context.Context, *openapi.ClientWithResponses) (openapi.Response, error)) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Long: long,
 		Example: "  graven operator " + use,
-		Args:    exactly(),
+		Args:    ui.Exactly(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			api, err := a.client()
+			api, err := a.Client()
 			if err != nil {
 				return err
 			}
-			rsp, err := checked(call(cmd.Context(), api))
+			rsp, err := ui.Checked(call(cmd.Context(), api))
 			if err != nil {
 				return err
 			}
-			return a.showTaskSettings(rsp.GetBody())
+			return showTaskSettings(a, rsp.GetBody())
 		},
 	}
 }
@@ -228,7 +229,7 @@ type limitFlags struct {
 	perDaemon, cluster, maxDown int32
 }
 
-func newTaskLimits(a *app) *cobra.Command {
+func newTaskLimits(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "limits",
 		Short: "Show or change the limits for tasks",
@@ -236,42 +237,42 @@ func newTaskLimits(a *app) *cobra.Command {
 at once, but not to running tasks.`,
 		Example: `  graven operator limits
   graven operator limits --grace 5m --per-daemon 4`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	f := limitFlags{set: cmd.Flags()}
-	durationVar(f.set, &f.grace, "grace", 0, "how long a daemon must be down, or a replica unusable, before it is replaced")
-	durationVar(f.set, &f.stuck, "stuck-after", 0, "how long a task may make no progress before it fails; a scrub also fails when the next one is due")
+	ui.DurationVar(f.set, &f.grace, "grace", 0, "how long a daemon must be down, or a replica unusable, before it is replaced")
+	ui.DurationVar(f.set, &f.stuck, "stuck-after", 0, "how long a task may make no progress before it fails; a scrub also fails when the next one is due")
 	f.set.Int32Var(&f.perDaemon, "per-daemon", 0, "maximum number of tasks that involve one daemon")
 	f.set.Int32Var(&f.cluster, "cluster", 0, "maximum number of tasks in the cluster")
 	f.set.Int32Var(&f.maxDown, "max-down", 0, "safety limit: start no tasks while more than this `PERCENT` of daemons are down")
-	durationVar(f.set, &f.scrub, "scrub-every", 0, "interval between scrubs of each daemon's pool; 0 for never")
+	ui.DurationVar(f.set, &f.scrub, "scrub-every", 0, "interval between scrubs of each daemon's pool; 0 for never")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := f.check(); err != nil {
 			return err
 		}
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		rsp, err := checked(api.GetOperatorSettingsWithResponse(cmd.Context()))
+		rsp, err := ui.Checked(api.GetOperatorSettingsWithResponse(cmd.Context()))
 		if err != nil {
 			return err
 		}
-		now, err := decoded[openapi.OperatorSettings](rsp.Body)
+		now, err := ui.Decoded[openapi.OperatorSettings](rsp.Body)
 		if err != nil {
 			return err
 		}
 		if !f.named() {
-			return a.showTaskSettings(rsp.Body)
+			return showTaskSettings(a, rsp.Body)
 		}
-		set, err := checked(api.SetOperatorLimitsWithResponse(cmd.Context(), unchangedSince(rsp), f.apply(now.Limits)))
+		set, err := ui.Checked(api.SetOperatorLimitsWithResponse(cmd.Context(), unchangedSince(rsp), f.apply(now.Limits)))
 		if openapi.IsProblem(err, openapi.ProblemPreconditionFailed) {
-			return withHint(err, "another client has changed the settings in the meantime: check them with `graven operator limits`, and repeat the command")
+			return ui.WithHint(err, "another client has changed the settings in the meantime: check them with `graven operator limits`, and repeat the command")
 		}
 		if err != nil {
 			return err
 		}
-		return a.showTaskSettings(set.Body)
+		return showTaskSettings(a, set.Body)
 	}
 	return cmd
 }
@@ -293,7 +294,7 @@ func (f *limitFlags) check() error {
 		least time.Duration
 	}{{"grace", f.grace, time.Second}, {"stuck-after", f.stuck, time.Second}, {"scrub-every", f.scrub, 0}} {
 		if f.set.Changed(d.flag) && (d.value < d.least || d.value%time.Second != 0) {
-			return usagef("--%s is %v: must be whole seconds, at least %d, such as 90s or 10m", d.flag, d.value, int(d.least.Seconds()))
+			return ui.Usagef("--%s is %v: must be whole seconds, at least %d, such as 90s or 10m", d.flag, d.value, int(d.least.Seconds()))
 		}
 	}
 	return nil
@@ -330,19 +331,19 @@ func (f *limitFlags) setters(l *openapi.OperatorLimits) map[string]func() {
 	}
 }
 
-func (a *app) showTaskSettings(body []byte) error {
-	s, err := decoded[openapi.OperatorSettings](body)
+func showTaskSettings(a *ui.App, body []byte) error {
+	s, err := ui.Decoded[openapi.OperatorSettings](body)
 	if err != nil {
 		return err
 	}
-	return a.show(body, func(t *table) {
-		t.row("paused", s.Paused)
-		t.row("grace", everySeconds(s.Limits.GraceSeconds))
-		t.row("stuck after", everySeconds(s.Limits.TimeoutSeconds))
-		t.row("per daemon", s.Limits.PerDaemon)
-		t.row("cluster", s.Limits.Cluster)
-		t.row("max down", strconv.Itoa(int(s.Limits.MaxDownPercent))+"%")
-		t.row("scrub every", everySeconds(s.Limits.ScrubEverySeconds))
+	return a.Show(body, func(t *ui.Table) {
+		t.Row("paused", s.Paused)
+		t.Row("grace", everySeconds(s.Limits.GraceSeconds))
+		t.Row("stuck after", everySeconds(s.Limits.TimeoutSeconds))
+		t.Row("per daemon", s.Limits.PerDaemon)
+		t.Row("cluster", s.Limits.Cluster)
+		t.Row("max down", strconv.Itoa(int(s.Limits.MaxDownPercent))+"%")
+		t.Row("scrub every", everySeconds(s.Limits.ScrubEverySeconds))
 	})
 }
 

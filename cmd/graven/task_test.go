@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -80,7 +81,7 @@ func (s *taskServer) graven(t *testing.T, args ...string) (status int, stdout, s
 	web := httptest.NewServer(s)
 	defer web.Close()
 	var out, errs bytes.Buffer
-	status = run(context.Background(), append([]string{"operator", "--api", web.URL}, args...), streams{out: &out, err: &errs})
+	status = run(context.Background(), append([]string{"operator", "--api", web.URL}, args...), ui.Streams{Out: &out, Err: &errs})
 	return status, out.String(), errs.String()
 }
 
@@ -392,7 +393,7 @@ func TestOperatorsWithoutAPI(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"ls"}, {"show", "a"}, {"cancel", "a"}, {"pause"}, {"resume"}, {"limits"}, {"limits", "--cluster", "7"}} {
 		var out, errs bytes.Buffer
-		status := run(context.Background(), append([]string{"operator", "--api", "127.0.0.1:1"}, args...), streams{out: &out, err: &errs})
+		status := run(context.Background(), append([]string{"operator", "--api", "127.0.0.1:1"}, args...), ui.Streams{Out: &out, Err: &errs})
 		if status != 1 || out.Len() != 0 || !strings.Contains(errs.String(), "hint: start a cluster with `graven dev`") {
 			t.Errorf("%v: exit status %d, shown %q\n%s", args, status, out.String(), errs.String())
 		}

@@ -9,11 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 )
 
-func newToken(a *app) *cobra.Command {
-	return group("token", "Create and revoke tokens for the API",
+func newToken(a *ui.App) *cobra.Command {
+	return ui.Group("token", "Create and revoke tokens for the API",
 		`Create and revoke tokens for the API, for clients without a certificate. A
 server reads the file with --tokens, and again when it changes. The file has
 only hashes.`,
@@ -24,7 +25,7 @@ func tokensFlag(cmd *cobra.Command, path *string) {
 	cmd.Flags().StringVar(path, "file", "tokens", "`FILE` with the tokens' hashes")
 }
 
-func newTokenNew(a *app) *cobra.Command {
+func newTokenNew(a *ui.App) *cobra.Command {
 	var file string
 	var roles, groups []string
 	var expires time.Duration
@@ -35,19 +36,19 @@ func newTokenNew(a *app) *cobra.Command {
 token itself is not stored; if it is lost, create a new one.`,
 		Example: `  graven token new grafana --role viewer
   graven token new vm-host-7 --role client --group team-a --expires 720h >token`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
 	tokensFlag(cmd, &file)
 	f := cmd.Flags()
 	f.StringSliceVar(&roles, "role", nil, "`ROLE` of the token: viewer, client, daemon or admin; repeatable")
 	f.StringSliceVar(&groups, "group", nil, "`GROUP` of the token; repeatable")
-	durationVar(f, &expires, "expires", 0, "how long the token is valid (default until it is revoked)")
+	ui.DurationVar(f, &expires, "expires", 0, "how long the token is valid (default until it is revoked)")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if expires < 0 {
-			return usagef("--expires must be positive")
+			return ui.Usagef("--expires must be positive")
 		}
 		if len(roles) == 0 {
-			return usagef("--role is missing: name viewer, client, daemon or admin")
+			return ui.Usagef("--role is missing: name viewer, client, daemon or admin")
 		}
 		p := identity.Principal{Name: args[0], Groups: groups}
 		for _, r := range roles {
@@ -59,20 +60,20 @@ token itself is not stored; if it is lost, create a new one.`,
 		}
 		token, entry, err := identity.NewToken(p, until)
 		if err != nil {
-			return usagef("%s", trimmed(err))
+			return ui.Usagef("%s", ui.TrimIdentityError(err))
 		}
 		if err := identity.AddToken(file, entry); err != nil {
-			return trimmed(err)
+			return ui.TrimIdentityError(err)
 		}
-		return a.showValue(map[string]string{"name": p.Name, "token": token}, func(t *table) { t.row(token) })
+		return a.ShowValue(map[string]string{"name": p.Name, "token": token}, func(t *ui.Table) { t.Row(token) })
 	}
 	return cmd
 }
 
-func newTokenLs(a *app) *cobra.Command {
+func newTokenLs(a *ui.App) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use: "ls", Short: "List the tokens in a file", Example: `  graven token ls --file tokens`, Args: exactly(),
+		Use: "ls", Short: "List the tokens in a file", Example: `  graven token ls --file tokens`, Args: ui.Exactly(),
 	}
 	tokensFlag(cmd, &file)
 	cmd.RunE = func(*cobra.Command, []string) error {
@@ -82,13 +83,13 @@ func newTokenLs(a *app) *cobra.Command {
 		}
 		entries, err := identity.ParseTokens(text)
 		if err != nil {
-			return fmt.Errorf("%s: %w", file, trimmed(err))
+			return fmt.Errorf("%s: %w", file, ui.TrimIdentityError(err))
 		}
 		items := tokenItems(entries)
-		return a.showValue(items, func(t *table) {
-			t.row("NAME", "ROLES", "GROUPS", "EXPIRES", "HASH")
+		return a.ShowValue(items, func(t *ui.Table) {
+			t.Row("NAME", "ROLES", "GROUPS", "EXPIRES", "HASH")
 			for _, x := range items {
-				t.row(x.Name, strings.Join(x.Roles, ","), strings.Join(x.Groups, ","), x.Expires, x.SHA256[:12])
+				t.Row(x.Name, strings.Join(x.Roles, ","), strings.Join(x.Groups, ","), x.Expires, x.SHA256[:12])
 			}
 		})
 	}
@@ -118,21 +119,21 @@ func tokenItems(entries []identity.Entry) []tokenItem {
 	return items
 }
 
-func newTokenRm(a *app) *cobra.Command {
+func newTokenRm(a *ui.App) *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use: "rm NAME", Short: "Revoke all tokens of a name", Example: `  graven token rm vm-host-7 --file tokens`, Args: exactly("NAME"),
+		Use: "rm NAME", Short: "Revoke all tokens of a name", Example: `  graven token rm vm-host-7 --file tokens`, Args: ui.Exactly("NAME"),
 	}
 	tokensFlag(cmd, &file)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		n, err := identity.RemoveTokens(file, args[0])
 		if err != nil {
-			return trimmed(err)
+			return ui.TrimIdentityError(err)
 		}
 		if n == 0 {
-			return withHint(fmt.Errorf("%s has no token of %s", file, args[0]), "list the tokens with `graven token ls --file %s`", shellWord(file))
+			return ui.WithHint(fmt.Errorf("%s has no token of %s", file, args[0]), "list the tokens with `graven token ls --file %s`", ui.ShellWord(file))
 		}
-		return a.showValue(map[string]int{"removed": n}, func(t *table) { t.row(fmt.Sprintf("%d revoked", n)) })
+		return a.ShowValue(map[string]int{"removed": n}, func(t *ui.Table) { t.Row(fmt.Sprintf("%d revoked", n)) })
 	}
 	return cmd
 }

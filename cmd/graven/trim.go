@@ -7,15 +7,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 )
 
-func newLogTrim(a *app) *cobra.Command {
+func newLogTrim(a *ui.App) *cobra.Command {
 	var to uint64
 	var all bool
 	var timeout time.Duration
-	var by way
+	var by ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "trim NAME",
 		Short: "Remove the oldest records of a log, to make room",
@@ -23,31 +24,31 @@ func newLogTrim(a *app) *cobra.Command {
 writer trims its log itself.`,
 		Example: `  graven log trim l1 --to 1048576
   graven log trim l1 --all`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
 	f := cmd.Flags()
 	f.Uint64Var(&to, "to", 0, "remove all records below this `LSN`, at which a record must begin")
 	f.BoolVar(&all, "all", false, "remove all records")
-	timeoutFlag(f, &timeout)
-	by.register(f, verbs.TCP)
+	ui.TimeoutFlag(f, &timeout)
+	by.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == cmd.Flags().Changed("to") {
-			return usagef("say what to remove: --to LSN, or --all")
+			return ui.Usagef("say what to remove: --to LSN, or --all")
 		}
-		ctx, cancel, err := withTimeout(cmd.Context(), timeout)
+		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
 			return err
 		}
 		defer cancel()
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		daemons, err := a.reach(by)
+		daemons, err := a.Daemons(by)
 		if err != nil {
 			return err
 		}
-		w, err := a.openLog(ctx, logOpenOf(api, daemons, "log trim", replog.OpenRequest{Log: args[0]}, replog.Options{}))
+		w, err := a.OpenLog(ctx, ui.LogOpenOf(api, daemons, "log trim", replog.OpenRequest{Log: args[0]}, replog.Options{}))
 		if err != nil {
 			return err
 		}
@@ -57,18 +58,18 @@ writer trims its log itself.`,
 		if err := w.Trim(to); err != nil {
 			return errors.Join(fmt.Errorf("trim log %s to LSN %d: %w", args[0], to, err), w.Close())
 		}
-		settle(ctx, w)
+		ui.Settle(ctx, w)
 		free := w.Free()
 		err = w.Close()
 		if errors.Is(err, replog.ErrTrimLost) {
-			return withHint(err, "`graven log show %s` names the replicas that don't work; repeat the command when they do", args[0])
+			return ui.WithHint(err, "`graven log show %s` names the replicas that don't work; repeat the command when they do", args[0])
 		}
 		if err != nil {
-			note(a.err, "note: %v; the writer's lease will expire", err)
+			ui.Note(a.Err, "note: %v; the writer's lease will expire", err)
 		}
-		return a.showValue(map[string]any{"name": args[0], "trim_lsn": to, "free_bytes": free}, func(t *table) {
-			t.row("trim LSN", to)
-			t.row("free", humanSize(free))
+		return a.ShowValue(map[string]any{"name": args[0], "trim_lsn": to, "free_bytes": free}, func(t *ui.Table) {
+			t.Row("trim LSN", to)
+			t.Row("free", ui.HumanSize(free))
 		})
 	}
 	return cmd

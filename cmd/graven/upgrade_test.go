@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fleet"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
@@ -103,7 +104,7 @@ func (u *upgrade) checkVersions(today, old string) {
 	u.t.Helper()
 	u.restart(u.Agents()[0].Process, old)
 	u.whole()
-	reported, err := decoded[build]([]byte(runOf(u.t, old, "version", "-o", "json")))
+	reported, err := ui.Decoded[ui.Build]([]byte(runOf(u.t, old, "version", "-o", "json")))
 	u.ok(err)
 	want := regexp.MustCompile(fmt.Sprintf(`(?m)^d1 .* %s\nd2 .* %s$`, regexp.QuoteMeta(release.Number(reported.Version)), release.Version()))
 	u.until("daemon ls shows the version of each agent", func() bool { return want.MatchString(u.run(today, "daemon", "ls")) })

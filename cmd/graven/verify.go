@@ -8,14 +8,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 )
 
-func newLogVerify(a *app) *cobra.Command {
+func newLogVerify(a *ui.App) *cobra.Command {
 	var takeover bool
 	var timeout time.Duration
-	var by way
+	var by ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "verify NAME",
 		Short: "Check and compare all replicas of a log",
@@ -29,22 +30,22 @@ writer, replicas are compared up to a commit LSN that they prove; --takeover
 fences the writer instead.`,
 		Example: `  graven log verify l1
   graven log verify l1 -o json | jq '.replicas[] | {daemon_id, bad}'`,
-		Args: exactly("NAME"),
+		Args: ui.Exactly("NAME"),
 	}
 	cmd.Flags().BoolVar(&takeover, "takeover", false, "fence a live writer first")
-	timeoutFlag(cmd.Flags(), &timeout)
-	by.register(cmd.Flags(), verbs.TCP)
+	ui.TimeoutFlag(cmd.Flags(), &timeout)
+	by.Register(cmd.Flags(), verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx, cancel, err := withTimeout(cmd.Context(), timeout)
+		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
 			return err
 		}
 		defer cancel()
-		api, err := a.client()
+		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		daemons, err := a.reach(by)
+		daemons, err := a.Daemons(by)
 		if err != nil {
 			return err
 		}
@@ -52,16 +53,16 @@ fences the writer instead.`,
 		if err != nil {
 			return err
 		}
-		stop := a.explainWait(ctx, api, args[0])
+		stop := a.ExplainWait(ctx, api, args[0])
 		rep, err := replog.Verify(ctx, daemons.Control(api, "log verify"), l, takeover, daemons.Options(replog.Options{}))
 		stop()
 		if rep == nil {
-			return openFailed(err)
+			return ui.OpenFailed(err)
 		}
 		if !rep.Agree && err == nil {
 			err = disagreement(rep)
 		}
-		return errors.Join(err, a.showValue(rep, func(t *table) { verifyRows(t, rep) }))
+		return errors.Join(err, a.ShowValue(rep, func(t *ui.Table) { verifyRows(t, rep) }))
 	}
 	return cmd
 }
@@ -81,7 +82,7 @@ func disagreement(rep *replog.VerifyReport) error {
 		}
 	}
 	if len(who) == 0 {
-		return withHint(fmt.Errorf("log %s: the replicas on %s could not be read and are not checked; the others agree up to LSN %d", rep.Log, strings.Join(unread, ", "), rep.CommitLSN),
+		return ui.WithHint(fmt.Errorf("log %s: the replicas on %s could not be read and are not checked; the others agree up to LSN %d", rep.Log, strings.Join(unread, ", "), rep.CommitLSN),
 			"check the daemons with `graven daemon ls`, and verify again when they are up")
 	}
 	err := fmt.Errorf("log %s: the replicas on %s do not agree up to LSN %d", rep.Log, strings.Join(who, ", "), rep.CommitLSN)
@@ -89,40 +90,40 @@ func disagreement(rep *replog.VerifyReport) error {
 		err = fmt.Errorf("%w, and those on %s could not be read", err, strings.Join(unread, ", "))
 	}
 	if repaired == len(who) {
-		return withHint(err, "they have been repaired; verify again to check")
+		return ui.WithHint(err, "they have been repaired; verify again to check")
 	}
-	return withHint(err, "check the daemons with `graven daemon ls`; when they are up, opening the log repairs the replicas")
+	return ui.WithHint(err, "check the daemons with `graven daemon ls`; when they are up, opening the log repairs the replicas")
 }
 
-func verifyRows(t *table, rep *replog.VerifyReport) {
+func verifyRows(t *ui.Table, rep *replog.VerifyReport) {
 	how := "recovered and compared"
 	if rep.Live {
 		how = "has a live writer; compared up to the proven commit LSN"
 	}
-	t.row("log", rep.Log+" ("+rep.LogID+")")
-	t.row("epoch", fmt.Sprintf("%d, %s", rep.Epoch, how))
-	t.row("commit LSN", rep.CommitLSN)
-	_ = t.w.Flush()
-	t.row()
-	t.row("REPLICA ON", "MEDIA", "EPOCHS", "TRIM", "TAIL", "RECORDS", "EVIDENCE", "VERDICT")
+	t.Row("log", rep.Log+" ("+rep.LogID+")")
+	t.Row("epoch", fmt.Sprintf("%d, %s", rep.Epoch, how))
+	t.Row("commit LSN", rep.CommitLSN)
+	_ = t.Flush()
+	t.Row()
+	t.Row("REPLICA ON", "MEDIA", "EPOCHS", "TRIM", "TAIL", "RECORDS", "EVIDENCE", "VERDICT")
 	for _, r := range rep.Replicas {
 		if r.Error != "" {
-			t.row(r.DaemonID, r.Media, "", "", "", "", "", verdict(&r))
+			t.Row(r.DaemonID, r.Media, "", "", "", "", "", verdict(&r))
 			continue
 		}
-		t.row(r.DaemonID, r.Media, epochText(r.Epochs), r.TrimLSN, r.TailLSN, r.Records, r.Evidence, verdict(&r))
+		t.Row(r.DaemonID, r.Media, epochText(r.Epochs), r.TrimLSN, r.TailLSN, r.Records, r.Evidence, verdict(&r))
 	}
-	_ = t.w.Flush()
+	_ = t.Flush()
 	for _, r := range rep.Replicas {
 		if r.Error != "" {
-			t.row(r.DaemonID + ": " + r.Error)
+			t.Row(r.DaemonID + ": " + r.Error)
 		}
 		for _, b := range r.Bad {
-			t.row(fmt.Sprintf("%s: bad from LSN %d to %d: %s", r.DaemonID, b.FromLSN, b.ToLSN, b.Why))
+			t.Row(fmt.Sprintf("%s: bad from LSN %d to %d: %s", r.DaemonID, b.FromLSN, b.ToLSN, b.Why))
 		}
 	}
 	if rep.Agree {
-		t.row(fmt.Sprintf("all %d replicas agree up to LSN %d", len(rep.Replicas), rep.CommitLSN))
+		t.Row(fmt.Sprintf("all %d replicas agree up to LSN %d", len(rep.Replicas), rep.CommitLSN))
 	}
 }
 
@@ -137,7 +138,7 @@ func verdict(r *replog.ReplicaReport) string {
 	case r.Suspect:
 		text = "suspect"
 	case r.Lag > 0:
-		text = humanSize(r.Lag) + " behind"
+		text = ui.HumanSize(r.Lag) + " behind"
 	case !r.Agrees:
 		text = "differs"
 	}

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
-func thisBuild() build {
-	return build{
+func thisBuild() ui.Build {
+	return ui.Build{
 		Version: version, Commit: commit, Date: date,
 		Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH,
 	}
@@ -46,16 +48,16 @@ func stamped(info *debug.BuildInfo, commit, date string) (string, string) {
 	return commit, date
 }
 
-func newVersion(a *app) *cobra.Command {
+func newVersion(a *ui.App) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Show the version of this program",
 		Example: `  graven version
   graven version -o json`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 		RunE: func(*cobra.Command, []string) error {
 			b := thisBuild()
-			return a.showValue(b, func(t *table) { t.row(b.String()) })
+			return a.ShowValue(b, func(t *ui.Table) { t.Row(b.String()) })
 		},
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/disk"
 )
 
@@ -38,7 +39,7 @@ func TestDevInMemory(t *testing.T) {
 // memory, unless it says so.
 func TestDevSuggestsNoFolderInMemory(t *testing.T) {
 	t.Parallel()
-	for line := range strings.Lines(newDev(&app{}).Example) {
+	for line := range strings.Lines(newDev(&ui.App{}).Example) {
 		if strings.Contains(line, "/tmp") || strings.Contains(line, "/dev/shm") && !strings.Contains(line, "volatile") {
 			t.Error(line)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -27,7 +28,7 @@ func TestCopiesOfADeletedOrigin(t *testing.T) {
 	h.addAgent(true)
 	h.until("the new disk is known", func() bool { return len(h.disks()) == 3 })
 	h.ok(h.agentOf("d1").Kill())
-	api, err := (&app{endpoints: h.api}).client()
+	api, err := bridge(&ui.App{Endpoints: h.api}).client()
 	h.ok(err)
 	h.tended("the origin has a new copy", func() bool {
 		rsp, err := checked(api.ChangeCopiesWithResponse(h.ctx(), id, openapi.ChangeCopiesRequest{}))
@@ -49,7 +50,7 @@ func TestIdleVolumeIsRepairedDuringAMove(t *testing.T) {
 	content, folder := h.written("v1", 1<<20), t.TempDir()
 	id, err := objects.CreateFolder(folder, uuid.NewString())
 	h.ok(err)
-	api, err := (&app{endpoints: h.api}).client()
+	api, err := bridge(&ui.App{Endpoints: h.api}).client()
 	h.ok(err)
 	_, err = checked(api.MoveVolumeWithResponse(h.ctx(), "v1", openapi.VolumeStore{StoreID: id, URL: objects.Location{Dir: folder}.String()}))
 	h.ok(err)

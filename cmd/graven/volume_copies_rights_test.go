@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -131,7 +132,7 @@ type copyUser struct {
 
 func newCopyUser(t *testing.T, c *cluster, name string) *copyUser {
 	t.Helper()
-	a := &app{endpoints: c.api, credentials: credentials{files: c.files(name)}}
+	a := bridge(&ui.App{Endpoints: c.api, Credentials: ui.Credentials{Files: c.files(name)}})
 	api, err := a.client()
 	if err != nil {
 		t.Fatal(err)

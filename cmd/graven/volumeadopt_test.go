@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
@@ -267,7 +268,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 		t.Errorf("the alarms: %s", texts)
 	}
 
-	a := &app{endpoints: h.api}
+	a := bridge(&ui.App{Endpoints: h.api})
 	a.err = io.Discard
 	api, err := a.client()
 	h.ok(err)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -49,8 +50,8 @@ func (c *cluster) writeWithCheckpoint(t *testing.T, name string, p []byte) {
 			t.Fatal(err)
 		}
 	}
-	a := &app{endpoints: c.api}
-	client, err := a.dialer()
+	a := bridge(&ui.App{Endpoints: c.api})
+	client, err := a.Dialer()
 	check(err)
 	defer client.Close()
 	reach, err := a.reach(way{via: string(verbs.TCP)})

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/disk"
 )
 
@@ -90,7 +91,7 @@ func TestCopyDevice(t *testing.T) {
 	if err := os.WriteFile(device, want, 0); err != nil {
 		t.Fatal(err)
 	}
-	im, err := (&app{streams: streams{err: io.Discard}}).openImage(t.Context(), device, "", "")
+	im, err := bridge(&ui.App{Streams: ui.Streams{Err: io.Discard}}).openImage(t.Context(), device, "", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +120,7 @@ func TestOpenImage(t *testing.T) {
 		return path
 	}
 	open := func(path, stdin string, raw bool) (*image, error) {
-		a := &app{streams: streams{in: strings.NewReader(stdin), err: io.Discard}}
+		a := bridge(&ui.App{Streams: ui.Streams{In: strings.NewReader(stdin), Err: io.Discard}})
 		im, err := a.openImage(t.Context(), path, map[bool]string{true: formatRaw}[raw], "graven volume import v1")
 		if err == nil {
 			err = im.close()

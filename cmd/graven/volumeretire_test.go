@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -62,7 +63,7 @@ func TestDeleteWhileClonesChange(t *testing.T) {
 		s := &retireServer{shown: c.shown, now: c.now}
 		web := httptest.NewServer(s)
 		var out bytes.Buffer
-		status := run(context.Background(), []string{"volume", "rm", "v1", "--yes", "--keep-objects", "--api", web.URL}, streams{in: strings.NewReader(""), out: &out, err: &out})
+		status := run(context.Background(), []string{"volume", "rm", "v1", "--yes", "--keep-objects", "--api", web.URL}, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
 		web.Close()
 		if said, got := squeezed(out.String()), strings.Join(s.got, " "); status != c.status || !strings.Contains(said, c.want) || got != c.got {
 			t.Errorf("%s: %d, requested %s\n%s\nwant %d, %s, %s", name, status, got, said, c.status, c.got, c.want)

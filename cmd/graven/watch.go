@@ -10,10 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
-func newWatch(a *app) *cobra.Command {
+func newWatch(a *ui.App) *cobra.Command {
 	since := int64(-1)
 	cmd := &cobra.Command{
 		Use:   "watch",
@@ -25,11 +26,11 @@ line is an event of the API.`,
 		Example: `  graven watch
   graven watch -o json | jq -r 'select(.kind == "daemon") | .daemon.state'
   graven watch -o json | jq -r '.operator.error // empty'`,
-		Args: exactly(),
+		Args: ui.Exactly(),
 	}
 	cmd.Flags().Int64Var(&since, "since", since, "show changes since this `REVISION`; -1 for now")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		client, err := a.dialer()
+		client, err := a.Dialer()
 		if err != nil {
 			return err
 		}
@@ -45,7 +46,7 @@ line is an event of the API.`,
 
 // watcher prints events. rev is the latest revision that it has seen.
 type watcher struct {
-	app    *app
+	app    *ui.App
 	client *apiclient.Client
 	api    *openapi.ClientWithResponses
 	events *apiclient.Events
@@ -64,17 +65,17 @@ type shownLine struct {
 // follow returns only errors that a retry does not solve.
 func (w *watcher) follow(ctx context.Context) error {
 	if w.rev < 0 {
-		rsp, err := checked(w.api.GetStatusWithResponse(ctx))
+		rsp, err := ui.Checked(w.api.GetStatusWithResponse(ctx))
 		if err != nil {
 			return err
 		}
-		status, err := decoded[openapi.Status](rsp.Body)
+		status, err := ui.Decoded[openapi.Status](rsp.Body)
 		if err != nil {
 			return err
 		}
 		w.rev = status.View.Revision
 	}
-	if w.app.output == outputTable { // later events about an object may only have its ID
+	if w.app.Output == ui.OutputTable { // later events about an object may only have its ID
 		now, _, err := w.everything(ctx)
 		if err != nil {
 			return err
@@ -85,7 +86,7 @@ func (w *watcher) follow(ctx context.Context) error {
 	}
 	w.events = w.client.Events(w.rev)
 	defer w.events.Close()
-	w.events.OnBreak = func(err error) { note(w.app.err, "watch: %v; retrying", err) }
+	w.events.OnBreak = func(err error) { ui.Note(w.app.Err, "watch: %v; retrying", err) }
 	for {
 		e, err := w.events.Next(ctx)
 		switch {
@@ -107,7 +108,7 @@ func (w *watcher) follow(ctx context.Context) error {
 
 // snapshot prints the current state, because older events are no longer available.
 func (w *watcher) snapshot(ctx context.Context) error {
-	note(w.app.err, "watch: the events after revision %d are no longer available; showing the current state", w.rev)
+	ui.Note(w.app.Err, "watch: the events after revision %d are no longer available; showing the current state", w.rev)
 	now, rev, err := w.everything(ctx)
 	if err != nil {
 		return err
@@ -130,7 +131,7 @@ func (w *watcher) everything(ctx context.Context) (now []openapi.Event, rev int6
 			rev = revision
 		}
 	}
-	daemons, err := allItems[openapi.DaemonList](func(from *string, limit *int32) (openapi.Response, error) {
+	daemons, err := ui.AllItems[openapi.DaemonList](func(from *string, limit *int32) (openapi.Response, error) {
 		rsp, err := w.api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{Continue: from, Limit: limit})
 		if err == nil && rsp.Headers200 != nil {
 			saw(rsp.Headers200.GravenRevision)
@@ -140,7 +141,7 @@ func (w *watcher) everything(ctx context.Context) (now []openapi.Event, rev int6
 	if err != nil {
 		return nil, 0, err
 	}
-	logs, err := allItems[openapi.LogList](func(from *string, limit *int32) (openapi.Response, error) {
+	logs, err := ui.AllItems[openapi.LogList](func(from *string, limit *int32) (openapi.Response, error) {
 		rsp, err := w.api.ListLogsWithResponse(ctx, &openapi.ListLogsParams{Continue: from, Limit: limit})
 		if err == nil && rsp.Headers200 != nil {
 			saw(rsp.Headers200.GravenRevision)
@@ -150,7 +151,7 @@ func (w *watcher) everything(ctx context.Context) (now []openapi.Event, rev int6
 	if err != nil {
 		return nil, 0, err
 	}
-	volumes, err := allItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
+	volumes, err := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
 		rsp, err := w.api.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
 		if err == nil && rsp.Headers200 != nil {
 			saw(rsp.Headers200.GravenRevision)
@@ -160,7 +161,7 @@ func (w *watcher) everything(ctx context.Context) (now []openapi.Event, rev int6
 	if err != nil {
 		return nil, 0, err
 	}
-	operators, err := allItems[openapi.OperatorList](func(from *string, limit *int32) (openapi.Response, error) {
+	operators, err := ui.AllItems[openapi.OperatorList](func(from *string, limit *int32) (openapi.Response, error) {
 		rsp, err := w.api.ListOperatorsWithResponse(ctx, &openapi.ListOperatorsParams{Continue: from, Limit: limit})
 		if err == nil && rsp.Headers200 != nil {
 			saw(rsp.Headers200.GravenRevision)
@@ -191,8 +192,8 @@ func asEvents(daemons []openapi.Daemon, volumes []openapi.Volume, logs []openapi
 }
 
 func (w *watcher) print(e openapi.Event) error {
-	if w.app.output == outputJSON {
-		return json.NewEncoder(w.app.out).Encode(e)
+	if w.app.Output == ui.OutputJSON {
+		return json.NewEncoder(w.app.Out).Encode(e)
 	}
 	w.names.learn(&e)
 	text := w.names.in(eventText(&e))
@@ -206,7 +207,7 @@ func (w *watcher) print(e openapi.Event) error {
 	if e.Journal != nil {
 		at = e.Journal.At // it may be an old one
 	}
-	_, err := fmt.Fprintf(w.app.out, "%s  %-6d  %s\n", stampIn(at, w.app.zone()), e.Revision, text)
+	_, err := fmt.Fprintf(w.app.Out, "%s  %-6d  %s\n", ui.StampIn(at, w.app.Zone()), e.Revision, text)
 	return err
 }
 
@@ -235,12 +236,12 @@ func eventText(e *openapi.Event) string {
 		return string(e.Kind) + " " + e.ID + " deleted"
 	case e.Daemon != nil:
 		d := e.Daemon
-		return fmt.Sprintf("daemon %s %s, %s free, %d replicas", d.DaemonID, d.State, humanSize(d.FreeBytes), d.ReplicaCount)
+		return fmt.Sprintf("daemon %s %s, %s free, %d replicas", d.DaemonID, d.State, ui.HumanSize(d.FreeBytes), d.ReplicaCount)
 	case e.Log != nil:
 		l := e.Log
-		text := "log " + l.Name + " " + string(l.State) + ", epoch " + strconv.FormatInt(l.Epoch, 10) + ", replicas " + replicaText(l.Replicas)
+		text := "log " + l.Name + " " + string(l.State) + ", epoch " + strconv.FormatInt(l.Epoch, 10) + ", replicas " + ui.ReplicaText(l.Replicas)
 		if l.Writer != nil {
-			text += ", writer " + writerText(l.Writer)
+			text += ", writer " + ui.WriterText(l.Writer)
 		}
 		return text
 	case e.Volume != nil:

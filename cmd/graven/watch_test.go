@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -103,7 +104,7 @@ func TestWatchResumes(t *testing.T) {
 		}
 		return out.Write(b)
 	})
-	if status := run(ctx, []string{"watch", "--api", web.URL}, streams{out: until, err: &errs}); status != 0 {
+	if status := run(ctx, []string{"watch", "--api", web.URL}, ui.Streams{Out: until, Err: &errs}); status != 0 {
 		t.Errorf("exit status %d\n%s", status, errs.String())
 	}
 	s.mu.Lock()
@@ -127,7 +128,7 @@ func TestWatchResumes(t *testing.T) {
 func watched(t *testing.T, output string, events ...openapi.Event) string {
 	t.Helper()
 	var out bytes.Buffer
-	w := &watcher{app: &app{streams: streams{out: &out}, output: output}, shown: map[string]shownLine{}, names: knownNames{}}
+	w := &watcher{app: &ui.App{Streams: ui.Streams{Out: &out}, Output: output}, shown: map[string]shownLine{}, names: knownNames{}}
 	for _, e := range events {
 		if err := w.print(e); err != nil {
 			t.Fatal(err)
@@ -155,7 +156,7 @@ func taskEvent(state openapi.OperatorState, edit ...func(*openapi.OperatorStatus
 func TestWatchShowsOperators(t *testing.T) {
 	t.Parallel()
 	begun := func(o *openapi.OperatorStatus) { o.To, o.Attempts = "d4", 1 }
-	lines := watched(t, outputTable,
+	lines := watched(t, ui.OutputTable,
 		taskEvent(openapi.OperatorPlanned, func(o *openapi.OperatorStatus) { o.WaitsFor = "a daemon that fits" }),
 		taskEvent(openapi.OperatorRunning, begun),
 		taskEvent(openapi.OperatorRunning, begun, func(o *openapi.OperatorStatus) { o.ReplicaID = "r1" }), // nothing that is shown
@@ -193,7 +194,7 @@ func TestWatchNames(t *testing.T) {
 	const log, replica = "9335e82a-2af9-44d3-9823-c0f7c89c2c20", "6c45355e-91d6-47bf-bf06-6ebc03c587c1"
 	const volume = "0b9e6a0e-3f57-4d0e-8f0c-5d7f6f0d8a11"
 	at := time.Date(2026, 1, 31, 23, 59, 0, 0, time.UTC)
-	got := watched(t, outputTable,
+	got := watched(t, ui.OutputTable,
 		openapi.Event{Kind: openapi.EventLog, ID: log, Log: &openapi.Log{Name: "l1", LogID: log, Replicas: []openapi.Replica{{ReplicaID: replica, DaemonID: "d2"}}}},
 		openapi.Event{Kind: openapi.EventJournal, Journal: &openapi.JournalEntry{At: at, LogName: "l1", Kind: openapi.JournalDataLossAccepted, GivenUp: []openapi.GivenUpReplica{{ReplicaID: replica, Detail: "lost"}}}},
 		openapi.Event{Kind: openapi.EventOperator, ID: "remove-replica-" + replica, Operator: &openapi.OperatorStatus{OperatorID: "remove-replica-" + replica, State: openapi.OperatorRunning, Reason: "condemned", LogID: log, DaemonID: "d2"}},
@@ -216,7 +217,7 @@ func TestWatchNames(t *testing.T) {
 func TestWatchOperatorsAsJSON(t *testing.T) {
 	t.Parallel()
 	sent := []openapi.Event{taskEvent(openapi.OperatorDone), taskEvent(openapi.OperatorDone), taskEvent("")}
-	lines := strings.Split(strings.TrimSpace(watched(t, outputJSON, sent...)), "\n")
+	lines := strings.Split(strings.TrimSpace(watched(t, ui.OutputJSON, sent...)), "\n")
 	if len(lines) != len(sent) {
 		t.Fatalf("%d lines: %q", len(lines), lines)
 	}
@@ -231,7 +232,7 @@ func TestWatchOperatorsAsJSON(t *testing.T) {
 func TestWatchWithoutAPI(t *testing.T) {
 	t.Parallel()
 	var out, errs bytes.Buffer
-	if status := run(context.Background(), []string{"watch", "--api", "127.0.0.1:1"}, streams{out: &out, err: &errs}); status != 1 {
+	if status := run(context.Background(), []string{"watch", "--api", "127.0.0.1:1"}, ui.Streams{Out: &out, Err: &errs}); status != 1 {
 		t.Errorf("exit status %d\n%s", status, errs.String())
 	}
 }

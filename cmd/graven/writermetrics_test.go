@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 func TestWriterMetrics(t *testing.T) {
@@ -28,7 +30,7 @@ func TestWriterMetrics(t *testing.T) {
 	done := make(chan int, 1)
 	var out bytes.Buffer
 	go func() {
-		done <- run(t.Context(), []string{"log", "append", "l1", "-", "--metrics-listen", "127.0.0.1:0", "-v", "--api", c.api}, streams{in: in, out: &out, err: errs})
+		done <- run(t.Context(), []string{"log", "append", "l1", "-", "--metrics-listen", "127.0.0.1:0", "-v", "--api", c.api}, ui.Streams{In: in, Out: &out, Err: errs})
 	}()
 	at := <-url
 	eventually(t, func() string { return "not all replicas have been reached" }, func() bool {

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/rdmaio/card"
 	"github.com/gravenio/graven/replog"
 )
@@ -35,7 +36,7 @@ func writtenReplicas(routes []replog.ReplicaRoute) []writtenReplica {
 }
 
 // writtenRows prints one row for all replicas with the same transport and reason.
-func writtenRows(t *table, all []writtenReplica) {
+func writtenRows(t *ui.Table, all []writtenReplica) {
 	type kind struct{ by, card, why string }
 	var kinds []kind
 	daemons := map[kind][]string{}
@@ -47,7 +48,7 @@ func writtenRows(t *table, all []writtenReplica) {
 		daemons[k] = append(daemons[k], r.DaemonID)
 	}
 	for _, k := range kinds {
-		text := listed(daemons[k])
+		text := ui.Listed(daemons[k])
 		if k.card != "" {
 			text += ", from " + k.card
 		}
@@ -55,9 +56,9 @@ func writtenRows(t *table, all []writtenReplica) {
 			text += ": " + k.why
 		}
 		if k.by == "" {
-			t.row("not written", text)
+			t.Row("not written", text)
 			continue
 		}
-		t.row("by "+k.by, text)
+		t.Row("by "+k.by, text)
 	}
 }

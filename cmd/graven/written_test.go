@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"
 	"github.com/gravenio/graven/replog"
@@ -21,12 +22,12 @@ func TestWrittenRows(t *testing.T) {
 	none := fmt.Errorf("%w 10.0.0.1: make one", card.ErrNoCard)
 	disk := errors.New("its pool is on a disk")
 	var out bytes.Buffer
-	a := &app{streams: streams{out: &out}}
+	a := &ui.App{Streams: ui.Streams{Out: &out}}
 	all := writtenReplicas([]replog.ReplicaRoute{
 		route("d1", "verbs", "mlx5_0", nil), route("d2", "tcp", "", disk), route("d3", "verbs", "mlx5_0", nil),
 		route("d4", "tcp", "", none), route("d5", "", "", disk), route("d6", "tcp", "", nil), route("d7", "tcp", "", disk),
 	})
-	if err := a.showTable(func(t *table) { writtenRows(t, all) }); err != nil {
+	if err := a.ShowTable(func(t *ui.Table) { writtenRows(t, all) }); err != nil {
 		t.Fatal(err)
 	}
 	want := `by verbs     d1 and d3, from mlx5_0

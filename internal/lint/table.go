@@ -30,6 +30,9 @@ type Package struct {
 func Table() []Package {
 	return []Package{
 		{Path: "cmd/graven", Imports: []string{Everything}},
+		{Path: "cmd/graven/internal/ui", Imports: []string{
+			".", "agent", "apiclient", "identity", "internal/settings", "internal/textfile", "openapi", "pmemlog", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/core",
+		}, Tests: []string{"pmemlog/format"}},
 		{
 			Path: ".", Imports: []string{
 				"apiclient", "identity", "openapi", "pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "internal/settings", "internal/textfile",

@@ -1,0 +1,67 @@
+package ui
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// Question asks the user at the terminal.
+type Question struct {
+	In    io.Reader
+	Out   io.Writer
+	lines chan string // that the user types, after the first question
+}
+
+// Confirm makes the user type the name or ID of what will be deleted.
+func (a *App) Confirm(ctx context.Context, what, want string) error {
+	return a.ConfirmTo(ctx, "delete it permanently", "deleted", what, want)
+}
+
+// ConfirmTo makes the user type the name or ID of what will be changed for good. done is what was not done without that.
+func (a *App) ConfirmTo(ctx context.Context, do, done, what, want string) error {
+	return (&Question{In: a.In, Out: a.Err}).Confirm(ctx, do, done, what, want)
+}
+
+// Confirm is ConfirmTo for a command that asks more than once.
+func (q *Question) Confirm(ctx context.Context, do, done, what, want string) error {
+	answer, ok := q.Ask(ctx, fmt.Sprintf("Type the %s to %s: ", what, do))
+	switch {
+	case !ok:
+		return context.Cause(ctx)
+	case strings.TrimSpace(answer) != want:
+		return fmt.Errorf("the answer is not %s: nothing was %s", want, done)
+	}
+	return nil
+}
+
+// Ask writes the text and reads a line, which is empty at the end of the input. It returns not ok
+// if ctx ends first; the read then goes on in the background, unused.
+func (q *Question) Ask(ctx context.Context, text string) (answer string, ok bool) {
+	fmt.Fprint(q.Out, text)
+	if q.lines == nil {
+		q.lines = make(chan string)
+		go q.read()
+	}
+	select {
+	case answer = <-q.lines:
+		return answer, true
+	case <-ctx.Done():
+		Note(q.Out, "")
+		return "", false
+	}
+}
+
+func (q *Question) read() {
+	in := bufio.NewReader(q.In)
+	for {
+		text, err := in.ReadString('\n')
+		if err != nil {
+			close(q.lines) // an end of input is an empty answer
+			return
+		}
+		q.lines <- strings.TrimRight(text, "\r\n")
+	}
+}

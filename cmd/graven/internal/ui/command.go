@@ -1,0 +1,68 @@
+package ui
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// Group is a command that only has subcommands.
+func Group(use, short, long string, subs ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: use, Short: short, Long: long, Args: Subcommand,
+		RunE: func(cmd *cobra.Command, _ []string) error { return NeedSubcommand(cmd) },
+	}
+	for _, s := range subs {
+		if s.Example != "" {
+			cmd.Example += s.Example + "\n"
+		}
+	}
+	cmd.Example = strings.TrimSuffix(cmd.Example, "\n")
+	cmd.AddCommand(subs...)
+	return cmd
+}
+
+// Subcommand refuses an unknown subcommand, and suggests similar ones.
+func Subcommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
+	if instead := notOffered(cmd, args[0]); instead != "" {
+		return WithHint(Usagef("%s", text), "%s", instead)
+	}
+	if s := suggestions(cmd, args); len(s) > 0 {
+		text += ": did you mean " + strings.Join(s, " or ") + "?"
+	}
+	return Usagef("%s", text)
+}
+
+// NeedSubcommand returns the usage error for a group that was run without a subcommand.
+func NeedSubcommand(cmd *cobra.Command) error {
+	var names []string
+	for _, c := range cmd.Commands() {
+		if c.IsAvailableCommand() {
+			names = append(names, c.Name())
+		}
+	}
+	return Usagef("%s needs a command: %s", cmd.CommandPath(), strings.Join(names, ", "))
+}
+
+// Exactly requires one argument for each name. Names in brackets are optional.
+func Exactly(names ...string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) > len(names) {
+			return Usagef("unexpected argument %q", args[len(names)])
+		}
+		for i, n := range names {
+			if i >= len(args) && !strings.HasPrefix(n, "[") {
+				return Usagef("%s is missing", n)
+			}
+			if i < len(args) && args[i] == "" {
+				return Usagef("%s is empty", n)
+			}
+		}
+		return nil
+	}
+}

@@ -1,0 +1,209 @@
+package ui
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/openapi"
+)
+
+// UsageError says that the command line is wrong.
+type UsageError struct{ text string }
+
+func (e *UsageError) Error() string { return e.text }
+
+// Usagef returns a [UsageError].
+func Usagef(format string, args ...any) error {
+	return &UsageError{text: fmt.Sprintf(format, args...)}
+}
+
+// HintError adds what to do next.
+type HintError struct {
+	err  error
+	Hint string
+}
+
+func (e *HintError) Error() string { return e.err.Error() }
+func (e *HintError) Unwrap() error { return e.err }
+
+// WithHint returns err with a hint; nil stays nil.
+func WithHint(err error, format string, args ...any) error {
+	if err == nil {
+		return nil
+	}
+	return &HintError{err: err, Hint: fmt.Sprintf(format, args...)}
+}
+
+// ExitStatus is ExitUsage for a wrong command line, also if the API has refused it.
+func ExitStatus(err error) int {
+	var usage *UsageError
+	switch {
+	case err == nil:
+		return ExitOK
+	case errors.As(err, &usage), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
+		return ExitUsage
+	default:
+		return ExitFailed
+	}
+}
+
+// Report writes an error, the origin of the flags that it names, and what to do next.
+func Report(w io.Writer, command, origin string, err error) {
+	var problem *openapi.ProblemError
+	fmt.Fprintf(w, "error: %s%s\n", err, origin)
+	if errors.As(err, &problem) {
+		reportDetails(w, &problem.Problem)
+	}
+	if h := HintFor(command, err); h != "" {
+		fmt.Fprintf(w, "hint: %s\n", h)
+	}
+}
+
+// HintFor returns what to do next, or "".
+func HintFor(command string, err error) string {
+	var usage *UsageError
+	var hint *HintError
+	var problem *openapi.ProblemError
+	var silent *apiclient.NoAnswerError
+	switch {
+	case errors.As(err, &hint):
+		return hint.Hint
+	case errors.As(err, &usage), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
+		return fmt.Sprintf("see `%s --help`", command)
+	case errors.As(err, &problem):
+		return ProblemHint(&problem.Problem)
+	case errors.As(err, &silent):
+		return NoAnswerHint(err)
+	}
+	return ""
+}
+
+// reportDetails prints the problem's fields that its text does not have.
+func reportDetails(w io.Writer, p *openapi.Problem) {
+	for _, f := range p.Fields {
+		if !strings.Contains(p.Detail, f.Rule) {
+			fmt.Fprintf(w, "  %s: %s\n", f.Name, f.Rule)
+		}
+	}
+	if c := p.Placement; c != nil {
+		fmt.Fprintf(w, "  %d replicas requested; %d of %d daemons qualify, in %d failure domains; rule not met: %s\n",
+			c.Replicas, c.Eligible, c.Daemons, c.Domains, c.Rule)
+		for _, rule := range slices.Sorted(maps.Keys(c.Removed)) {
+			fmt.Fprintf(w, "  excluded by rule %s: %d\n", rule, c.Removed[rule])
+		}
+	}
+	if o := p.Writer; o != nil {
+		fmt.Fprintf(w, "  writer: %s, epoch %d, since %s\n", WriterText(o), o.Epoch, Stamp(o.Since))
+	}
+}
+
+// WriterText names a log's writer, with its process and host.
+func WriterText(w *openapi.Writer) string {
+	return fmt.Sprintf("%s (process %d on %s)", cmp.Or(w.Name, "unnamed"), w.PID, w.Host)
+}
+
+// ProblemHint returns what to do about a problem, by its type.
+func ProblemHint(p *openapi.Problem) string {
+	switch p.Type {
+	case openapi.ProblemNotFound:
+		if strings.HasPrefix(p.Detail, "the API has no such path") {
+			return "check the address in --api or GRAVEN_API: it ends before /v1; or the server is older than this program"
+		}
+		return "`graven log ls` and `graven daemon ls` list what exists"
+	case openapi.ProblemLogInUse:
+		return "wait until that writer has closed the log, or fence it: some commands have --takeover"
+	case openapi.ProblemNameTaken:
+		return "`graven log show NAME` shows that log; for a new one, choose another name"
+	case openapi.ProblemLogOfVolume:
+		return "`graven volume serve` opens a volume, and `graven volume rm` deletes it with its log"
+	case openapi.ProblemNoPlacement:
+		if p.Placement != nil && p.Placement.Rule == "failure-domain" {
+			return "add agents on other machines (the label host names the machine); for a test with several replicas on one machine, use --failure-domain daemon"
+		}
+		if p.Placement != nil && p.Placement.Rule == "space" {
+			return "request less, delete logs or volumes, or add daemons; `graven daemon ls` shows what is free"
+		}
+		return "check the daemons with `graven daemon ls`; request fewer replicas, less capacity or other rules"
+	case openapi.ProblemReplacementInProgress:
+		return "check its progress with `graven log show NAME`, or cancel it with `graven log replace NAME --abandon`"
+	case openapi.ProblemDaemonInUse:
+		return "stop its agent first; if its host is permanently lost, give up its replicas with --lost"
+	case openapi.ProblemConflict:
+		return "the object has changed in the meantime: check it, and repeat the command"
+	case openapi.ProblemEtcdNoSpace:
+		return "free space in etcd: compact, defragment, and disarm the alarm (docs/operate/troubleshooting.md#etcd-is-full)"
+	case openapi.ProblemUnavailable:
+		return "the API server has no connection to etcd; retry, and check `graven status`"
+	case openapi.ProblemUnauthenticated:
+		return "set --tls-cert and --tls-key, or --token-file; for `graven dev --tls`, set GRAVEN_CONFIG to cli.yaml in its folder"
+	case openapi.ProblemTokenInvalid, openapi.ProblemTokenExpired:
+		return "get a new token for this cluster, from `graven token new` or your identity provider, and name its file with --token-file"
+	case openapi.ProblemForbidden:
+		return "ask an administrator, or use a certificate or token with that role"
+	case openapi.ProblemForeignLog:
+		return "its owner or an administrator can share it, or transfer it: `graven volume set NAME --group GROUP`, or `graven log set`"
+	case openapi.ProblemForeignDaemon:
+		return "use the certificate that the daemon first registered with"
+	case openapi.ProblemRateLimited:
+		return "retry later, and send fewer requests"
+	case openapi.ProblemForbiddenOrigin:
+		return "use a host name that is in the server's --hosts; for a development server 127.0.0.1 or localhost"
+	default:
+		return ""
+	}
+}
+
+// apiProblem is an error of the API, as it came, with what to do next.
+type apiProblem struct {
+	openapi.Problem
+	Hint string `json:"hint,omitempty"`
+}
+
+// ownProblem is an error of this program. It has no HTTP status.
+type ownProblem struct {
+	Type   openapi.ProblemType `json:"type"`
+	Title  string              `json:"title"`
+	Detail string              `json:"detail"`
+	Hint   string              `json:"hint,omitempty"`
+}
+
+// reportJSON writes an error as one line, a problem of RFC 9457 (application/problem+json).
+func reportJSON(w io.Writer, command, origin string, err error) {
+	var of *openapi.ProblemError
+	var line any
+	if errors.As(err, &of) {
+		p := apiProblem{Problem: of.Problem, Hint: HintFor(command, err)}
+		if err.Error() != of.Error() {
+			p.Detail = err.Error()
+		}
+		line = p
+	} else {
+		p := ownProblem{Type: openapi.ProblemBlank, Title: "command failed", Detail: err.Error() + origin, Hint: HintFor(command, err)}
+		if ExitStatus(err) == ExitUsage {
+			p.Title = "wrong usage"
+		}
+		line = p
+	}
+	out := json.NewEncoder(w)
+	out.SetEscapeHTML(false)
+	_ = out.Encode(line)
+}
+
+// wantsJSON reports whether a command line sets --output to json, also if another flag in it is wrong.
+func wantsJSON(args []string) bool {
+	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.ParseErrorsAllowlist.UnknownFlags = true
+	f.Usage = func() {}
+	output := f.StringP("output", "o", "", "")
+	_ = f.Parse(args)
+	return *output == OutputJSON
+}

@@ -1,0 +1,48 @@
+package ui
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+func TestProblemsAreExplained(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		problem openapi.Problem
+		status  int
+		want    []string
+	}{
+		{
+			openapi.Problem{Type: openapi.ProblemInvalidRequest, Detail: "bad", Fields: []openapi.FieldProblem{{Name: "name", Rule: "must be short"}}},
+			ExitUsage,
+			[]string{"error: bad (invalid-request)", "  name: must be short", "hint: see `graven x --help`"},
+		},
+		{
+			openapi.Problem{Type: openapi.ProblemNoPlacement, Detail: "no", Placement: &openapi.PlacementProblem{
+				Rule: "media", Replicas: 3, Daemons: 4, Eligible: 1, Domains: 1, Removed: map[string]int{"media": 2, "down": 1},
+			}},
+			ExitFailed,
+			[]string{"3 replicas requested; 1 of 4 daemons qualify, in 1 failure domains; rule not met: media", "excluded by rule down: 1", "excluded by rule media: 2", "hint: "},
+		},
+		{
+			openapi.Problem{Type: openapi.ProblemLogInUse, Title: "in use", Writer: &openapi.Writer{Host: "h1", PID: 12, Epoch: 3}},
+			ExitFailed,
+			[]string{"error: in use (log-in-use)", "unnamed (process 12 on h1), epoch 3", "--takeover"},
+		},
+		{openapi.Problem{Type: openapi.ProblemBlank, Title: "Internal", Status: 500, RequestID: "r1"}, ExitFailed, []string{"request r1"}},
+	} {
+		err := &openapi.ProblemError{Problem: tt.problem}
+		var b strings.Builder
+		Report(&b, "graven x", "", err)
+		for _, w := range tt.want {
+			if !strings.Contains(b.String(), w) {
+				t.Errorf("%s: %q lacks %q", tt.problem.Type, b.String(), w)
+			}
+		}
+		if got := ExitStatus(err); got != tt.status {
+			t.Errorf("%s: exit status %d, want %d", tt.problem.Type, got, tt.status)
+		}
+	}
+}

@@ -1,0 +1,36 @@
+package ui
+
+import (
+	"context"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// RemoveLog deletes the log that has the name now, by its ID. If an answer is lost and the request
+// is repeated at another server, it can't delete a newer log of that name, and "not found" means
+// success.
+func RemoveLog(ctx context.Context, api *openapi.ClientWithResponses, name string) error {
+	l, err := FindLog(ctx, api, name)
+	if err != nil {
+		return err
+	}
+	return DeleteLog(ctx, api, l.LogID)
+}
+
+// FindLog returns the log with the name.
+func FindLog(ctx context.Context, api *openapi.ClientWithResponses, name string) (openapi.Log, error) {
+	rsp, err := Checked(api.GetLogWithResponse(ctx, name))
+	if err != nil {
+		return openapi.Log{}, err
+	}
+	return Decoded[openapi.Log](rsp.Body)
+}
+
+// DeleteLog deletes the log with the ID. It succeeds if the log does not exist.
+func DeleteLog(ctx context.Context, api *openapi.ClientWithResponses, id string) error {
+	_, err := Checked(api.DeleteLogWithResponse(ctx, id, nil))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,81 @@
+package ui
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// ReplicaText lists the daemons, each with what its replica lacks.
+func ReplicaText(replicas []openapi.Replica) string {
+	text := ""
+	for i, r := range replicas {
+		if i > 0 {
+			text += ","
+		}
+		text += r.DaemonID
+		switch {
+		case r.State == openapi.ReplicaLearner:
+			text += "(learner)"
+		case r.Lacks != "":
+			text += "(" + string(r.Lacks) + ")"
+		}
+	}
+	return text
+}
+
+// Members returns the replica set: all replicas but a learner.
+func Members(l *openapi.Log) []openapi.Replica {
+	return slices.DeleteFunc(slices.Clone(l.Replicas), func(r openapi.Replica) bool { return r.State == openapi.ReplicaLearner })
+}
+
+// OwnerText returns who may use the log.
+func OwnerText(l *openapi.Log) string {
+	if len(l.Groups) == 0 {
+		return l.Owner
+	}
+	return l.Owner + ", and the groups " + strings.Join(l.Groups, ", ")
+}
+
+// ReplicaRows adds a table with the log's replicas.
+func ReplicaRows(t *Table, l *openapi.Log) {
+	_ = t.w.Flush()
+	t.Row()
+	t.Row("REPLICA ON", "DAEMON", "STATE", "EPOCH", "TRIM", "DURABLE", "REPORTED")
+	for _, r := range l.Replicas {
+		state := string(r.State)
+		if r.Replaces != "" {
+			state += " for " + DaemonOf(l, r.Replaces)
+		}
+		if r.Lacks != "" && r.Lacks != openapi.LacksDaemon { // the column DAEMON shows that
+			state += ", " + string(r.Lacks)
+		}
+		if r.Reported == nil {
+			t.Row(r.DaemonID, r.DaemonState, state, "", "", "", "")
+			continue
+		}
+		if r.Reported.UnwrittenBytes > 0 {
+			state += ", " + writtenText(r.Reported) + " written"
+		}
+		if d := r.Reported.Damage; d != "" {
+			state += fmt.Sprintf(": damaged from LSN %d (%s)", r.Reported.DamageLSN, d)
+		}
+		reported := ""
+		if r.ReportedAt != nil {
+			reported = t.Stamp(*r.ReportedAt)
+		}
+		t.Row(r.DaemonID, r.DaemonState, state, r.Reported.Epoch, r.Reported.TrimLSN, r.Reported.DurableLSN, reported)
+	}
+}
+
+// DaemonOf returns the daemon of a replica, or the replica's ID if the log does not list it.
+func DaemonOf(l *openapi.Log, replicaID string) string {
+	for _, r := range l.Replicas {
+		if r.ReplicaID == replicaID {
+			return r.DaemonID
+		}
+	}
+	return replicaID
+}

@@ -1,0 +1,73 @@
+package ui
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/gravenio/graven/apiclient"
+)
+
+// NoAnswerHint returns what to do when no API server has answered, by the cause.
+func NoAnswerHint(err error) string {
+	switch {
+	case IsType[x509.HostnameError](err):
+		return "use a host name that is in the server's certificate, or issue one for this name: `graven ca issue server NAME --host HOST --renew`"
+	case IsType[x509.UnknownAuthorityError](err):
+		return "set --tls-ca to the certificate authority of the server; for `graven dev --tls`, set GRAVEN_CONFIG to cli.yaml in its folder"
+	case IsType[x509.CertificateInvalidError](err):
+		return "the server's certificate is not valid: issue a new one, or compare the clocks of both machines"
+	case IsType[tls.RecordHeaderError](err), strings.Contains(err.Error(), "HTTP response to HTTPS client"):
+		return "the server does not use TLS: write http:// before its address"
+	case IsType[tls.AlertError](err), strings.Contains(err.Error(), "remote error: tls"):
+		return "the server refuses the client's certificate: check --tls-cert and --tls-key"
+	case IsType[*apiclient.ProxyError](err):
+		return proxyHint(err)
+	case errors.Is(err, errTimeout):
+		return "allow more time with --timeout"
+	case IsType[*net.DNSError](err):
+		return "check the host's name in --api or GRAVEN_API"
+	case errors.Is(err, context.DeadlineExceeded), isTimeout(err):
+		return "the server is busy, or its packets are lost: check the address in --api or GRAVEN_API, and the firewall"
+	}
+	return "start a cluster with `graven dev`, or set the address of the API with --api or GRAVEN_API"
+}
+
+// proxyHint says how to get around the proxy that has failed.
+func proxyHint(err error) string {
+	p, _ := errors.AsType[*apiclient.ProxyError](err)
+	return fmt.Sprintf("add %s to the list in NO_PROXY if it can be reached without the proxy; else correct %s", p.Server, p.Variable)
+}
+
+// NoEtcdHint returns what to do when no etcd member has answered. Its client uses the proxy for https, whatever the endpoint's scheme is.
+func NoEtcdHint(endpoints []string, proxy func(*http.Request) (*url.URL, error)) string {
+	hint := fmt.Sprintf("check --etcd-endpoints (%s), and that etcd is running", strings.Join(endpoints, ","))
+	for _, e := range endpoints {
+		u, err := url.Parse(e)
+		if err != nil {
+			continue
+		}
+		u.Scheme = "https"
+		if via, _ := proxy(&http.Request{URL: u}); via != nil {
+			return fmt.Sprintf("%s; requests to it go through the proxy %s, which HTTPS_PROXY sets: add %s to the list in NO_PROXY if it can be reached without", hint, via.Redacted(), u.Hostname())
+		}
+	}
+	return hint
+}
+
+// IsType reports whether an error is, or wraps, one of the type.
+func IsType[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout()
+}

@@ -1,0 +1,99 @@
+package ui
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+)
+
+// Show prints an answer: the API's body with -o json, else a table.
+func (a *App) Show(body []byte, table func(t *Table)) error {
+	if a.Output == OutputJSON {
+		return a.ShowJSON(body)
+	}
+	return a.ShowTable(table)
+}
+
+// ShowJSON prints the body indented.
+func (a *App) ShowJSON(body []byte) error {
+	var b bytes.Buffer
+	if err := json.Indent(&b, bytes.TrimSpace(body), "", "  "); err != nil {
+		return fmt.Errorf("the API's answer is not valid JSON: %w", err)
+	}
+	b.WriteByte('\n')
+	_, err := a.Out.Write(b.Bytes())
+	return err
+}
+
+// ShowValue is like show, for a result that does not come from the API.
+func (a *App) ShowValue(v any, table func(t *Table)) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Errorf("encode the result: %w", err)
+	}
+	return a.Show(body, table)
+}
+
+// ShowTable prints a table, whatever --output is.
+func (a *App) ShowTable(fill func(t *Table)) error {
+	t := &Table{w: tabwriter.NewWriter(a.Out, 0, 8, 2, ' ', 0), Zone: a.Zone()}
+	fill(t)
+	return t.w.Flush()
+}
+
+// Table aligns columns.
+type Table struct {
+	w    *tabwriter.Writer
+	Zone *time.Location // of times
+}
+
+// Write adds raw text to the table. Tabs separate its cells.
+func (t *Table) Write(p []byte) (int, error) { return t.w.Write(p) }
+
+// Flush prints the rows so far. Later rows are aligned independently of them.
+func (t *Table) Flush() error { return t.w.Flush() }
+
+// Row prints one line; an empty cell becomes a dash, so that columns can be cut.
+func (t *Table) Row(cells ...any) {
+	for i, c := range cells {
+		if i > 0 {
+			_, _ = io.WriteString(t.w, "\t")
+		}
+		_, _ = io.WriteString(t.w, cmp.Or(fmt.Sprint(c), "-"))
+	}
+	_, _ = io.WriteString(t.w, "\n")
+}
+
+// StampLayout is the layout of times in tables.
+const StampLayout = "2006-01-02 15:04:05Z07:00"
+
+// Stamp formats a time, in UTC.
+func Stamp(t time.Time) string { return StampIn(t, time.UTC) }
+
+// StampIn formats a time in the zone. It returns "" for the zero time.
+func StampIn(t time.Time, zone *time.Location) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.In(zone).Format(StampLayout)
+}
+
+// Stamp formats a time for a cell.
+func (t *Table) Stamp(at time.Time) string { return StampIn(at, t.Zone) }
+
+// Zone is UTC, or that of --local-time.
+func (a *App) Zone() *time.Location {
+	if a.localTime {
+		return time.Local
+	}
+	return time.UTC
+}
+
+// ShowRemoved reports a removal, for which the API returns no body.
+func (a *App) ShowRemoved(key, id string) error {
+	return a.ShowValue(map[string]any{key: id, "removed": true}, func(t *Table) { t.Row("removed", id) })
+}

@@ -1,0 +1,88 @@
+package ui
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// PlacementFlags are the flags for the placement of a log.
+type PlacementFlags struct {
+	Domain    string
+	Media     string
+	Transport string
+	Labels    []string
+	Exclude   []string
+}
+
+// Register adds the flags.
+func (r *PlacementFlags) Register(f *pflag.FlagSet) {
+	f.StringVar(&r.Domain, "failure-domain", "", "place no two replicas in the same `DOMAIN`: host, rack, zone, or daemon (allows several on one machine, for tests) (default host)")
+	f.StringVar(&r.Media, "media", "", "`MEDIUM` of the pools: pmem, file or volatile (default any but volatile)")
+	f.StringVar(&r.Transport, "transport", "", "only daemons with this `TRANSPORT`: tcp or verbs")
+	f.StringArrayVar(&r.Labels, LabelName, nil, "only daemons with this label, `KEY=VALUE`; repeatable, all must match")
+	f.StringSliceVar(&r.Exclude, "exclude", nil, "do not use these `DAEMONS`, separated by commas")
+}
+
+// Check returns a usage error for an invalid flag.
+func (r *PlacementFlags) Check() error {
+	if err := OneOf("failure-domain", r.Domain, openapi.DomainHost, openapi.DomainRack, openapi.DomainZone, openapi.DomainDaemon); err != nil {
+		return err
+	}
+	if err := CheckMedia(r.Media); err != nil {
+		return err
+	}
+	if err := CheckTransport(r.Transport); err != nil {
+		return err
+	}
+	_, err := ParseLabels(r.Labels)
+	return err
+}
+
+// CheckMedia checks the value of --media.
+func CheckMedia(m string) error {
+	return OneOf("media", m, openapi.MediaPmem, openapi.MediaFile, openapi.MediaVolatile)
+}
+
+// CheckTransport checks the value of --transport.
+func CheckTransport(t string) error {
+	return OneOf("transport", t, openapi.TransportTCP, openapi.TransportVerbs)
+}
+
+// OneOf refuses a value that is neither empty nor known.
+func OneOf[T ~string](flag, value string, known ...T) error {
+	if value == "" || slices.Contains(known, T(value)) {
+		return nil
+	}
+	var names []string
+	for _, k := range known {
+		names = append(names, string(k))
+	}
+	return Usagef("--%s is %q: must be one of %s", flag, value, strings.Join(names, ", "))
+}
+
+// Placement returns the rules for the API. Check must have succeeded.
+func (r *PlacementFlags) Placement() openapi.PlacementRules {
+	labels, _ := ParseLabels(r.Labels)
+	return openapi.PlacementRules{
+		FailureDomain: openapi.FailureDomain(r.Domain),
+		Media:         openapi.Media(r.Media),
+		Transport:     openapi.Transport(r.Transport),
+		Labels:        labels,
+		Exclude:       r.Exclude,
+	}
+}
+
+// Explain adds a hint to the error of a failed placement if another --media would help.
+func (r *PlacementFlags) Explain(err error) error {
+	var p *openapi.ProblemError
+	if r.Media == "" && errors.As(err, &p) && p.Problem.Placement != nil && p.Problem.Placement.Removed["media"] > 0 {
+		return WithHint(err, "without --media, volatile pools are not used, because they lose their data when the agent or the machine restarts; "+
+			"for a test, use --media volatile")
+	}
+	return err
+}

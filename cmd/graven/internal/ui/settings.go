@@ -1,0 +1,198 @@
+package ui
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/textfile"
+)
+
+// SettingKey marks flags that describe where a process runs, and not what one call does. Only these
+// can be set in the environment and the config file.
+const SettingKey = "graven_setting"
+
+// AsSettings marks all flags of the set but those named.
+func AsSettings(fs *pflag.FlagSet, except ...string) {
+	fs.VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(except, f.Name) {
+			_ = fs.SetAnnotation(f.Name, SettingKey, nil)
+		}
+	})
+}
+
+// FormerFlag keeps a flag's former name working, hidden from help.
+func FormerFlag(fs *pflag.FlagSet, name, former string) {
+	old := *fs.Lookup(name)
+	old.Name, old.Shorthand, old.Hidden = former, "", true
+	fs.AddFlag(&old)
+}
+
+// IsSetting reports whether a variable or the config file can set the flag.
+func IsSetting(f *pflag.Flag) bool {
+	_, ok := f.Annotations[SettingKey]
+	return ok
+}
+
+// ApplySettings sets the flags that the command line does not set, from the environment or else from
+// the config file. It stores the values in a.given.
+func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
+	root := cmd.Root()
+	AsSettings(root.PersistentFlags())
+	known := SettingNames(root)
+	env := settings.Variables(environ)
+	file := a.Config
+	if g, ok := env["config"]; ok && file == "" {
+		file = g.Texts[0]
+	}
+	if more := environmentIn(file); len(more) > 0 {
+		env, file = settings.Variables(append(more, environ...)), ""
+		exportVariables(more)
+	}
+	a.warnOfVariables(cmd, env, known)
+	given, failed := givenSettings(cmd.Flags(), env, file, known)
+	if failed != nil {
+		return Usagef("%s", failed)
+	}
+	a.Given = given
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if g, ok := given[f.Name]; ok && IsSetting(f) {
+			failed = cmp.Or(failed, ApplySetting(g, cmd.Flags(), f))
+		}
+		if list, ok := f.Value.(pflag.SliceValue); ok && f.Changed && f.Value.Type() == "stringSlice" {
+			_ = list.Replace(textfile.List(strings.Join(list.GetSlice(), ","))) // spaces after the commas
+		}
+		if f.Changed && slices.Contains(WordFlags, f.Name) && f.Value.Type() == "string" {
+			_ = f.Value.Set(strings.ToLower(f.Value.String())) // a string takes any text
+		}
+	})
+	return failed
+}
+
+// WordFlags take one of a few words, in capital letters too; read-only.
+var WordFlags = []string{"durability", "failure-domain", "log-level", "media", "output", "state", "transport", "via"}
+
+// ApplySetting sets a flag.
+func ApplySetting(g settings.Value, set *pflag.FlagSet, f *pflag.Flag) error {
+	list, isList := f.Value.(pflag.SliceValue)
+	if !isList {
+		text := strings.Join(g.Texts, ",")
+		if f.Value.Type() == "bool" {
+			if text = boolText(text); text == "" {
+				return Usagef("%s is %q: must be yes or no", g.Where, g.Texts[0])
+			}
+		}
+		if err := set.Set(f.Name, text); err != nil {
+			return Usagef("%s: %s", g.Where, err)
+		}
+		return nil
+	}
+	var items []string
+	for _, text := range g.Texts {
+		more := textfile.List(text)
+		if f.Name == LabelName && slices.ContainsFunc(more, func(item string) bool { return !strings.Contains(item, "=") }) {
+			more = []string{text} // so that the error shows all of it
+		}
+		items = append(items, more...)
+	}
+	if err := list.Replace(items); err != nil {
+		return Usagef("%s: %s", g.Where, err)
+	}
+	f.Changed = true
+	return nil
+}
+
+// boolText translates yes, no, on and off. It returns "" for a text that is neither true nor false.
+func boolText(text string) string {
+	switch strings.ToLower(text) {
+	case "yes", "y", "on":
+		return "true"
+	case "no", "n", "off":
+		return "false"
+	}
+	if _, err := strconv.ParseBool(text); err != nil {
+		return ""
+	}
+	return text
+}
+
+// ofKubernetes matches the variables that Kubernetes sets for a service whose name begins with
+// graven.
+var ofKubernetes = regexp.MustCompile(`^GRAVEN_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
+
+// warnOfVariables drops unknown variables and warns about them. Servers, and their doctors,
+// warn about all; other commands run in shells that may have variables for other purposes, so they warn only
+// about probable misspellings.
+func (a *App) warnOfVariables(cmd *cobra.Command, env map[string]settings.Value, known []string) {
+	for _, name := range slices.Sorted(maps.Keys(env)) {
+		where := env[name].Where
+		if slices.Contains(known, name) || where == tokenVariable {
+			continue
+		}
+		delete(env, name)
+		near := settings.Nearest(name, known)
+		switch {
+		case ofKubernetes.MatchString(where):
+		case near != "":
+			Note(a.Err, "warning: unknown variable %s: did you mean %s?", where, settings.Variable(near))
+		case RunsForLong(cmd), cmd.HasParent() && cmd.Parent().Name() == "doctor":
+			Note(a.Err, "warning: unknown variable %s: no setting has this name", where)
+		}
+	}
+}
+
+// RunsForLong reports whether the command is a server: server, agent, dev, a volume's gateway or the CSI driver.
+func RunsForLong(cmd *cobra.Command) bool {
+	return cmd.Name() == "serve" || cmd.HasParent() && cmd.Parent().Name() == "csi" ||
+		cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev"}, cmd.Name())
+}
+
+// SettingNames are the flags of any command that are settings.
+func SettingNames(root *cobra.Command) []string {
+	names := map[string]bool{}
+	visit := func(f *pflag.Flag) {
+		if IsSetting(f) {
+			names[f.Name] = true
+		}
+	}
+	VisitCommands(root, func(c *cobra.Command) {
+		c.Flags().VisitAll(visit)
+		c.PersistentFlags().VisitAll(visit)
+	})
+	return slices.Sorted(maps.Keys(names))
+}
+
+// VisitCommands calls visit for the command and all commands below it.
+func VisitCommands(c *cobra.Command, visit func(*cobra.Command)) {
+	visit(c)
+	for _, sub := range c.Commands() {
+		VisitCommands(sub, visit)
+	}
+}
+
+// flagInText finds the flags that an error names.
+var flagInText = regexp.MustCompile(`--([a-z][a-z-]*[a-z])`)
+
+// Origin says which variables or lines of the config file have set the flags that an error names. It
+// returns "" if there are none.
+func (a *App) Origin(err error) string {
+	var parts []string
+	for _, m := range flagInText.FindAllStringSubmatch(err.Error(), -1) {
+		if g, ok := a.Given[m[1]]; ok && !strings.Contains(err.Error(), g.Where) {
+			if part := m[0] + " is set by " + g.Where; !slices.Contains(parts, part) {
+				parts = append(parts, part)
+			}
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(parts, ", ") + ")"
+}

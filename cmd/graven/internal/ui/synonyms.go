@@ -1,0 +1,98 @@
+package ui
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// synonyms are what other programs call our commands; read-only.
+var synonyms = map[string][]string{
+	"append":   {"put", "write"},
+	"create":   {"add", "make", "new"},
+	"daemon":   {"agents", "daemons", "host", "hosts", "node", "nodes"},
+	"doctor":   {"check", "diagnose"},
+	"export":   {"backup", "dump", "export-diff"},
+	"import":   {"import-diff", "load"},
+	"log":      {"logs"},
+	"ls":       {"get", "list", "ps"},
+	"read":     {"cat"},
+	"resize":   {"extend", "grow", "shrink"},
+	"rm":       {"del", "delete", "destroy", "remove"},
+	"rollback": {"restore", "revert"},
+	"serve":    {"attach", "map", "mount", "run", "start"},
+	"show":     {"describe", "get", "info", "inspect"},
+	"snapshot": {"snap", "snaps", "snapshots"},
+	"status":   {"health", "info"},
+	"support":  {"bundle", "report", "sos"},
+	"volume":   {"disk", "disks", "volumes"},
+	"version":  {"about"},
+}
+
+// stopWords are what users try in order to end a process; read-only.
+var stopWords = []string{"detach", "kill", "shutdown", "stop", "unmap", "unmount"}
+
+// notOffered says what to do instead of a command that does not exist and has no namesake; "" for other words.
+func notOffered(cmd *cobra.Command, word string) string {
+	word = strings.ToLower(word)
+	switch stop := slices.Contains(stopWords, word); {
+	case stop && cmd.Name() == "volume":
+		return "a gateway is a process: stop its guest, then press Ctrl-C, or run `systemctl stop graven-volume@NAME`"
+	case stop && cmd.Name() == "daemon":
+		return "a daemon is a process: run `systemctl stop graven-agent` on its host; for more than a few minutes, first `graven daemon drain ID`"
+	case stop && !cmd.HasParent():
+		return "Ctrl-C or SIGTERM stops a gateway, an agent, a server or `graven dev`; the units are graven-volume@NAME, graven-agent and graven-server"
+	case cmd.Name() == "log" && (word == "resize" || slices.Contains(synonyms["resize"], word)):
+		return "a log keeps its capacity: `graven log trim` frees space in it, and `graven volume resize` grows a volume's disk"
+	}
+	return ""
+}
+
+// suggestions returns the commands that a user could have meant by an unknown word: one with a similar name, a
+// synonym, or with the verb first, as in `delete log`, the command of that group.
+func suggestions(cmd *cobra.Command, args []string) []string {
+	args = strings.Fields(strings.ToLower(strings.Join(args, " ")))
+	if len(args) == 0 {
+		return nil
+	}
+	if !cmd.HasParent() {
+		if found := verbFirst(cmd, args); len(found) > 0 {
+			return found
+		}
+	}
+	cmd.SuggestionsMinimumDistance = 2
+	found := cmd.SuggestionsFor(args[0])
+	if cmd.HasParent() && slices.ContainsFunc(cmd.Commands(), func(c *cobra.Command) bool { return isCalled(c, args[0]) }) {
+		found = nil // get is a synonym of show, and not set misspelt
+	}
+	for _, c := range cmd.Commands() {
+		if c.IsAvailableCommand() && isCalled(c, args[0]) && !slices.Contains(found, c.Name()) {
+			found = append(found, c.Name())
+		}
+	}
+	return found
+}
+
+// verbFirst returns the commands for a verb and the kind of object that may follow it, or else for the most common kinds.
+func verbFirst(root *cobra.Command, args []string) (found []string) {
+	objects := []string{"daemon", "log", "volume"}
+	if len(args) > 1 && slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return isCalled(c, args[1]) }) {
+		objects = args[1:2]
+	}
+	for _, group := range root.Commands() {
+		if !slices.ContainsFunc(objects, func(o string) bool { return isCalled(group, o) }) {
+			continue
+		}
+		for _, c := range group.Commands() {
+			if isCalled(c, args[0]) {
+				found = append(found, group.Name()+" "+c.Name())
+			}
+		}
+	}
+	return found
+}
+
+func isCalled(c *cobra.Command, word string) bool {
+	return c.Name() == word || slices.Contains(synonyms[c.Name()], word)
+}

@@ -1,0 +1,91 @@
+package ui
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/rdmaio/verbs"
+)
+
+// TransportFlags holds the flags that choose the transport of records.
+type TransportFlags struct {
+	Via  string
+	Spin SpinFlags
+}
+
+// SpinFlags are how long to poll before sleeping.
+type SpinFlags struct{ RDMA, TCP time.Duration }
+
+// maxSpin bounds both: longer polling would occupy a CPU permanently.
+const maxSpin = time.Second
+
+// Register adds the flags. They describe where the command runs, so they are read from
+// the environment and the config file, too.
+//
+// Commands that write little use TCP by default: RDMA reserves memory for a log's whole capacity
+// at once, not as it fills.
+func (w *TransportFlags) Register(f *pflag.FlagSet, usual verbs.Mode) {
+	f.StringVar(&w.Via, "via", string(usual), "`TRANSPORT` of records to the daemons: auto (RDMA if both ends support it, else TCP), tcp, or verbs (RDMA, or fail)")
+	w.Spin.Register(f)
+	for _, name := range []string{"via", rdmaSpin, TCPSpin} {
+		_ = f.SetAnnotation(name, SettingKey, nil)
+	}
+}
+
+// Names of the flags.
+const (
+	rdmaSpin = "rdma-spin"
+	TCPSpin  = "tcp-spin"
+)
+
+// Register adds --rdma-spin and --tcp-spin.
+func (s *SpinFlags) Register(f *pflag.FlagSet) {
+	DurationVar(f, &s.RDMA, rdmaSpin, 0, "how long to poll the RDMA card before sleeping, such as 50us: lower latency, more CPU")
+	TCPSpinFlag(f, &s.TCP)
+}
+
+// TCPSpinFlag adds --tcp-spin.
+func TCPSpinFlag(f *pflag.FlagSet, spin *time.Duration) {
+	DurationVar(f, spin, TCPSpin, 0, "how long to poll a TCP connection before sleeping, such as 20us: lower latency if each process has a free CPU")
+}
+
+// Check returns a usage error for an invalid flag.
+func (s *SpinFlags) Check() error {
+	return cmp.Or(CheckSpin(rdmaSpin, s.RDMA), CheckSpin(TCPSpin, s.TCP))
+}
+
+// CheckSpin checks the value of the flag --rdma-spin or --tcp-spin.
+func CheckSpin(name string, spin time.Duration) error {
+	if spin < 0 || spin > maxSpin {
+		return Usagef("--%s is %v: must be 0 to %v", name, spin, maxSpin)
+	}
+	return nil
+}
+
+// Check returns a usage error for an invalid flag.
+func (w *TransportFlags) Check() error {
+	if err := OneOf("via", w.Via, verbs.Modes()...); err != nil {
+		return err
+	}
+	return w.Spin.Check()
+}
+
+// Daemons returns the connection settings for daemons, with the transport that the flags choose.
+func (a *App) Daemons(w TransportFlags) (*sdk.Daemons, error) {
+	if err := w.Check(); err != nil {
+		return nil, err
+	}
+	t, err := a.TLS(a.secured(), nil)
+	if err != nil {
+		return nil, err
+	}
+	return sdk.NewDaemons(t, verbs.Options{Mode: verbs.Mode(w.Via), Spin: w.Spin.RDMA, TCP: tcp.Options{Spin: w.Spin.TCP}})
+}
+
+// secured reports whether the API uses TLS.
+func (a *App) secured() bool { return strings.Contains(strings.ToLower(a.Endpoints), "https://") }
