@@ -104,16 +104,16 @@ func (v *Volume) dropWindows(which func(*window) bool) {
 
 // startWindow fills a window in the background.
 func (v *Volume) startWindow(w *window, stream bool) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.closed { // Close waits for what has begun before
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	if v.state.closed { // Close waits for what has begun before
 		close(w.filled)
 		return
 	}
 	if w.past != nil { // it may be closed meanwhile, and deleted
-		v.layout.BeginReading(w.past.info.ID)
+		v.state.layout.BeginReading(w.past.info.ID)
 	}
-	v.running.Go(func() {
+	v.life.running.Go(func() {
 		defer close(w.filled)
 		if w.past != nil {
 			defer v.endReading(w.past.info.ID)
@@ -123,7 +123,7 @@ func (v *Volume) startWindow(w *window, stream bool) {
 }
 
 func (v *Volume) fillWindow(w *window, stream bool) {
-	ctx, cancel := context.WithTimeout(v.ctx, min(windowTime, v.opts.AbsentAfter/2)) // only a client's read finds that an object is lost
+	ctx, cancel := context.WithTimeout(v.life.ctx, min(windowTime, v.opts.AbsentAfter/2)) // only a client's read finds that an object is lost
 	defer cancel()
 	if stream {
 		ctx = objects.InStream(ctx, v.notDirect)

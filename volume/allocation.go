@@ -56,12 +56,12 @@ type allocation struct {
 func (a *allocation) look(r *request, place, blocks uint64) (goOn bool, err error) {
 	pieces, tree := []layout.Piece{{Place: place, Blocks: blocks}}, (*format.Checkpoint)(nil)
 	if r.past == nil {
-		a.v.mu.Lock()
-		pieces, tree = a.v.layout.Locate(nil, place, blocks)
-		a.v.mu.Unlock()
+		a.v.state.mu.Lock()
+		pieces, tree = a.v.state.layout.Locate(nil, place, blocks)
+		a.v.state.mu.Unlock()
 		r.top = tree
 	} else {
-		r.top, tree = a.v.top(), r.past.tree
+		r.top, tree = a.v.state.top(), r.past.tree
 	}
 	top := r.top
 	for _, p := range pieces {

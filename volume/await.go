@@ -25,9 +25,9 @@ type backlog struct {
 // putsOff reports whether the checkpoint has to be finished now, and leave the space that it could free to the next one.
 func (m *merger) putsOff() bool {
 	if !m.PutOff && !m.IsForRoom() && (m.v.backlog.checkpoints < mostPutOff || m.hadTurn()) {
-		m.v.mu.Lock()
-		m.PutOff = m.v.layout.Awaited()
-		m.v.mu.Unlock()
+		m.v.state.mu.Lock()
+		m.PutOff = m.v.state.layout.Awaited()
+		m.v.state.mu.Unlock()
 	}
 	return m.PutOff
 }
@@ -48,13 +48,13 @@ func (m *merger) leave(blocks, rate int) {
 
 // awaiting has checkpoints hurry until that of the snapshot of this name is made, or until end.
 func (v *Volume) awaiting(snapshot string) (end func()) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.layout.BeginAwaiting(snapshot)
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	v.state.layout.BeginAwaiting(snapshot)
 	return func() {
-		v.mu.Lock()
-		v.layout.EndAwaiting(snapshot)
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		v.state.layout.EndAwaiting(snapshot)
+		v.state.mu.Unlock()
 		wake(v.wakeHead) // the next checkpoint may catch up
 	}
 }

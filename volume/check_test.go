@@ -56,7 +56,7 @@ func TestCheck(t *testing.T) {
 				t.Fatal(err)
 			}
 			n, _ := format.ParseName(name)
-			if v.layout.Named()(n) {
+			if v.state.layout.Named()(n) {
 				spoiled, at := append([]byte(nil), b...), 17
 				if version == format.Version2 && n.Kind != format.KindCheckpoint && n.Kind != format.KindCopy {
 					at += 8192 // behind the front, whose end is not used

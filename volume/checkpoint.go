@@ -17,9 +17,9 @@ const mergeStep = 256
 
 // startMerge begins a checkpoint if it is time for one, and none is being made.
 func (v *Volume) startMerge() {
-	v.mu.Lock()
-	next := v.layout.NextMerge()
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	next := v.state.layout.NextMerge()
+	v.state.mu.Unlock()
 	v.merge(next, 0)
 }
 
@@ -28,16 +28,16 @@ func (v *Volume) merge(next *layout.Merge, rest time.Duration) {
 	if next == nil {
 		return
 	}
-	v.running.Go(func() {
+	v.life.running.Go(func() {
 		m := &merger{v: v, Merge: next, rest: rest}
-		name, object, err := m.run(v.ctx)
+		name, object, err := m.run(v.life.ctx)
 		if err != nil {
 			return // the volume has ended
 		}
-		v.mu.Lock()
-		v.layout.Merged(name, next)
+		v.state.mu.Lock()
+		v.state.layout.Merged(name, next)
 		v.checkpoint = object
-		v.mu.Unlock()
+		v.state.mu.Unlock()
 		wake(v.wakeHead)
 	})
 }
@@ -151,7 +151,7 @@ func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error)
 	pages = nil
 	for _, ref := range refs {
 		one, err := m.v.pages(r, []format.Ref{ref})
-		for errors.Is(err, ErrDamaged) && (errors.Is(err, objects.ErrRefused) || m.v.canDelayMerge()) {
+		for errors.Is(err, ErrDamaged) && (errors.Is(err, objects.ErrRefused) || m.v.state.canDelayCheckpoint()) {
 			select {
 			case <-time.After(slowestRetry):
 			case <-r.Done():
@@ -171,10 +171,10 @@ func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error)
 	return pages, nil
 }
 
-func (v *Volume) canDelayMerge() bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.layout.CanDelayMerge()
+func (st *state) canDelayCheckpoint() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.CanDelayMerge()
 }
 
 // write adds a page to the object that is being made.

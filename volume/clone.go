@@ -29,17 +29,17 @@ func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, ne
 	if err := v.settleAll(background(ctx)); err != nil {
 		return err
 	}
-	v.mu.Lock()
-	ok := v.layout.Hold(snapshot, clone, needs)
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	ok := v.state.layout.Hold(snapshot, clone, needs)
+	v.state.mu.Unlock()
 	if !ok {
 		return ErrClones
 	}
 	v.startMerge()
 	held := false
-	err := v.await(ctx, func() bool {
-		held = v.layout.Holds(snapshot, clone)
-		return held == needs && !v.layout.HoldWaits(snapshot, clone) || needs && !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return s.ID == snapshot })
+	err := v.state.await(ctx, func() bool {
+		held = v.state.layout.Holds(snapshot, clone)
+		return held == needs && !v.state.layout.HoldWaits(snapshot, clone) || needs && !slices.ContainsFunc(v.state.layout.Snapshots(), func(s format.Snapshot) bool { return s.ID == snapshot })
 	})
 	if err == nil && needs && !held {
 		err = ErrNoSnapshot

@@ -136,7 +136,7 @@ func cloneTwice(t *testing.T, random *rand.Rand) {
 		cd.edit = func(o *Options) { edit(o); o.Store = seen }
 		l = &lineage{disk: cd, v: cd.open(), random: random, content: content, mark: l.mark}
 		l.want(l.v, 0, content)
-		shared, err := findShared(ctx, seen, id, l.v.layout.Top())
+		shared, err := findShared(ctx, seen, id, l.v.state.layout.Top())
 		if err != nil {
 			t.Fatal(err)
 		}

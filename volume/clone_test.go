@@ -124,7 +124,7 @@ func TestCloneAfterLostMap(t *testing.T) {
 		cd.want(c, 0, want)
 		kill(c)
 		kill(v)
-		for _, s := range v.layout.Top().Snapshots {
+		for _, s := range v.state.layout.Top().Snapshots {
 			for _, kind := range checkpointKinds {
 				if s.ID == a {
 					_ = store.Delete(ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: s.Checkpoint}.String())
@@ -230,8 +230,8 @@ func TestReleaseOvertakesHold(t *testing.T) {
 		released := v.Stats().Checkpoint
 		time.Sleep(time.Minute)
 		kill(v)
-		if now := v.Stats().Checkpoint; v.layout.Holds(a, clone) || now != released {
-			t.Errorf("held: %v; released with checkpoint %s, and the last is %s", v.layout.Holds(a, clone), released, now)
+		if now := v.Stats().Checkpoint; v.state.layout.Holds(a, clone) || now != released {
+			t.Errorf("held: %v; released with checkpoint %s, and the last is %s", v.state.layout.Holds(a, clone), released, now)
 		}
 	})
 }

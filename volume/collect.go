@@ -97,7 +97,7 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 		}
 		moved += len(g.Living)
 	}
-	return moved, !m.v.isDue(), nil // segments must not wait for this
+	return moved, !m.v.state.checkpointDue(), nil // segments must not wait for this
 }
 
 // pin finds out which objects of groups a clone needs. Without the map of its snapshot, all may be needed.
@@ -120,11 +120,11 @@ func (m *merger) pin(ctx context.Context, groups []layout.Group) error {
 	return nil
 }
 
-// isDue reports whether another checkpoint has to be made soon.
-func (v *Volume) isDue() bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.layout.Due()
+// checkpointDue reports whether another checkpoint has to be made soon.
+func (st *state) checkpointDue() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.Due()
 }
 
 // collectPace returns at which rate, in bytes a second, a checkpoint may move blocks, and how many.

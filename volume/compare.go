@@ -50,7 +50,7 @@ func (c *Comparison) tree(ctx context.Context, name string) (*format.Checkpoint,
 }
 
 // Close ends the comparison.
-func (c *Comparison) Close() { c.v.cancel() }
+func (c *Comparison) Close() { c.v.life.cancel() }
 
 // Ranges calls f for the ranges of the newer snapshot that may differ, in their order, from the block at an offset on. It fails with ErrDamaged if the
 // gateway has moved a page of the map since the checkpoint: then compare again with the newest one.

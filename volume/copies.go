@@ -24,11 +24,11 @@ func (v *Volume) committed(checkpoint format.Number, object []byte, dropped []la
 // putCopy stores a copy of a checkpoint. In a full store there is none: what frees space comes first.
 func (v *Volume) putCopy(kind format.Kind, checkpoint format.Number, object []byte) {
 	name := format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}
-	err := v.retry(v.ctx, "write to the store", func(ctx context.Context) (bool, error) {
+	err := v.retry(v.life.ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		err := v.tryPut(ctx, name, object, room{})
 		return errors.Is(err, objects.ErrFull), err
 	})
-	if err != nil && v.ctx.Err() == nil {
+	if err != nil && v.life.ctx.Err() == nil {
 		v.opts.Logger.Warn("there is no second copy of the checkpoint: the store is full", "checkpoint", checkpoint, "err", err)
 	}
 }
@@ -78,7 +78,7 @@ func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 	var whole []byte
 	var lost []format.Kind
 	for _, kind := range checkpointKinds {
-		_, object, err := v.readCheckpoint(v.ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}, 0)
+		_, object, err := v.readCheckpoint(v.life.ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}, 0)
 		switch {
 		case err == nil:
 			whole = object
@@ -87,9 +87,9 @@ func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 		}
 	}
 	for _, kind := range lost {
-		v.mu.Lock()
-		needs := v.layout.Named()
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		needs := v.state.layout.Named()
+		v.state.mu.Unlock()
 		if whole != nil && needs(format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}) {
 			v.putCopy(kind, checkpoint, whole)
 		}

@@ -14,14 +14,14 @@ func (s *Snapshot) IsCurrent(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	for {
-		s.v.mu.Lock()
-		pieces, top := s.v.layout.Locate(nil, 0, s.Size()/block)
-		s.v.mu.Unlock()
+		s.v.state.mu.Lock()
+		pieces, top := s.v.state.layout.Locate(nil, 0, s.Size()/block)
+		s.v.state.mu.Unlock()
 		if slices.ContainsFunc(pieces, func(p layout.Piece) bool { return p.From != layout.FromMap }) {
 			return false, nil // the snapshot has a checkpoint, so this is newer
 		}
 		same, err := s.isSame(ctx, &Snapshot{v: s.v, tree: top})
-		if s.v.top() == top { // else pages that were read may have been deleted
+		if s.v.state.top() == top { // else pages that were read may have been deleted
 			return same, err
 		}
 	}

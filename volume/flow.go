@@ -15,8 +15,8 @@ type Flow struct {
 func (v *Volume) Flow() Flow {
 	f := Flow{Commit: v.log.Commit()}
 	f.Pending = v.log.Tail() > f.Commit
-	v.mu.Lock()
-	defer v.mu.Unlock()
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
 	f.Full = !v.hasSpace(logformat.RecordSize(v.maxWrite))
 	v.refusing = v.refusing && f.Full
 	f.Refusing = v.refusing

@@ -104,7 +104,7 @@ func (f *freer) isIdle() bool {
 // finding runs a function in the background that may have objects deleted.
 func (v *Volume) finding(f func()) {
 	v.countFinders(1)
-	v.running.Go(func() {
+	v.life.running.Go(func() {
 		defer v.countFinders(-1)
 		f()
 	})
@@ -139,7 +139,7 @@ func (v *Volume) frees() {
 		select {
 		case <-v.wakeFree:
 		case <-again.C:
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 		for some := v.freer.next(); len(some) > 0; some = v.freer.next() {
@@ -166,9 +166,9 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 	g.SetLimit(deletes)
 	for _, o := range some {
 		g.Go(func() error {
-			err := context.Cause(v.ctx)
+			err := context.Cause(v.life.ctx)
 			if err == nil {
-				err = objects.Remove(v.ctx, v.store, o.String())
+				err = objects.Remove(v.life.ctx, v.store, o.String())
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -189,7 +189,7 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 		})
 	}
 	_ = g.Wait() // no function fails
-	if len(left) > 0 && v.ctx.Err() == nil {
+	if len(left) > 0 && v.life.ctx.Err() == nil {
 		v.refused.Do(func() {
 			v.opts.Logger.Warn("the store does not delete what the volume no longer needs; retrying", "objects", len(left), "err", first)
 		})
@@ -214,7 +214,7 @@ func (v *Volume) sweepLater() {
 		case <-v.sweepAgain:
 			v.sweepOnce(true)
 			v.countFinders(-1)
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 	}
@@ -227,14 +227,14 @@ func (v *Volume) sweepOnce(again bool) (sum int64) {
 	isOld := func(n format.Name, ok bool) bool {
 		return ok && n.Volume == v.opts.ID && n.Epoch < v.opts.Term.Epoch
 	}
-	v.mu.Lock()
-	head, top := v.layout.Head(), v.layout.Top()
-	keeps, checkpoint := needs.OfHead(v.opts.ID, v.opts.Term, &head, top, v.layout.Named()).Keeps, head.Checkpoint
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	head, top := v.state.layout.Head(), v.state.layout.Top()
+	keeps, checkpoint := needs.OfHead(v.opts.ID, v.opts.Term, &head, top, v.state.layout.Named()).Keeps, head.Checkpoint
+	v.state.mu.Unlock()
 	known := v.freer.names()
 	copies := map[format.Number]int{} // of checkpoints
 	var left []layout.Dropped
-	err := v.retry(v.ctx, "list the store", func(ctx context.Context) (bool, error) {
+	err := v.retry(v.life.ctx, "list the store", func(ctx context.Context) (bool, error) {
 		sum, left = 0, nil
 		clear(copies)
 		return false, v.store.List(ctx, v.opts.ID.String()+"/", func(name string, size int64) error {
@@ -266,9 +266,9 @@ func (v *Volume) sweepOnce(again bool) (sum int64) {
 			}
 		}
 		v.free(checkpoint, left)
-		err = objects.RemoveUnfinished(v.ctx, v.store, v.opts.ID.String()+"/", func(name string) bool { return isOld(format.ParseName(name)) })
+		err = objects.RemoveUnfinished(v.life.ctx, v.store, v.opts.ID.String()+"/", func(name string) bool { return isOld(format.ParseName(name)) })
 	}
-	if err != nil && v.ctx.Err() == nil {
+	if err != nil && v.life.ctx.Err() == nil {
 		v.opts.Logger.Warn("what crashes have left in the store is not all removed; the next gateway tries again", "err", err)
 	}
 	return sum

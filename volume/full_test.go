@@ -122,8 +122,8 @@ func TestTrimWaitsWhileSpaceIsFreed(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute) // the garbage waits for a report
-		if v.Stats().Unstored == 0 || v.top().Pages[0] == format.Hole {
-			t.Errorf("%+v, and the map begins with %v", v.Stats(), v.top().Pages[0])
+		if v.Stats().Unstored == 0 || v.state.top().Pages[0] == format.Hole {
+			t.Errorf("%+v, and the map begins with %v", v.Stats(), v.state.top().Pages[0])
 		}
 	})
 }

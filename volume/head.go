@@ -23,19 +23,19 @@ func (v *Volume) heads() {
 			if !v.hasHeadRoom() {
 				continue
 			}
-			v.mu.Lock()
-			next := v.layout.RestMerge()
-			v.mu.Unlock()
+			v.state.mu.Lock()
+			next := v.state.layout.RestMerge()
+			v.state.mu.Unlock()
 			v.merge(next, restTurn)
 			continue
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 		rest.Reset(restAfter)
 		for {
 			more, err := v.commitHead()
 			if err != nil {
-				v.fail(err)
+				v.life.fail(err)
 				return
 			}
 			if !more {
@@ -45,20 +45,12 @@ func (v *Volume) heads() {
 	}
 }
 
-// fail ends the volume: its log takes no records any more.
-func (v *Volume) fail(err error) {
-	if v.ctx.Err() == nil {
-		v.opts.Logger.Warn("the volume's log can't be written any more: the volume ends", "err", err)
-	}
-	v.cancel()
-}
-
 // commitHead makes one head of all that has been stored since the last one. It reports whether there was anything.
 func (v *Volume) commitHead() (bool, error) {
-	v.mu.Lock()
-	h, some := v.layout.NextHead()
-	before := v.layout.Head().Checkpoint
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	h, some := v.state.layout.NextHead()
+	before := v.state.layout.Head().Checkpoint
+	v.state.mu.Unlock()
 	if !some {
 		if v.hasHeadRoom() {
 			v.startMerge()
@@ -76,11 +68,11 @@ func (v *Volume) commitHead() (bool, error) {
 // passHeads lets a head trim all records before it if these are only heads, and reports whether it does. Otherwise the heads of an idle volume, which name
 // other copies or another checkpoint, would fill its log.
 func (v *Volume) passHeads(h *format.Head) bool {
-	v.order.Lock() // the layout knows each change in the log
-	defer v.order.Unlock()
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if !v.layout.IsAllStored() {
+	v.order.mu.Lock() // the layout knows each change in the log
+	defer v.order.mu.Unlock()
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	if !v.state.layout.IsAllStored() {
 		return false
 	}
 	h.Upto = v.log.Tail()
@@ -89,18 +81,18 @@ func (v *Volume) passHeads(h *format.Head) bool {
 
 // putHead commits a head, and frees what the log has below it. before is the checkpoint of the last head.
 func (v *Volume) putHead(h format.Head, before format.Number) error {
-	if err := v.appendHead(v.ctx, &h); err != nil {
+	if err := v.appendHead(v.life.ctx, &h); err != nil {
 		return err
 	}
 	freed := h.Upto - v.log.TrimLSN()
-	v.mu.Lock()
-	segments, dropped, checkpoint := v.layout.HeadCommitted(h), v.layout.Dropped(), v.checkpoint
+	v.state.mu.Lock()
+	segments, dropped, checkpoint := v.state.layout.HeadCommitted(h), v.state.layout.Dropped(), v.checkpoint
 	if h.Checkpoint != before {
 		v.checkpoint = nil
-		v.size.Store(h.Size)
+		v.state.size.Store(h.Size)
 		v.finding(func() { v.committed(h.Checkpoint, checkpoint, dropped) })
 	}
-	v.mu.Unlock()
+	v.state.mu.Unlock()
 	if err := v.log.Trim(h.Upto); err != nil {
 		return err
 	}
@@ -108,12 +100,12 @@ func (v *Volume) putHead(h format.Head, before format.Number) error {
 		v.release()
 	}
 	if segments > 0 {
-		v.mu.Lock()
-		more := v.layout.Waiting() > 0
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		more := v.state.layout.Waiting() > 0
+		v.state.mu.Unlock()
 		v.pace.freed(freed, more)
 	}
-	v.signalFreed()
+	v.state.broadcast()
 	v.startMerge()
 	return nil
 }
@@ -128,9 +120,9 @@ func (v *Volume) appendHead(ctx context.Context, h *format.Head) (err error) {
 			}
 		}()
 	}
-	v.order.Lock()
+	v.order.mu.Lock()
 	t, err := v.log.Submit(ctx, logformat.Record{Payload: h.Encode(), Meta: format.Change{Op: format.OpHead}.Encode()})
-	v.order.Unlock()
+	v.order.mu.Unlock()
 	if err != nil {
 		return err
 	}

@@ -172,7 +172,7 @@ func (v *Volume) retry(ctx context.Context, what string, f func(context.Context)
 	pause, begun := firstRetry, time.Now()
 	var failing uint64
 	defer func() {
-		if v.ctx.Err() == nil { // else the last report would say that the store works
+		if v.life.ctx.Err() == nil { // else the last report would say that the store works
 			v.health.ended(failing)
 		}
 	}()
@@ -187,8 +187,8 @@ func (v *Volume) retry(ctx context.Context, what string, f func(context.Context)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if v.ctx.Err() != nil {
-			return v.Err()
+		if v.life.ctx.Err() != nil {
+			return v.life.err()
 		}
 		if pause == firstRetry {
 			v.opts.Logger.Warn("the store does not work; retrying", "op", what, "err", err)
@@ -197,7 +197,7 @@ func (v *Volume) retry(ctx context.Context, what string, f func(context.Context)
 		select {
 		case <-t.C:
 		case <-ctx.Done():
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 		}
 		t.Stop()
 		pause = min(2*pause, slowestRetry)
@@ -207,10 +207,10 @@ func (v *Volume) retry(ctx context.Context, what string, f func(context.Context)
 	}
 }
 
-// signalFreed wakes the writes that wait for space.
-func (v *Volume) signalFreed() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	close(v.freed)
-	v.freed = make(chan struct{})
+// broadcast wakes the writes that wait for space.
+func (st *state) broadcast() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	close(st.progress)
+	st.progress = make(chan struct{})
 }

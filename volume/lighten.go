@@ -21,7 +21,7 @@ func (v *Volume) Lighten(ctx context.Context) {
 		case v.flush <- make(chan struct{}):
 		case <-ctx.Done():
 			return
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 		v.mergeEarly()
@@ -37,9 +37,9 @@ func (v *Volume) mergeEarly() {
 	if !v.hasHeadRoom() {
 		return
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if !v.closed { // Close waits for what has begun before
-		v.merge(v.layout.EarlyMerge(lightSegments), 0)
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	if !v.state.closed { // Close waits for what has begun before
+		v.merge(v.state.layout.EarlyMerge(lightSegments), 0)
 	}
 }

@@ -78,8 +78,8 @@ func (v *Volume) memory() Memory {
 	v.ahead.mu.RLock()
 	m.Buffers += uint64(len(v.ahead.windows)) * v.windowBlocks() * block
 	v.ahead.mu.RUnlock()
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	m.Index = uint64(v.layout.Extents()+v.layout.Unmerged())*extentMemory + v.layout.Top().Memory()
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	m.Index = uint64(v.state.layout.Extents()+v.state.layout.Unmerged())*extentMemory + v.state.layout.Top().Memory()
 	return m
 }

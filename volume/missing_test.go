@@ -231,9 +231,9 @@ func segments(t *testing.T, d *disk, v *Volume, n int) {
 // awaitMerge returns when no checkpoint is being made.
 func awaitMerge(v *Volume) {
 	for {
-		v.mu.Lock()
-		done, freed := !v.layout.Merging(), v.freed
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		done, freed := !v.state.layout.Merging(), v.state.progress
+		v.state.mu.Unlock()
 		if done {
 			return
 		}
@@ -299,9 +299,9 @@ func checkpoint(t *testing.T, v *Volume) {
 		t.Fatal(err)
 	}
 	for {
-		v.mu.Lock()
-		done, freed := v.layout.Behind() == 0, v.freed
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		done, freed := v.state.layout.Behind() == 0, v.state.progress
+		v.state.mu.Unlock()
 		if done {
 			return
 		}

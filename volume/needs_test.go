@@ -74,7 +74,7 @@ func TestNeeds(t *testing.T) {
 		}
 		synctest.Wait()
 		id, stored := v.opts.ID, listed(t, store, v.opts.ID, false)
-		sameObjects(t, "by the head", maps.Collect(v.needs().All), stored)
+		sameObjects(t, "by the head", maps.Collect(v.state.neededObjects().All), stored)
 		ofCopy := func(s Stats, lost format.Name) map[format.Name]int64 {
 			var r needs.Reported
 			r.Checkpoint, _ = format.ParseNumber(s.Checkpoint)

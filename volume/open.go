@@ -23,29 +23,29 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		return nil, err
 	}
 	if err := v.open(v.whileLogIsOpen(ctx)); err != nil {
-		v.cancel()
+		v.life.cancel()
 		return nil, err
 	}
-	v.measureBy(v.needs)
-	v.running.Go(v.cut)
+	v.measureBy(v.state.neededObjects)
+	v.life.running.Go(v.cut)
 	for range v.limits.puts {
-		v.running.Go(v.put)
+		v.life.running.Go(v.put)
 	}
-	v.running.Go(v.heads)
-	v.running.Go(v.rests)
-	v.running.Go(v.settleLeft)
-	v.running.Go(func() {
+	v.life.running.Go(v.heads)
+	v.life.running.Go(v.rests)
+	v.life.running.Go(v.settleLeft)
+	v.life.running.Go(func() {
 		select {
 		case <-v.log.Done():
-			v.fail(v.log.Err())
-		case <-v.ctx.Done():
+			v.life.fail(v.log.Err())
+		case <-v.life.ctx.Done():
 		}
 	})
-	v.running.Go(v.frees)
-	v.running.Go(v.askAgain)
+	v.life.running.Go(v.frees)
+	v.life.running.Go(v.askAgain)
 	v.finding(func() {
 		v.stored.Add(v.sweepOnce(false))
-		v.running.Go(v.sweepLater)
+		v.life.running.Go(v.sweepLater)
 	})
 	v.startMerge()
 	wake(v.wakeCut)
@@ -55,11 +55,11 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 // whileLogIsOpen returns a context that also ends with the log, and with the volume.
 func (v *Volume) whileLogIsOpen(parent context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(parent)
-	v.running.Go(func() {
+	v.life.running.Go(func() {
 		select {
 		case <-v.log.Done():
 			cancel(v.log.Err())
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			cancel(nil)
 		}
 	})
@@ -74,8 +74,8 @@ func newVolume(o Options) (*Volume, error) {
 		return nil, err
 	}
 	v := &Volume{
-		opened: time.Now(), opts: o, limits: limits, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
-		freed: make(chan struct{}), changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
+		opts: o, limits: limits, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
+		changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
 		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), tidied: make(chan struct{}, 1), sweepAgain: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
@@ -86,9 +86,12 @@ func newVolume(o Options) (*Volume, error) {
 	v.rest.wake = make(chan struct{}, 1)
 	v.slow.Interval = slowEvery
 	v.refused.Interval = time.Hour
-	v.ended, v.cancel = context.WithCancel(context.Background())
-	v.cancel()
-	v.ctx, v.cancel = context.WithCancel(context.Background())
+	var cancel context.CancelFunc
+	v.ended, cancel = context.WithCancel(context.Background())
+	cancel()
+	v.life = newLifetime(&o)
+	v.state = newState(v.life, &o)
+	v.order = appendOrder{life: v.life}
 	cache, err1 := lru.New[format.Ref, *format.Page](limits.pages)
 	fronts, err2 := lru.New[format.Name, *format.Front](limits.fronts)
 	trees, err3 := lru.New[format.Number, *format.Checkpoint](cachedTrees)
@@ -119,7 +122,7 @@ func (v *Volume) open(ctx context.Context) error {
 		return err
 	}
 	v.setLayout(newest, top, segments, changes)
-	if head := v.layout.Head(); head.Version != newest.Version { // before anything is written that the older version lacks
+	if head := v.state.layout.Head(); head.Version != newest.Version { // before anything is written that the older version lacks
 		return v.appendHead(ctx, &head)
 	}
 	return nil
@@ -130,10 +133,10 @@ func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments [
 	if v.opts.Upgrade {
 		upgrade = format.Version2
 	}
-	v.version = max(head.Version, upgrade)
-	v.size.Store(head.Size)
-	v.layout = layout.New(layout.Options{
-		Volume: v.opts.ID, Term: v.opts.Term, Ring: v.limits.log, Version: upgrade, Shorten: v.opts.Shorten && v.version == format.Version2,
+	v.state.version = max(head.Version, upgrade)
+	v.state.size.Store(head.Size)
+	v.state.layout = layout.New(layout.Options{
+		Volume: v.opts.ID, Term: v.opts.Term, Ring: v.limits.log, Version: upgrade, Shorten: v.opts.Shorten && v.state.version == format.Version2,
 		SegmentBlocks: v.opts.SegmentBlocks, CheckpointSegments: v.opts.CheckpointSegments,
 	}, head, top, segments, changes)
 }

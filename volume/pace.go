@@ -32,9 +32,9 @@ func (v *Volume) fill() float64 {
 	if v.light.Load() {
 		used = min(1, used*max(1, float64(v.limits.log)/lightRing))
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return max(used, float64(v.layout.Extents())/float64(v.opts.MaxIndexed))
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	return max(used, float64(v.state.layout.Extents())/float64(v.opts.MaxIndexed))
 }
 
 // slowDown waits for the turn of a record.
@@ -60,9 +60,9 @@ func (v *Volume) slowDown(r *request, size uint64) error {
 		case <-r.Done():
 			t.Stop()
 			return context.Cause(r)
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			t.Stop()
-			return v.Err()
+			return v.life.err()
 		}
 	}
 }

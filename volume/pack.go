@@ -35,13 +35,13 @@ func (v *Volume) cut() {
 			all = true
 		case flushed = <-v.flush:
 			all = true
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 		if since := v.cutAll(all); since == 0 {
 			timer.Stop()
 		} else {
-			timer.Reset(time.Until(v.opened.Add(time.Duration(since) + v.opts.PackAfter)))
+			timer.Reset(time.Until(v.life.opened.Add(time.Duration(since) + v.opts.PackAfter)))
 		}
 		if flushed != nil {
 			close(flushed)
@@ -53,14 +53,14 @@ func (v *Volume) cut() {
 // 0 if there is none.
 func (v *Volume) cutAll(all bool) int64 {
 	for {
-		v.mu.Lock()
-		before := v.layout.Indexed()
-		s, more := v.layout.Cut(all, int64(max(1, time.Since(v.opened))))
-		room := before >= v.opts.MaxIndexed && v.layout.Indexed() < v.opts.MaxIndexed
-		since := v.layout.FillingSince()
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		before := v.state.layout.Indexed()
+		s, more := v.state.layout.Cut(all, int64(max(1, time.Since(v.life.opened))))
+		room := before >= v.opts.MaxIndexed && v.state.layout.Indexed() < v.opts.MaxIndexed
+		since := v.state.layout.FillingSince()
+		v.state.mu.Unlock()
 		if room {
-			v.signalFreed()
+			v.state.broadcast()
 		}
 		if s != nil && s.IsStored() {
 			wake(v.wakeHead)
@@ -68,7 +68,7 @@ func (v *Volume) cutAll(all bool) int64 {
 			v.pace.packing()
 			select {
 			case v.toPut <- s:
-			case <-v.ctx.Done():
+			case <-v.life.ctx.Done():
 			}
 		}
 		if !more {
@@ -95,9 +95,9 @@ func (v *Volume) putOne(s *layout.Segment) error {
 	if err := v.putSegment(s, object); err != nil {
 		return err
 	}
-	v.mu.Lock()
-	v.layout.Stored(s, extents, int64(len(object)))
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	v.state.layout.Stored(s, extents, int64(len(object)))
+	v.state.mu.Unlock()
 	wake(v.wakeHead)
 	return nil
 }
@@ -105,29 +105,29 @@ func (v *Volume) putOne(s *layout.Segment) error {
 // putSegment stores a segment. While the store refuses an older one, it waits: newer ones would take the last room, and the
 // log can't be trimmed without the oldest.
 func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
-	ctx := v.ctx
+	ctx := v.life.ctx
 	if s.Sequence > cachedWindows/segmentWindows {
 		ctx = objects.InStream(ctx, v.notDirect)
 	}
 	return v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		v.mu.Lock()
-		abandoned, err := v.layout.IsAbandoned(), v.layout.RefusedBefore(s)
-		v.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		abandoned, err := v.state.layout.IsAbandoned(), v.state.layout.RefusedBefore(s)
+		v.state.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
+		v.state.mu.Unlock()
 		if abandoned {
 			return true, ErrClosed
 		}
 		if err != nil {
 			return false, err
 		}
-		v.mu.Lock()
-		older := v.layout.UnstoredBefore(s) // they need room first
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		older := v.state.layout.UnstoredBefore(s) // they need room first
+		v.state.mu.Unlock()
 		leave := room{halves: 2, more: older * v.opts.SegmentBlocks * block}
 		err = v.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return v.storeSegment(ctx, s, object) })
-		v.mu.Lock()
-		v.layout.Refused(s, err)
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		v.state.layout.Refused(s, err)
+		v.state.mu.Unlock()
 		return false, err
 	})
 }
@@ -162,7 +162,7 @@ func (v *Volume) tryStore(ctx context.Context, n int, leave room, put func(conte
 	}
 	if v.health.note(err, begun) {
 		v.mergeForRoom()
-		v.signalFreed() // writes that have waited for this fail now, unless space is about to be freed
+		v.state.broadcast() // writes that have waited for this fail now, unless space is about to be freed
 	}
 	if err == nil {
 		v.stored.Add(int64(n))
@@ -173,7 +173,7 @@ func (v *Volume) tryStore(ctx context.Context, n int, leave room, put func(conte
 
 // build reads the segment's blocks from the log.
 func (v *Volume) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
-	b := format.NewBuilder(format.Trailer{Name: v.name(format.KindSegment, s.Number), Version: v.version, Before: s.Before, First: s.First, End: s.End}, buf)
+	b := format.NewBuilder(format.Trailer{Name: v.name(format.KindSegment, s.Number), Version: v.state.version, Before: s.Before, First: s.First, End: s.End}, buf)
 	var err error
 	s.Pieces(func(place, blocks uint64, at layout.LogRef) bool {
 		if at.Zero {

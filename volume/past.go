@@ -30,7 +30,7 @@ func (v *Volume) OpenSnapshot(ctx context.Context, name string) (*Snapshot, erro
 	defer v.awaiting(name)()
 	s := &Snapshot{v: v, older: map[string]*Snapshot{}}
 	find := func() bool {
-		for _, now := range v.layout.Snapshots() {
+		for _, now := range v.state.layout.Snapshots() {
 			if now.Name == name && (s.info.Name == "" || now.ID == s.info.ID) {
 				s.info = now
 				return now.Checkpoint.Number > 0
@@ -39,10 +39,10 @@ func (v *Volume) OpenSnapshot(ctx context.Context, name string) (*Snapshot, erro
 		s.info.Name = ""
 		return true
 	}
-	if err := v.await(ctx, func() bool {
+	if err := v.state.await(ctx, func() bool {
 		found := find()
 		if found && s.info.Name != "" {
-			v.layout.BeginReading(s.info.ID)
+			v.state.layout.BeginReading(s.info.ID)
 		}
 		return found
 	}); err != nil {
@@ -72,15 +72,15 @@ func (s *Snapshot) Close() {
 	}
 	s.v.endReading(s.info.ID)
 	if s.alone {
-		s.v.cancel()
-		s.v.running.Wait()
+		s.v.life.cancel()
+		s.v.life.running.Wait()
 	}
 }
 
 func (v *Volume) endReading(id format.ID) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.layout.EndReading(id)
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	v.state.layout.EndReading(id)
 	wake(v.wakeHead) // space may be freed
 }
 
@@ -102,9 +102,9 @@ func (s *Snapshot) Allocation(ctx context.Context, off, n uint64, f func(n uint6
 
 // Older returns the names of the snapshots that are older than this one, the oldest first.
 func (s *Snapshot) Older() (names []string) {
-	s.v.mu.Lock()
-	defer s.v.mu.Unlock()
-	for _, o := range s.v.layout.Snapshots() {
+	s.v.state.mu.Lock()
+	defer s.v.state.mu.Unlock()
+	for _, o := range s.v.state.layout.Snapshots() {
 		if o.At < s.info.At {
 			names = append(names, o.Name)
 		}
@@ -207,7 +207,7 @@ func (s *Snapshot) page(i uint64) format.Ref {
 func (s *Snapshot) pages(ctx context.Context, refs []format.Ref) ([]*format.Page, error) {
 	r := s.request(ctx)
 	for {
-		r.top = s.v.top()
+		r.top = s.v.state.top()
 		pages, err := s.v.pagesOrLost(r, refs)
 		if !errors.Is(err, errMoved) {
 			return pages, err
@@ -216,8 +216,8 @@ func (s *Snapshot) pages(ctx context.Context, refs []format.Ref) ([]*format.Page
 }
 
 // top returns the newest map.
-func (v *Volume) top() *format.Checkpoint {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.layout.Top()
+func (st *state) top() *format.Checkpoint {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.Top()
 }

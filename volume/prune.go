@@ -35,7 +35,7 @@ func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()
 	if err != nil {
 		return err
 	}
-	defer v.cancel()
+	defer v.life.cancel()
 	top, _, err := v.readEither(ctx, r.Volume, at, 0)
 	if err != nil {
 		return err

@@ -108,13 +108,13 @@ func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
 // locate fills the parts of p that are in the log, or zeroes. It adds the others to runs, in their order.
 func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run, err error) {
 	if r.past != nil {
-		r.top = v.top()
+		r.top = v.state.top()
 		return v.locateMapped(r, runs, p, place, r.past.tree)
 	}
 	var few [8]layout.Piece
-	v.mu.Lock()
-	pieces, top := v.layout.Locate(few[:0], place, uint64(len(p)/block))
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	pieces, top := v.state.layout.Locate(few[:0], place, uint64(len(p)/block))
+	v.state.mu.Unlock()
 	r.top = top
 	for i := 0; i < len(pieces) && err == nil; i++ {
 		c := &pieces[i]
@@ -128,7 +128,7 @@ func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run
 			clear(b)
 		default:
 			err = v.log.ReadAt(b, c.Log.LSN, int(c.Log.Block)*block)
-			if errors.Is(err, ErrOverwritten) && v.moved(c) {
+			if errors.Is(err, ErrOverwritten) && v.state.moved(c) {
 				err = errMoved
 			}
 		}
@@ -137,10 +137,10 @@ func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run
 }
 
 // moved reports whether a piece of the log is elsewhere by now.
-func (v *Volume) moved(p *layout.Piece) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.layout.Moved(p)
+func (st *state) moved(p *layout.Piece) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.Moved(p)
 }
 
 // locateMapped is locate for blocks that only the map knows.
@@ -207,7 +207,7 @@ func (v *Volume) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 		for ; n > 0; n-- {
 			p := &format.Page{}
 			if err := p.Decode(b); err != nil {
-				if o, oerr := v.objectOf(r, refs[i]); oerr == nil {
+				if o, oerr := v.state.objectOf(r, refs[i]); oerr == nil {
 					err = v.damaged(o, err)
 				}
 				return nil, err

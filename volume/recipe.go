@@ -15,7 +15,7 @@ const leastRecipe = 256 << 10
 func (v *Volume) storeSegment(ctx context.Context, s *layout.Segment, object []byte) error {
 	name := v.name(format.KindSegment, s.Number).String()
 	if store, ok := v.store.(objects.ByRecipe); ok && len(object) >= leastRecipe {
-		if recipe := format.EncodeRecipe(object, v.version, sourcesOf(s)); recipe != nil {
+		if recipe := format.EncodeRecipe(object, v.state.version, sourcesOf(s)); recipe != nil {
 			return store.PutByRecipe(ctx, name, object, recipe)
 		}
 	}

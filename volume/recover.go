@@ -223,7 +223,7 @@ func (r *Recovery) joinLog(head *format.Head) {
 // earlier gateway to delete them may be on its way. A block of theirs that is damaged stays so.
 func (r *Recovery) Apply(ctx context.Context) error {
 	v := r.v
-	defer v.cancel()
+	defer v.life.cancel()
 	if err := r.copySegments(ctx); err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func TestRecoverGrown(t *testing.T) {
 		if err := v.pack(ctx); err != nil {
 			t.Fatal(err)
 		}
-		newest := v.layout.Head().Checkpoint
+		newest := v.state.layout.Head().Checkpoint
 		kill(v)
 		for _, kind := range checkpointKinds {
 			_ = store.Delete(ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: newest}.String())

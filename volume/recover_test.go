@@ -68,7 +68,7 @@ func TestRecover(t *testing.T) {
 		if damage {
 			stored = 0
 			for name := range store.names() {
-				if n, _ := format.ParseName(name); n.Kind == format.KindSegment && n.Number.Number == v.layout.Head().LastSegment {
+				if n, _ := format.ParseName(name); n.Kind == format.KindSegment && n.Number.Number == v.state.layout.Head().LastSegment {
 					b, _ := store.get(name)
 					_ = store.Put(context.Background(), name, b[:len(b)-5])
 				}

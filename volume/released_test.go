@@ -40,9 +40,9 @@ func fillReleased(t *testing.T, d *disk) {
 			d.write(v, byte(i), uint64(i-1)<<18+uint64(at)*block, block)
 		}
 		for made := i != 4; !made; { // four segments make a checkpoint
-			v.mu.Lock()
-			made = v.layout.Head().Checkpoint.Number > 0
-			v.mu.Unlock()
+			v.state.mu.Lock()
+			made = v.state.layout.Head().Checkpoint.Number > 0
+			v.state.mu.Unlock()
 		}
 		if err := v.Close(context.Background()); err != nil {
 			t.Fatal(err)
@@ -86,7 +86,7 @@ func wantSnapshots(t *testing.T, d *disk) {
 		wantPast(t, v, name, 3<<20, fill(value, 1<<16))
 		wantPast(t, v, name, 0, append(fill(1, 100), fill(9, 5000)...))
 	}
-	if !v.layout.Holds(v.layout.Snapshots()[0].ID, format.ID{9}) {
+	if !v.state.layout.Holds(v.state.layout.Snapshots()[0].ID, format.ID{9}) {
 		t.Error("the clone has lost its snapshot")
 	}
 }
@@ -95,11 +95,11 @@ func wantReleased(t *testing.T, d *disk) {
 	t.Helper()
 	v := d.open()
 	defer kill(v)
-	v.mu.Lock()
-	if l := v.layout; l.Head().Checkpoint.Number == 0 || l.Behind() == 0 || l.Extents() == 0 {
+	v.state.mu.Lock()
+	if l := v.state.layout; l.Head().Checkpoint.Number == 0 || l.Behind() == 0 || l.Extents() == 0 {
 		t.Errorf("checkpoint %d, %d segments behind it, %d extents in the log: want some of each", l.Head().Checkpoint.Number, l.Behind(), l.Extents())
 	}
-	v.mu.Unlock()
+	v.state.mu.Unlock()
 	d.want(v, 0, fill(1, 100))
 	d.want(v, 100, fill(9, 5000))
 	d.want(v, 5100, make([]byte, 4096+8192-5100))

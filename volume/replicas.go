@@ -53,12 +53,12 @@ func (v *Volume) measureBy(source needs.Source) {
 	}
 }
 
-// needs returns what the newest head needs.
-func (v *Volume) needs() *needs.Set {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	head := v.layout.Head()
-	return needs.OfHead(v.opts.ID, v.opts.Term, &head, v.layout.Top(), v.layout.Named())
+// neededObjects returns what the newest head needs.
+func (st *state) neededObjects() *needs.Set {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	head := st.layout.Head()
+	return needs.OfHead(st.id, st.term, &head, st.layout.Top(), st.layout.Named())
 }
 
 // mustName reports whether another head is needed only to name other copies.

@@ -21,7 +21,7 @@ func (v *Volume) Grow(ctx context.Context, size uint64) error {
 		return err
 	}
 	if v.Size() < size {
-		if err := v.checkpointUntil(ctx, func() *layout.Merge { return v.layout.GrowMerge(size) }, (*layout.Merge).Resizes); err != nil {
+		if err := v.checkpointUntil(ctx, func() *layout.Merge { return v.state.layout.GrowMerge(size) }, (*layout.Merge).Resizes); err != nil {
 			return err
 		}
 	}
@@ -44,23 +44,23 @@ func (v *Volume) Resize(ctx context.Context, size uint64) error {
 	if err := v.Discard(ctx, size, now-size); err != nil {
 		return err
 	}
-	v.mu.Lock()
-	v.closed = true
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	v.state.closed = true
+	v.state.mu.Unlock()
 	ctx, stop := v.unlessFull(ctx)
 	defer stop()
 	if err := v.pack(ctx); err != nil {
 		return err
 	}
-	return v.checkpointUntil(ctx, func() *layout.Merge { return v.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
+	return v.checkpointUntil(ctx, func() *layout.Merge { return v.state.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
 }
 
 // Shorten returns when [Options.Shorten] has taken effect, and reports whether the volume's checkpoints are short.
 func (v *Volume) Shorten(ctx context.Context) (short bool, err error) {
-	if !v.top().Short && v.opts.Shorten && v.version == format.Version2 && layout.IsLarge(v.Size()) {
-		err = v.checkpointUntil(ctx, v.layout.ShortMerge, func(*layout.Merge) bool { return true })
+	if !v.state.top().Short && v.opts.Shorten && v.state.version == format.Version2 && layout.IsLarge(v.Size()) {
+		err = v.checkpointUntil(ctx, v.state.layout.ShortMerge, func(*layout.Merge) bool { return true })
 	}
-	return v.top().Short, err
+	return v.state.top().Short, err
 }
 
 // checkpointUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
@@ -69,12 +69,12 @@ func (v *Volume) checkpointUntil(ctx context.Context, next func() *layout.Merge,
 	defer v.awaiting(layout.AnySnapshot)()
 	for last := false; !last; {
 		var m *layout.Merge
-		if err := v.await(ctx, func() bool { m = next(); return m != nil }); err != nil {
+		if err := v.state.await(ctx, func() bool { m = next(); return m != nil }); err != nil {
 			return err
 		}
 		last = isLast(m)
 		v.merge(m, restTurn)
-		if err := v.await(ctx, func() bool { return !v.layout.Merging() }); err != nil {
+		if err := v.state.await(ctx, func() bool { return !v.state.layout.Merging() }); err != nil {
 			return err
 		}
 	}

@@ -44,7 +44,7 @@ func (v *Volume) rests() {
 	for {
 		select {
 		case <-time.After(calmTime):
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 		moved := v.rest.bytes.Swap(0)
@@ -67,7 +67,7 @@ func (v *Volume) rests() {
 		}
 		select {
 		case <-v.rest.wake:
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 	}
@@ -104,9 +104,9 @@ func (v *Volume) mergeAtRest() {
 	if !v.hasHeadRoom() {
 		return
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if !v.closed && v.layout.Unmerged() >= restExtents { // Close waits for what has begun before
-		v.merge(v.layout.EarlyMerge(1), 0)
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	if !v.state.closed && v.state.layout.Unmerged() >= restExtents { // Close waits for what has begun before
+		v.merge(v.state.layout.EarlyMerge(1), 0)
 	}
 }

@@ -214,9 +214,9 @@ func BenchmarkOpenAfterRandomWrites(b *testing.B) {
 		if err == nil {
 			err = v.open(b.Context())
 		}
-		if err != nil || v.layout.Unmerged() < segments*format.MaxBlocks*9/10 {
+		if err != nil || v.state.layout.Unmerged() < segments*format.MaxBlocks*9/10 {
 			b.Fatal(err)
 		}
-		v.cancel()
+		v.life.cancel()
 	}
 }

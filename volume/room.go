@@ -46,16 +46,16 @@ func (v *Volume) mergeForRoom() {
 	if !v.hasHeadRoom() {
 		return
 	}
-	now := int64(time.Since(v.opened))
+	now := int64(time.Since(v.life.opened))
 	if last := v.urgent.Load(); last > 0 && now-last < int64(urgentEvery) || !v.urgent.CompareAndSwap(v.urgent.Load(), now) {
 		return
 	}
-	v.mu.Lock()
-	next := v.layout.FullMerge()
+	v.state.mu.Lock()
+	next := v.state.layout.FullMerge()
 	if next == nil && !v.freer.some() {
-		next = v.layout.TrimMerge()
+		next = v.state.layout.TrimMerge()
 	}
-	v.mu.Unlock()
+	v.state.mu.Unlock()
 	if next == nil {
 		v.urgent.Store(0)
 	}
@@ -70,12 +70,12 @@ func (v *Volume) unlessFull(ctx context.Context) (_ context.Context, stop func()
 		defer close(done)
 		var upto, checkpoint uint64
 		why, since := ErrFull, time.Now()
-		err := v.await(ctx, func() bool {
-			if h := v.layout.Head(); h.Upto != upto || h.Checkpoint.Number != checkpoint {
+		err := v.state.await(ctx, func() bool {
+			if h := v.state.layout.Head(); h.Upto != upto || h.Checkpoint.Number != checkpoint {
 				upto, checkpoint, since = h.Upto, h.Checkpoint.Number, time.Now()
 			}
-			if why = ErrFull; v.layout.UnstoredSnapshot() != nil {
-				why = fmt.Errorf("%w: snapshot %s needs writes for which the store has no room", ErrFull, v.layout.UnstoredSnapshot().Name)
+			if why = ErrFull; v.state.layout.UnstoredSnapshot() != nil {
+				why = fmt.Errorf("%w: snapshot %s needs writes for which the store has no room", ErrFull, v.state.layout.UnstoredSnapshot().Name)
 			}
 			return v.isFullSince(since)
 		})

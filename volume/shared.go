@@ -31,7 +31,7 @@ func findShared(ctx context.Context, store objects.Store, id format.ID, top *for
 	if err != nil {
 		return nil, err
 	}
-	defer v.cancel()
+	defer v.life.cancel()
 	p := &pruner{v: v, top: top, needed: map[format.Name]bool{}}
 	if err := s.mark(ctx, p); err != nil {
 		return nil, err

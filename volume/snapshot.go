@@ -44,9 +44,9 @@ type SnapshotInfo struct {
 
 // Snapshots returns the snapshots, the oldest first.
 func (v *Volume) Snapshots() []SnapshotInfo {
-	v.mu.Lock()
-	all := v.layout.Snapshots()
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	all := v.state.layout.Snapshots()
+	v.state.mu.Unlock()
 	out := make([]SnapshotInfo, len(all))
 	for i, s := range all {
 		out[i] = SnapshotInfo{ID: s.ID, Name: s.Name, Time: time.UnixMilli(s.Time), Size: s.Size, Alone: s.Alone * block}
@@ -60,7 +60,7 @@ func (v *Volume) TakeSnapshot(ctx context.Context, id format.ID, name string) (S
 	switch {
 	case !format.IsSnapshotName(name):
 		return SnapshotInfo{}, fmt.Errorf("%w: the name is %.100q, must have 1 to 63 of A-Z a-z 0-9 . _ : + -, and begin with a letter or a digit", ErrSnapshots, name)
-	case v.version != format.Version2:
+	case v.state.version != format.Version2:
 		return SnapshotInfo{}, fmt.Errorf("%w: the volume has the format of release 0.2.0, and has to be upgraded", ErrSnapshots)
 	}
 	r := background(ctx)
@@ -94,7 +94,7 @@ func (v *Volume) DeleteSnapshot(ctx context.Context, id format.ID) error {
 		return err
 	}
 	defer func() { <-v.deleting }()
-	if _, err := v.findSnapshot(func(s *format.Snapshot) bool { return s.ID == id }); err != nil {
+	if _, err := v.state.findSnapshot(func(s *format.Snapshot) bool { return s.ID == id }); err != nil {
 		return nil
 	}
 	err := v.changeSnapshot(r, &format.SnapshotChange{ID: id, Delete: true, Time: time.Now().UnixMilli()})
@@ -105,10 +105,10 @@ func (v *Volume) DeleteSnapshot(ctx context.Context, id format.ID) error {
 }
 
 // findSnapshot returns the snapshot for which f is true.
-func (v *Volume) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, s := range v.layout.Snapshots() {
+func (st *state) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, error) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for _, s := range st.layout.Snapshots() {
 		if f(&s) {
 			return s, nil
 		}
@@ -122,14 +122,14 @@ func (v *Volume) beginChange(r *request, turn chan struct{}) error {
 	case turn <- struct{}{}:
 	case <-r.Done():
 		return context.Cause(r)
-	case <-v.ctx.Done():
-		return v.Err()
+	case <-v.life.ctx.Done():
+		return v.life.err()
 	}
 	err := v.settleAll(r)
 	if err == nil {
-		err = v.await(r, func() bool {
-			all, taken := v.layout.Changes()
-			known := len(v.layout.Top().Snapshots) // with those that are deleted, and not yet forgotten
+		err = v.state.await(r, func() bool {
+			all, taken := v.state.layout.Changes()
+			known := len(v.state.layout.Top().Snapshots) // with those that are deleted, and not yet forgotten
 			return all < maxChanges && (turn == v.deleting || taken < maxTaken && known < format.MaxSnapshots-2*maxTaken)
 		})
 	}
@@ -140,11 +140,11 @@ func (v *Volume) beginChange(r *request, turn chan struct{}) error {
 }
 
 // await returns when f is true, which is asked under the lock, again after each head.
-func (v *Volume) await(ctx context.Context, f func() bool) error {
+func (st *state) await(ctx context.Context, f func() bool) error {
 	for {
-		v.mu.Lock()
-		done, freed := f(), v.freed
-		v.mu.Unlock()
+		st.mu.Lock()
+		done, freed := f(), st.progress
+		st.mu.Unlock()
 		if done {
 			return nil
 		}
@@ -152,8 +152,8 @@ func (v *Volume) await(ctx context.Context, f func() bool) error {
 		case <-freed:
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-v.ctx.Done():
-			return v.Err()
+		case <-st.life.ctx.Done():
+			return st.life.err()
 		}
 	}
 }
@@ -162,9 +162,9 @@ func (v *Volume) await(ctx context.Context, f func() bool) error {
 func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 	payload, came := c.Encode(), time.Now()
 	for {
-		v.order.Lock()
+		v.order.mu.Lock()
 		if r.Err() != nil {
-			v.order.Unlock()
+			v.order.mu.Unlock()
 			return context.Cause(r)
 		}
 		wait, err := v.full(logformat.RecordSize(len(payload)), false, came)
@@ -180,19 +180,19 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 			if err == nil {
 				t, err = v.submit(r, format.Change{Op: format.OpSnapshot}, payload, layout.Change{Snapshot: c})
 			}
-			v.order.Unlock()
+			v.order.mu.Unlock()
 			if err = v.commit(r, t, err); err != nil {
 				wake(v.left)
 			}
 			return err
 		}
-		v.order.Unlock()
+		v.order.mu.Unlock()
 		select {
 		case <-wait:
 		case <-r.Done():
 			return context.Cause(r)
-		case <-v.ctx.Done():
-			return v.Err()
+		case <-v.life.ctx.Done():
+			return v.life.err()
 		}
 	}
 }
@@ -201,9 +201,9 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 // writes afterwards: close it. Writes that only the log has are not stored, unless a snapshot needs them. The error is ErrFull if the store has
 // no room for these, or for a checkpoint.
 func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
-	v.mu.Lock()
-	v.closed = true
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	v.state.closed = true
+	v.state.mu.Unlock()
 	if err := v.settleAll(background(ctx)); err != nil {
 		return err
 	}
@@ -212,11 +212,11 @@ func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	defer v.awaiting(layout.AnySnapshot)()
 	var s format.Snapshot
 	isIt := func(s *format.Snapshot) bool { return s.ID == id }
-	err := v.await(ctx, func() bool {
-		return v.layout.Abandon() && !slices.ContainsFunc(v.layout.Snapshots(), func(s format.Snapshot) bool { return isIt(&s) && s.Checkpoint.Number == 0 })
+	err := v.state.await(ctx, func() bool {
+		return v.state.layout.Abandon() && !slices.ContainsFunc(v.state.layout.Snapshots(), func(s format.Snapshot) bool { return isIt(&s) && s.Checkpoint.Number == 0 })
 	})
 	if err == nil {
-		s, err = v.findSnapshot(isIt)
+		s, err = v.state.findSnapshot(isIt)
 	}
 	if err != nil {
 		return err
@@ -225,5 +225,5 @@ func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	if err != nil {
 		return err
 	}
-	return v.checkpointUntil(ctx, func() *layout.Merge { return v.layout.RollbackMerge(id, tree) }, (*layout.Merge).Reverts)
+	return v.checkpointUntil(ctx, func() *layout.Merge { return v.state.layout.RollbackMerge(id, tree) }, (*layout.Merge).Reverts)
 }

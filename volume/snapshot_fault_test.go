@@ -28,7 +28,7 @@ func remove(t *testing.T, v *Volume, ids ...format.ID) {
 // loseMap deletes both copies of a snapshot's checkpoint. The volume is closed.
 func loseMap(t *testing.T, v *Volume, store *memory, id format.ID) {
 	t.Helper()
-	for _, s := range v.layout.Snapshots() {
+	for _, s := range v.state.layout.Snapshots() {
 		for _, kind := range checkpointKinds {
 			if s.ID == id && store.Delete(context.Background(), format.Name{Volume: v.opts.ID, Kind: kind, Number: s.Checkpoint}.String()) != nil {
 				t.Fatal("the map can't be lost")
@@ -61,7 +61,7 @@ func TestSnapshotsInTurns(t *testing.T) {
 				ids = ids[1:]
 			}
 		}
-		if known := len(v.top().Snapshots); known > 100 {
+		if known := len(v.state.top().Snapshots); known > 100 {
 			t.Errorf("the checkpoint knows %d snapshots, and there are %d", known, len(ids))
 		}
 		kill(v)

@@ -326,9 +326,9 @@ func TestDamagedSnapshot(t *testing.T) {
 		openSnapshot(t, v, "a").Close()
 		d.write(v, 2, 0, n)
 		time.Sleep(5 * time.Minute)
-		v.mu.Lock()
-		all := v.layout.Snapshots()
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		all := v.state.layout.Snapshots()
+		v.state.mu.Unlock()
 		var copies []string
 		for _, kind := range checkpointKinds {
 			copies = append(copies, format.Name{Volume: v.opts.ID, Kind: kind, Number: all[0].Checkpoint}.String())

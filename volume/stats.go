@@ -40,25 +40,25 @@ type Stats struct {
 
 // Stats returns what the volume is doing.
 func (v *Volume) Stats() Stats {
-	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.stored.Load())), Version: v.version, Memory: v.memory()}
+	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.stored.Load())), Version: v.state.version, Memory: v.memory()}
 	v.freer.mu.Lock()
 	s.Freeing = v.freer.bytes
 	v.freer.mu.Unlock()
-	v.mu.Lock()
-	s.Used = min(v.layout.Used()*block, v.Size())
-	s.Freeing += v.layout.Freeing()
-	head := v.layout.Head()
+	v.state.mu.Lock()
+	s.Used = min(v.state.layout.Used()*block, v.Size())
+	s.Freeing += v.state.layout.Freeing()
+	head := v.state.layout.Head()
 	if head.Checkpoint.Number > 0 {
 		s.Checkpoint = head.Checkpoint.String()
 	}
-	s.Segment = v.layout.LastSegment().String()
-	if from, since, some := v.layout.Unstored(); some {
-		s.Unstored, s.UnstoredSince = v.log.Commit()-from, v.opened.Add(time.Duration(since))
+	s.Segment = v.state.layout.LastSegment().String()
+	if from, since, some := v.state.layout.Unstored(); some {
+		s.Unstored, s.UnstoredSince = v.log.Commit()-from, v.life.opened.Add(time.Duration(since))
 		if since == 0 {
 			s.UnstoredSince = time.Now() // it is not in a segment yet
 		}
 	}
-	v.mu.Unlock()
+	v.state.mu.Unlock()
 	v.pace.mu.Lock()
 	s.Rate = v.pace.rate
 	v.pace.mu.Unlock()

@@ -20,16 +20,16 @@ const maxFronts = 4 << 10
 var errMoved = errors.New("the block is elsewhere by now")
 
 // objectOf returns the object that has a reference's block.
-func (v *Volume) objectOf(r *request, ref format.Ref) (layout.Object, error) {
+func (st *state) objectOf(r *request, ref format.Ref) (layout.Object, error) {
 	var o layout.Object
 	found, old := false, false
 	if r.tree != nil {
 		o, found = layout.Find(r.tree, ref)
 	} else {
-		v.mu.Lock()
-		o, found = v.layout.Find(ref)
-		old = v.layout.Top() != r.top
-		v.mu.Unlock()
+		st.mu.Lock()
+		o, found = st.layout.Find(ref)
+		old = st.layout.Top() != r.top
+		st.mu.Unlock()
 	}
 	switch {
 	case found:
@@ -41,10 +41,10 @@ func (v *Volume) objectOf(r *request, ref format.Ref) (layout.Object, error) {
 }
 
 // isOld reports whether a checkpoint was committed since the blocks of a request were located.
-func (v *Volume) isOld(r *request) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return r.tree == nil && v.layout.Top() != r.top
+func (st *state) isOld(r *request) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return r.tree == nil && st.layout.Top() != r.top
 }
 
 // readStored fills p with consecutive blocks of an object.
@@ -56,7 +56,7 @@ func (v *Volume) readStored(r *request, p []byte, ref format.Ref) error {
 	case format.Damaged:
 		return ErrDamaged
 	}
-	o, err := v.objectOf(r, ref)
+	o, err := v.state.objectOf(r, ref)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (v *Volume) readVersion2(r *request, p []byte, o layout.Object, ref format.
 		return err
 	}
 	index, ok := front.Find(ref, len(p)/block)
-	if !ok && v.isOld(r) {
+	if !ok && v.state.isOld(r) {
 		return errMoved
 	}
 	if !ok {
@@ -180,7 +180,7 @@ func (v *Volume) ask(r *request, o layout.Object, ref format.Ref, off, n int64, 
 			since = time.Time{}
 			return false, err
 		}
-		if now, ferr := v.objectOf(r, ref); errors.Is(ferr, errMoved) || ferr == nil && now.Name != o.Name {
+		if now, ferr := v.state.objectOf(r, ref); errors.Is(ferr, errMoved) || ferr == nil && now.Name != o.Name {
 			return true, errMoved
 		}
 		if since.IsZero() {

@@ -35,7 +35,7 @@ func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapsh
 		s, err = v.OpenSnapshot(ctx, all[i].Name)
 	}
 	if err != nil {
-		v.cancel()
+		v.life.cancel()
 		return nil, err
 	}
 	s.alone = true

@@ -11,8 +11,8 @@ import (
 // StoreSnapshots returns when each snapshot has its checkpoint. Until then only the log knows of it.
 func (v *Volume) StoreSnapshots(ctx context.Context) error {
 	defer v.awaiting(layout.AnySnapshot)()
-	return v.await(ctx, func() bool {
-		_, taken := v.layout.Changes()
+	return v.state.await(ctx, func() bool {
+		_, taken := v.state.layout.Changes()
 		return taken == 0
 	})
 }
@@ -24,22 +24,22 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 		return err
 	}
 	for done := false; !done; {
-		v.mu.Lock()
-		at := v.layout.Head().Checkpoint
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		at := v.state.layout.Head().Checkpoint
+		v.state.mu.Unlock()
 		if err := record(ctx); err != nil {
 			return err
 		}
 		var next *layout.Merge
-		err := v.await(ctx, func() bool {
+		err := v.state.await(ctx, func() bool {
 			switch {
-			case v.layout.Head().Checkpoint != at:
+			case v.state.layout.Head().Checkpoint != at:
 				return true
-			case v.layout.Merging():
+			case v.state.layout.Merging():
 				return false
 			case v.hasHeadRoom():
-				if next = v.layout.NextMerge(); next == nil {
-					next = v.layout.RestMerge()
+				if next = v.state.layout.NextMerge(); next == nil {
+					next = v.state.layout.RestMerge()
 				}
 			}
 			done = next == nil
@@ -55,8 +55,8 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 		case <-v.tidied:
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-v.ctx.Done():
-			return v.Err()
+		case <-v.life.ctx.Done():
+			return v.life.err()
 		}
 	}
 	return nil
@@ -67,7 +67,7 @@ func (v *Volume) packRecording(ctx context.Context, record func(context.Context)
 	recording, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for v.await(recording, func() bool { return v.health.fullSince(time.Time{}) && v.freer.some() }) == nil && record(recording) == nil {
+		for v.state.await(recording, func() bool { return v.health.fullSince(time.Time{}) && v.freer.some() }) == nil && record(recording) == nil {
 			select {
 			case <-time.After(fullRetry):
 			case <-recording.Done():

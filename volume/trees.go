@@ -65,8 +65,8 @@ var errDue = errors.New("the next checkpoint has to be made")
 // Another checkpoint does what this one has no time for.
 func (m *merger) forgetDeleted(ctx context.Context) error {
 	read := m.pages(ctx)
-	isLate := func() bool { return !m.v.canDelayMerge() } // for the first one: else the table would grow while snapshots come and go
-	for ; ; isLate = m.v.isDue {
+	isLate := func() bool { return !m.v.state.canDelayCheckpoint() } // for the first one: else the table would grow while snapshots come and go
+	for ; ; isLate = m.v.state.checkpointDue {
 		i, some := m.Deleted()
 		if !some || isLate() || m.putsOff() {
 			return nil
@@ -86,7 +86,7 @@ func (m *merger) forgetDeleted(ctx context.Context) error {
 		switch {
 		case errors.Is(err, ErrDamaged): // the next one's map is lost
 			m.Keep(i)
-		case err != nil && (ctx.Err() != nil || m.v.isDue()):
+		case err != nil && (ctx.Err() != nil || m.v.state.checkpointDue()):
 			return context.Cause(ctx)
 		}
 	}

@@ -39,14 +39,14 @@ func (v *Volume) askAgain() {
 	for {
 		select {
 		case u := <-v.unanswered:
-			_ = v.retry(v.ctx, "read from the store", func(ctx context.Context) (bool, error) { // any answer will do
+			_ = v.retry(v.life.ctx, "read from the store", func(ctx context.Context) (bool, error) { // any answer will do
 				err := v.store.Get(ctx, u.object, 0, make([]byte, 1))
 				return isLost(err), err
 			})
-			if v.ctx.Err() == nil {
+			if v.life.ctx.Err() == nil {
 				v.health.ended(u.failing)
 			}
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 			return
 		}
 	}

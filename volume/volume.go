@@ -139,15 +139,9 @@ type Volume struct {
 	log      Log
 	store    objects.Store
 	copies   Copies // the store, or nil if it is not one that keeps several copies
-	size     atomic.Uint64
-	version  uint32 // of what is written
 	maxWrite int    // bytes of a record
-	opened   time.Time
 
-	ctx     context.Context // ends with the volume
-	cancel  context.CancelFunc
 	ended   context.Context // has ended before the volume was opened
-	running sync.WaitGroup
 	cache   *lru.Cache[format.Ref, *format.Page]
 	fronts  *lru.Cache[format.Name, *format.Front]
 	trees   *lru.Cache[format.Number, *format.Checkpoint] // of snapshots
@@ -172,15 +166,7 @@ type Volume struct {
 
 	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one
 
-	order  sync.Mutex // makes the order of appends; taken before mu
-	locked []*lockedRange
-	last   Ticket // of the newest append; nil before the first
-
-	mu       sync.Mutex // never held during I/O
-	closed   bool
 	refusing bool // a write has failed with ErrFull, and the log has had no space since
-	layout   *layout.Layout
-	freed    chan struct{} // closed and replaced when the log was trimmed
 
 	checkpoint []byte // the object of one that is stored and that no head names yet
 
@@ -192,24 +178,19 @@ type Volume struct {
 	left                        chan struct{}        // capacity 1: a request has failed, and may have left records that nobody waits for
 	toPut                       chan *layout.Segment // segments to be stored
 	flush                       chan chan struct{}   // asks for everything to be packed
+	life                        lifetime
+	state                       state
+	order                       appendOrder
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.
-func (v *Volume) Size() uint64 { return v.size.Load() }
+func (v *Volume) Size() uint64 { return v.state.size.Load() }
 
 // Done returns a channel that is closed when the volume is closed, or another writer has taken it over.
-func (v *Volume) Done() <-chan struct{} { return v.ctx.Done() }
+func (v *Volume) Done() <-chan struct{} { return v.life.ctx.Done() }
 
 // Err returns why the volume can't be used any more, or nil.
-func (v *Volume) Err() error {
-	if v.ctx.Err() == nil {
-		return nil
-	}
-	if err := v.log.Err(); err != nil {
-		return fmt.Errorf("%w: %w", ErrClosed, err)
-	}
-	return ErrClosed
-}
+func (v *Volume) Err() error { return v.life.err() }
 
 func checkRange(size, off, n uint64) error {
 	if off > size || n > size-off {
@@ -221,16 +202,16 @@ func checkRange(size, off, n uint64) error {
 // Close stores everything that only the log has, so that the next open is quick, and ends the volume. If ctx
 // ends first, the rest stays in the log. Writes that are waiting fail.
 func (v *Volume) Close(ctx context.Context) error {
-	v.mu.Lock()
-	first := !v.closed
-	v.closed = true
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	first := !v.state.closed
+	v.state.closed = true
+	v.state.mu.Unlock()
 	var err error
-	if first && v.ctx.Err() == nil {
+	if first && v.life.ctx.Err() == nil {
 		err = v.pack(ctx)
 	}
-	v.cancel()
-	v.running.Wait()
+	v.life.cancel()
+	v.life.running.Wait()
 	return err
 }
 
@@ -244,20 +225,20 @@ func (v *Volume) pack(ctx context.Context) error {
 	case v.flush <- done:
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-v.ctx.Done():
-		return v.Err()
+	case <-v.life.ctx.Done():
+		return v.life.err()
 	}
 	for {
 		select {
 		case <-done: // everything is cut
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-v.ctx.Done():
-			return v.Err()
+		case <-v.life.ctx.Done():
+			return v.life.err()
 		}
-		v.mu.Lock()
-		left, freed := v.layout.Waiting(), v.freed
-		v.mu.Unlock()
+		v.state.mu.Lock()
+		left, freed := v.state.layout.Waiting(), v.state.progress
+		v.state.mu.Unlock()
 		if left == 0 {
 			return nil
 		}
@@ -265,8 +246,8 @@ func (v *Volume) pack(ctx context.Context) error {
 		case <-freed:
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-v.ctx.Done():
-			return v.Err()
+		case <-v.life.ctx.Done():
+			return v.life.err()
 		}
 	}
 }

@@ -278,9 +278,9 @@ func TestManyLaps(t *testing.T) {
 		kill(v)
 		v = d.open()
 	}
-	v.mu.Lock()
-	top := v.layout.Head().Checkpoint.Number
-	v.mu.Unlock()
+	v.state.mu.Lock()
+	top := v.state.layout.Head().Checkpoint.Number
+	v.state.mu.Unlock()
 	if top == 0 {
 		t.Error("no checkpoint was made")
 	}
@@ -391,14 +391,14 @@ func TestStart(t *testing.T) {
 			t.Errorf("%s: it has begun", name)
 		}
 	}
-	l, err := v.lock(background(ctx), 1, 2)
+	l, err := v.order.lock(background(ctx), 1, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if v.Start(ctx, fill(1, 8192), 0) != nil {
 		t.Error("a write to a locked range has begun")
 	}
-	v.unlock(l)
+	v.order.unlock(l)
 	s := v.Start(ctx, fill(1, 8192), 0)
 	if s == nil {
 		t.Fatal("a write that needs no waiting has not begun")
@@ -668,11 +668,11 @@ func TestIndexIsBounded(t *testing.T) {
 			}()
 			time.Sleep(time.Minute) // the pace has let all of them pass
 			synctest.Wait()
-			v.mu.Lock()
-			if n := v.layout.Indexed(); n > 101 {
+			v.state.mu.Lock()
+			if n := v.state.layout.Indexed(); n > 101 {
 				t.Errorf("%s: %d extents or changes are in memory", name, n)
 			}
-			v.mu.Unlock()
+			v.state.mu.Unlock()
 			d.store.fail(nil)
 			if err := <-done; err != nil {
 				t.Errorf("%s: %v", name, err)

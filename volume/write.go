@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	logformat "github.com/gravenio/graven/pmemlog/format"
@@ -142,9 +143,9 @@ func (v *Volume) stopped(err error) error {
 
 // settle puts what is committed into the index.
 func (v *Volume) settle() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.layout.Committed(v.log.Commit()) {
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	if v.state.layout.Committed(v.log.Commit()) {
 		wake(v.wakeCut)
 	}
 }
@@ -158,8 +159,8 @@ func (v *Volume) settleLeft() {
 	for {
 		select {
 		case <-v.left:
-			_ = v.settleAll(background(v.ctx)) // it fails only when the volume ends
-		case <-v.ctx.Done():
+			_ = v.settleAll(background(v.life.ctx)) // it fails only when the volume ends
+		case <-v.life.ctx.Done():
 			return
 		}
 	}
@@ -169,11 +170,11 @@ func (v *Volume) settleLeft() {
 // work keeps its place in the log, and is committed when they are back.
 func (v *Volume) settleAll(r *request) error {
 	for {
-		v.order.Lock()
-		last := v.last
-		v.order.Unlock()
+		v.order.mu.Lock()
+		last := v.order.last
+		v.order.mu.Unlock()
 		err := v.commit(r, last, nil)
-		if err == nil || r.Err() != nil || v.ctx.Err() != nil || v.log.Err() != nil {
+		if err == nil || r.Err() != nil || v.life.ctx.Err() != nil || v.log.Err() != nil {
 			return err
 		}
 		if _, end := last.Span(); v.log.Commit() >= end {
@@ -183,7 +184,7 @@ func (v *Volume) settleAll(r *request) error {
 		select {
 		case <-time.After(cutEvery):
 		case <-r.Done():
-		case <-v.ctx.Done():
+		case <-v.life.ctx.Done():
 		}
 	}
 }
@@ -223,8 +224,8 @@ func (v *Volume) append(r *request, c format.Change, payload []byte, own *locked
 		case <-wait:
 		case <-r.Done():
 			return nil, context.Cause(r)
-		case <-v.ctx.Done():
-			return nil, v.Err()
+		case <-v.life.ctx.Done():
+			return nil, v.life.err()
 		}
 		r.measure(waited, begun)
 	}
@@ -233,13 +234,13 @@ func (v *Volume) append(r *request, c format.Change, payload []byte, own *locked
 // tryAppend returns a ticket, an error, or a channel to wait for before the next attempt. The caller came at a time, or has not waited
 // yet if that is zero.
 func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uint64, own *lockedRange, came time.Time) (Ticket, <-chan struct{}, error) {
-	v.order.Lock()
-	defer v.order.Unlock()
+	v.order.mu.Lock()
+	defer v.order.mu.Unlock()
 	if r.Err() != nil { // Settle may have been called since, which waits only for what was appended
 		return nil, nil, context.Cause(r)
 	}
 	first, blocks := c.Offset/block, uint64(c.Length)/block
-	if l := v.lockOn(first, first+blocks); l != nil && l != own {
+	if l := v.order.lockOn(first, first+blocks); l != nil && l != own {
 		return nil, l.released, nil
 	}
 	if wait, err := v.full(size, c.Op == format.OpZero, came); wait != nil || err != nil {
@@ -255,12 +256,12 @@ func (v *Volume) submit(r *request, c format.Change, payload []byte, change layo
 	if err != nil {
 		return nil, v.stopped(err)
 	}
-	v.last = t
+	v.order.last = t
 	lsn, end := t.Span()
 	change.At, change.End = layout.LogRef{LSN: lsn, Zero: c.Op == format.OpZero}, end
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.layout.Appended(change)
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	v.state.layout.Appended(change)
 	return t, nil
 }
 
@@ -269,12 +270,12 @@ const (
 	freeTime = 30 * time.Second // and at most while space is being freed
 )
 
-// mayFree reports whether a write that came at a time should go on waiting for space in a full store. v.mu is held.
+// mayFree reports whether a write that came at a time should go on waiting for space in a full store. The caller holds state.mu.
 func (v *Volume) mayFree(came time.Time) bool {
-	return time.Since(came) < freeTime && (v.layout.Merging() && !v.noRoom.Load() || v.freer.some())
+	return time.Since(came) < freeTime && (v.state.layout.Merging() && !v.noRoom.Load() || v.freer.some())
 }
 
-// isFullSince reports whether the store was asked since a request came, and was full, and nothing is being freed. An older answer may be out of date. v.mu is held.
+// isFullSince reports whether the store was asked since a request came, and was full, and nothing is being freed. An older answer may be out of date. The caller holds state.mu.
 func (v *Volume) isFullSince(came time.Time) bool {
 	return v.health.fullSince(came.Add(fullTime)) && !v.mayFree(came)
 }
@@ -282,10 +283,10 @@ func (v *Volume) isFullSince(came time.Time) bool {
 // full returns a channel to wait for if the log has no space for a record of this size, or the memory for what the store
 // lacks is used up. It returns ErrFull if the store is full, too.
 func (v *Volume) full(size uint64, isTrim bool, came time.Time) (<-chan struct{}, error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
 	switch {
-	case v.closed:
+	case v.state.closed:
 		return nil, ErrClosed
 	case v.hasSpace(size):
 		v.refusing = false
@@ -296,20 +297,30 @@ func (v *Volume) full(size uint64, isTrim bool, came time.Time) (<-chan struct{}
 		v.refusing = true
 		return nil, ErrFull
 	}
-	return v.freed, nil
+	return v.state.progress, nil
 }
 
 // trimShare is the part of the log that only trims use: they are the way out of a full store.
 const trimShare = 64
 
-// hasSpace reports whether a write of this size can be appended. What heads and trims need is kept free. v.mu is held.
+// hasSpace reports whether a write of this size can be appended. What heads and trims need is kept free. The caller holds state.mu.
 func (v *Volume) hasSpace(size uint64) bool {
 	return v.leaves(size, headReserve+v.limits.log/trimShare)
 }
 
-// leaves reports whether a record of this size can be appended, and leaves so many bytes of the log. v.mu is held.
+// leaves reports whether a record of this size can be appended, and leaves so many bytes of the log. The caller holds state.mu.
 func (v *Volume) leaves(size, kept uint64) bool {
-	return v.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+kept+(v.opts.Ring-v.limits.log)
+	return v.state.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+kept+(v.opts.Ring-v.limits.log)
+}
+
+// appendOrder serializes appends to the log, so that the layout learns of changes in LSN order. It
+// also has the range locks of read-modify-write cycles.
+type appendOrder struct {
+	life lifetime
+
+	mu     sync.Mutex // guards the fields below; locked before state.mu
+	locked []*lockedRange
+	last   Ticket // of the newest change; nil before the first
 }
 
 // lockedRange is a range of blocks that only one writer may write to.
@@ -319,8 +330,8 @@ type lockedRange struct {
 }
 
 // lockOn returns a lock that overlaps the range, or nil. The order lock is held.
-func (v *Volume) lockOn(first, end uint64) *lockedRange {
-	for _, l := range v.locked {
+func (o *appendOrder) lockOn(first, end uint64) *lockedRange {
+	for _, l := range o.locked {
 		if first < l.end && l.first < end {
 			return l
 		}
@@ -328,35 +339,35 @@ func (v *Volume) lockOn(first, end uint64) *lockedRange {
 	return nil
 }
 
-func (v *Volume) lock(r *request, first, end uint64) (*lockedRange, error) {
+func (o *appendOrder) lock(r *request, first, end uint64) (*lockedRange, error) {
 	for {
-		v.order.Lock()
-		other := v.lockOn(first, end)
+		o.mu.Lock()
+		other := o.lockOn(first, end)
 		if other == nil {
 			l := &lockedRange{first, end, make(chan struct{})}
-			v.locked = append(v.locked, l)
-			v.order.Unlock()
+			o.locked = append(o.locked, l)
+			o.mu.Unlock()
 			return l, nil
 		}
-		v.order.Unlock()
+		o.mu.Unlock()
 		begun := time.Now()
 		select {
 		case <-other.released:
 		case <-r.Done():
 			return nil, context.Cause(r)
-		case <-v.ctx.Done():
-			return nil, v.Err()
+		case <-o.life.ctx.Done():
+			return nil, o.life.err()
 		}
 		r.measure(waited, begun)
 	}
 }
 
-func (v *Volume) unlock(l *lockedRange) {
-	v.order.Lock()
-	defer v.order.Unlock()
-	for i := range v.locked {
-		if v.locked[i] == l {
-			v.locked = append(v.locked[:i], v.locked[i+1:]...)
+func (o *appendOrder) unlock(l *lockedRange) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for i := range o.locked {
+		if o.locked[i] == l {
+			o.locked = append(o.locked[:i], o.locked[i+1:]...)
 			break
 		}
 	}
@@ -366,12 +377,12 @@ func (v *Volume) unlock(l *lockedRange) {
 // writePart writes a range that begins or ends within a block. The log has whole blocks only, so it reads the
 // rest of these blocks, while no other writer may change them.
 func (v *Volume) writePart(r *request, p []byte, off uint64) error {
-	l, err := v.lock(r, off/block, (off+uint64(len(p))+block-1)/block)
+	l, err := v.order.lock(r, off/block, (off+uint64(len(p))+block-1)/block)
 	if err != nil {
 		return err
 	}
 	last, err := v.appendPart(r, p, off, l)
-	v.unlock(l)
+	v.order.unlock(l)
 	return v.commit(r, last, err)
 }
 
