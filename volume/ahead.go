@@ -53,7 +53,6 @@ type ahead struct {
 	mu      sync.RWMutex // held for reading while a window's bytes are copied
 	windows []*window
 	failed  time.Time // when a window was last given up
-	refused sync.Once // says that the store has no direct I/O
 }
 
 // windowBlocks is the size of a window.
@@ -126,7 +125,7 @@ func (v *Volume) fillWindow(w *window, stream bool) {
 	ctx, cancel := context.WithTimeout(v.life.ctx, min(windowTime, v.opts.AbsentAfter/2)) // only a client's read finds that an object is lost
 	defer cancel()
 	if stream {
-		ctx = objects.InStream(ctx, v.notDirect)
+		ctx = objects.InStream(ctx, v.store.logNoDirectIO)
 	}
 	if w.buf, _ = v.ahead.buffers.Get().(*[]byte); w.buf == nil {
 		w.buf = new(make([]byte, v.windowBlocks()*block)) // what is this large begins at a page
@@ -150,9 +149,9 @@ func (v *Volume) fillWindow(w *window, stream bool) {
 	w.runs = runs
 }
 
-func (v *Volume) notDirect(err error) {
-	v.ahead.refused.Do(func() {
-		v.opts.Logger.Info("the store's file system refuses direct I/O in blocks of 4 KiB; long sequential transfers use the page cache, and are slower", "err", err)
+func (s *storeClient) logNoDirectIO(err error) {
+	s.noDirectIO.Do(func() {
+		s.logger.Info("the store's file system refuses direct I/O in blocks of 4 KiB; long sequential transfers use the page cache, and are slower", "err", err)
 	})
 }
 

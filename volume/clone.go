@@ -53,7 +53,7 @@ func (v *Volume) clone(ctx context.Context, o *Origin) (*format.Head, *format.Ch
 	if !ok {
 		return nil, nil, fmt.Errorf("volume: the checkpoint %.100q of the volume that it is cloned from has no name", o.Checkpoint)
 	}
-	newest, _, err := v.readEither(ctx, o.Volume, at, 0)
+	newest, _, err := v.store.readCheckpointOrCopy(ctx, o.Volume, at, 0)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -62,7 +62,7 @@ func (v *Volume) clone(ctx context.Context, o *Origin) (*format.Head, *format.Ch
 		return nil, nil, ErrNotHeld
 	}
 	s := &newest.Snapshots[i]
-	tree, _, err := v.readEither(ctx, o.Volume, s.Checkpoint, 0)
+	tree, _, err := v.store.readCheckpointOrCopy(ctx, o.Volume, s.Checkpoint, 0)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -160,7 +160,7 @@ func cloneTwice(t *testing.T, random *rand.Rand) {
 	l.change(4)
 	l.want(l.v, 0, l.content)
 	kill(l.v)
-	if found, err := Check(ctx, l.v.store, l.v.opts.ID, "", nil); err != nil || len(found.Damaged) > 0 {
+	if found, err := Check(ctx, l.v.opts.Store, l.v.opts.ID, "", nil); err != nil || len(found.Damaged) > 0 {
 		t.Errorf("the check of the last clone: %+v, %v", found, err)
 	}
 }

@@ -153,7 +153,7 @@ func (m *merger) readDirectories(ctx context.Context, groups []layout.Group) err
 			g.Go(func() error {
 				one, cancel := context.WithTimeout(gctx, giveUp)
 				defer cancel()
-				if d, err := m.v.directory(one, victim.Object); err == nil {
+				if d, err := m.v.store.directory(one, victim.Object); err == nil {
 					victim.Directory = d
 				}
 				return context.Cause(gctx)
@@ -167,16 +167,16 @@ func (m *merger) readDirectories(ctx context.Context, groups []layout.Group) err
 const firstTail = 4 << 10
 
 // directory reads the directory of an object.
-func (v *Volume) directory(ctx context.Context, o layout.Object) (*layout.Directory, error) {
+func (s *storeClient) directory(ctx context.Context, o layout.Object) (*layout.Directory, error) {
 	d := &layout.Directory{}
 	decode := func(b []byte) (err error) {
 		d.Trailer, d.Extents, err = format.DecodeTail(b, o.Name)
 		return err
 	}
-	if v.tailOf(ctx, v.store, o.Name, firstTail, decode) == nil {
+	if s.tailOf(ctx, s.backend, o.Name, firstTail, decode) == nil {
 		return d, nil
 	}
-	return d, v.tail(ctx, o.Name, format.MaxTail, decode)
+	return d, s.tail(ctx, o.Name, format.MaxTail, decode)
 }
 
 // move puts what is alive in a group into a new object, and that in the place of the group.
@@ -197,7 +197,7 @@ func (m *merger) move(ctx context.Context, g *layout.Group) error {
 		left = left[n:]
 	}
 	object, _ := b.Finish()
-	err := m.v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
+	err := m.v.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		err := m.v.tryPut(ctx, name, object, room{halves: 1})
 		return errors.Is(err, objects.ErrFull), err // the checkpoint frees space without it
 	})
@@ -245,8 +245,8 @@ func (m *merger) moveSpan(ctx context.Context, b *format.Builder, from layout.Vi
 		} else {
 			want = format.StoredSum(stored)
 		}
-		if sum != want && m.v.copies != nil { // another copy may have it
-			m.v.copies.Suspect(from.String())
+		if sum != want && m.v.store.copies != nil { // another copy may have it
+			m.v.store.copies.Suspect(from.String())
 			if err := m.v.readStored(r, stored, l.Ref); err != nil {
 				return err
 			}

@@ -28,7 +28,7 @@ func Compare(ctx context.Context, store objects.Store, id format.ID, checkpoint,
 		return nil, err
 	}
 	c := &Comparison{v: v, older: &format.Checkpoint{}}
-	if c.top, _, err = v.readEither(ctx, id, at, 0); err == nil {
+	if c.top, _, err = v.store.readCheckpointOrCopy(ctx, id, at, 0); err == nil {
 		c.newer, err = c.tree(ctx, newer)
 	}
 	if err == nil && older != "" {

@@ -24,7 +24,7 @@ func (v *Volume) committed(checkpoint format.Number, object []byte, dropped []la
 // putCopy stores a copy of a checkpoint. In a full store there is none: what frees space comes first.
 func (v *Volume) putCopy(kind format.Kind, checkpoint format.Number, object []byte) {
 	name := format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}
-	err := v.retry(v.life.ctx, "write to the store", func(ctx context.Context) (bool, error) {
+	err := v.store.retry(v.life.ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		err := v.tryPut(ctx, name, object, room{})
 		return errors.Is(err, objects.ErrFull), err
 	})
@@ -38,7 +38,7 @@ func (v *Volume) loadTop(ctx context.Context, head *format.Head) (*format.Checkp
 	if head.Checkpoint.Number == 0 {
 		return layout.EmptyTop(head.Size), nil
 	}
-	top, first, err := v.readEither(ctx, v.opts.ID, head.Checkpoint, head.Size)
+	top, first, err := v.store.readCheckpointOrCopy(ctx, v.opts.ID, head.Checkpoint, head.Size)
 	if first != nil && err == nil {
 		v.opts.Logger.Warn("the checkpoint is damaged or missing, and its second copy is used", "err", first)
 		v.mend = true
@@ -46,12 +46,12 @@ func (v *Volume) loadTop(ctx context.Context, head *format.Head) (*format.Checkp
 	return top, err
 }
 
-// readEither reads a checkpoint, or its second copy if the first is damaged or missing, which first says then.
-func (v *Volume) readEither(ctx context.Context, volume format.ID, number format.Number, size uint64) (top *format.Checkpoint, first, err error) {
-	top, _, err = v.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCheckpoint, Number: number}, size)
+// readCheckpointOrCopy reads a checkpoint, or its second copy if the first is damaged or missing, which first says then.
+func (s *storeClient) readCheckpointOrCopy(ctx context.Context, volume format.ID, number format.Number, size uint64) (top *format.Checkpoint, first, err error) {
+	top, _, err = s.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCheckpoint, Number: number}, size)
 	if errors.Is(err, ErrDamaged) {
 		first = err
-		if second, _, cerr := v.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCopy, Number: number}, size); cerr == nil {
+		if second, _, cerr := s.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCopy, Number: number}, size); cerr == nil {
 			return second, first, nil
 		}
 	}
@@ -59,8 +59,8 @@ func (v *Volume) readEither(ctx context.Context, volume format.ID, number format
 }
 
 // readCheckpoint reads a copy of a checkpoint of a disk with this size; 0 for any.
-func (v *Volume) readCheckpoint(ctx context.Context, name format.Name, size uint64) (top *format.Checkpoint, object []byte, err error) {
-	err = v.tail(ctx, name, 1<<40, func(b []byte) (err error) {
+func (s *storeClient) readCheckpoint(ctx context.Context, name format.Name, size uint64) (top *format.Checkpoint, object []byte, err error) {
+	err = s.tail(ctx, name, 1<<40, func(b []byte) (err error) {
 		object, name.Kind = b, format.KindCheckpoint
 		if top, err = format.DecodeCheckpoint(b, name); err == nil && size > 0 && top.Size != size {
 			err = errWrongSize(top.Size, size)
@@ -78,7 +78,7 @@ func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 	var whole []byte
 	var lost []format.Kind
 	for _, kind := range checkpointKinds {
-		_, object, err := v.readCheckpoint(v.life.ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}, 0)
+		_, object, err := v.store.readCheckpoint(v.life.ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}, 0)
 		switch {
 		case err == nil:
 			whole = object

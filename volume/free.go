@@ -168,7 +168,7 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 		g.Go(func() error {
 			err := context.Cause(v.life.ctx)
 			if err == nil {
-				err = objects.Remove(v.life.ctx, v.store, o.String())
+				err = objects.Remove(v.life.ctx, v.store.backend, o.String())
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -181,7 +181,7 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 				return nil
 			}
 			v.stored.Add(-o.Size)
-			v.health.hasRoom()
+			v.store.health.hasRoom()
 			v.freer.mu.Lock()
 			v.freer.bytes -= uint64(o.Size)
 			v.freer.mu.Unlock()
@@ -234,10 +234,10 @@ func (v *Volume) sweepOnce(again bool) (sum int64) {
 	known := v.freer.names()
 	copies := map[format.Number]int{} // of checkpoints
 	var left []layout.Dropped
-	err := v.retry(v.life.ctx, "list the store", func(ctx context.Context) (bool, error) {
+	err := v.store.retry(v.life.ctx, "list the store", func(ctx context.Context) (bool, error) {
 		sum, left = 0, nil
 		clear(copies)
-		return false, v.store.List(ctx, v.opts.ID.String()+"/", func(name string, size int64) error {
+		return false, v.store.backend.List(ctx, v.opts.ID.String()+"/", func(name string, size int64) error {
 			n, ok := format.ParseName(name)
 			if ok {
 				sum += size
@@ -266,7 +266,7 @@ func (v *Volume) sweepOnce(again bool) (sum int64) {
 			}
 		}
 		v.free(checkpoint, left)
-		err = objects.RemoveUnfinished(v.life.ctx, v.store, v.opts.ID.String()+"/", func(name string) bool { return isOld(format.ParseName(name)) })
+		err = objects.RemoveUnfinished(v.life.ctx, v.store.backend, v.opts.ID.String()+"/", func(name string) bool { return isOld(format.ParseName(name)) })
 	}
 	if err != nil && v.life.ctx.Err() == nil {
 		v.opts.Logger.Warn("what crashes have left in the store is not all removed; the next gateway tries again", "err", err)

@@ -112,11 +112,11 @@ func (v *Volume) putHead(h format.Head, before format.Number) error {
 
 // appendHead commits a head.
 func (v *Volume) appendHead(ctx context.Context, h *format.Head) (err error) {
-	if v.copies != nil {
-		h.Stores = v.copies.ToName()
+	if v.store.copies != nil {
+		h.Stores = v.store.copies.ToName()
 		defer func() {
 			if err == nil {
-				v.copies.Named(h.Stores)
+				v.store.copies.Named(h.Stores)
 			}
 		}()
 	}

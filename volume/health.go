@@ -135,7 +135,7 @@ func (e *DamagedError) Unwrap() []error { return []error{ErrDamaged, e.Why} }
 // damaged records that an object is damaged, and returns the error for the reader.
 func (v *Volume) damaged(o layout.Object, why error) error {
 	name := o.String()
-	v.noteDamage(name, why)
+	v.store.noteDamage(name, why)
 	v.forget(o)
 	return &DamagedError{name, why}
 }
@@ -143,13 +143,13 @@ func (v *Volume) damaged(o layout.Object, why error) error {
 // forget drops what is kept of an object that is damaged: it may be put back.
 func (v *Volume) forget(o layout.Object) {
 	v.fronts.Remove(o.Name)
-	if s, ok := v.store.(objects.Forgetful); ok {
+	if s, ok := v.store.backend.(objects.Forgetful); ok {
 		s.Forget(o.String())
 	}
 }
 
-func (v *Volume) noteDamage(name string, why error) {
-	h := &v.health
+func (s *storeClient) noteDamage(name string, why error) {
+	h := &s.health
 	h.mu.Lock()
 	_, known := h.damaged[name]
 	if !known && len(h.damaged) < maxDamaged {
@@ -160,7 +160,7 @@ func (v *Volume) noteDamage(name string, why error) {
 	}
 	h.mu.Unlock()
 	if !known {
-		v.opts.Logger.Error("blocks can't be read: something in the store is damaged or missing", "what", name, "err", why)
+		s.logger.Error("blocks can't be read: something in the store is damaged or missing", "what", name, "err", why)
 	}
 }
 
@@ -168,12 +168,12 @@ func (v *Volume) noteDamage(name string, why error) {
 const maxDamaged = 100
 
 // retry calls f until it succeeds or says that the error is final.
-func (v *Volume) retry(ctx context.Context, what string, f func(context.Context) (final bool, err error)) error {
+func (s *storeClient) retry(ctx context.Context, what string, f func(context.Context) (final bool, err error)) error {
 	pause, begun := firstRetry, time.Now()
 	var failing uint64
 	defer func() {
-		if v.life.ctx.Err() == nil { // else the last report would say that the store works
-			v.health.ended(failing)
+		if s.life.ctx.Err() == nil { // else the last report would say that the store works
+			s.health.ended(failing)
 		}
 	}()
 	for {
@@ -182,22 +182,22 @@ func (v *Volume) retry(ctx context.Context, what string, f func(context.Context)
 			return err
 		}
 		if time.Since(begun) > failingAfter {
-			failing = v.health.fail(failing, err)
+			failing = s.health.fail(failing, err)
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if v.life.ctx.Err() != nil {
-			return v.life.err()
+		if s.life.ctx.Err() != nil {
+			return s.life.err()
 		}
 		if pause == firstRetry {
-			v.opts.Logger.Warn("the store does not work; retrying", "op", what, "err", err)
+			s.logger.Warn("the store does not work; retrying", "op", what, "err", err)
 		}
 		t := time.NewTimer(pause)
 		select {
 		case <-t.C:
 		case <-ctx.Done():
-		case <-v.life.ctx.Done():
+		case <-s.life.ctx.Done():
 		}
 		t.Stop()
 		pause = min(2*pause, slowestRetry)

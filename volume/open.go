@@ -26,7 +26,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		v.life.cancel()
 		return nil, err
 	}
-	v.measureBy(v.state.neededObjects)
+	v.store.measureBy(v.state.neededObjects)
 	v.life.running.Go(v.cut)
 	for range v.limits.puts {
 		v.life.running.Go(v.put)
@@ -42,7 +42,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		}
 	})
 	v.life.running.Go(v.frees)
-	v.life.running.Go(v.askAgain)
+	v.life.running.Go(v.prober.run)
 	v.finding(func() {
 		v.stored.Add(v.sweepOnce(false))
 		v.life.running.Go(v.sweepLater)
@@ -74,15 +74,13 @@ func newVolume(o Options) (*Volume, error) {
 		return nil, err
 	}
 	v := &Volume{
-		opts: o, limits: limits, log: o.Log, store: o.Store, maxWrite: o.Log.MaxPayload() / block * block,
+		opts: o, limits: limits, log: o.Log, maxWrite: o.Log.MaxPayload() / block * block,
 		changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
 		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), tidied: make(chan struct{}, 1), sweepAgain: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
 	}
-	v.copies, _ = o.Store.(Copies)
-	v.unanswered = make(chan unanswered, 1)
 	v.rest.wake = make(chan struct{}, 1)
 	v.slow.Interval = slowEvery
 	v.refused.Interval = time.Hour
@@ -91,6 +89,8 @@ func newVolume(o Options) (*Volume, error) {
 	cancel()
 	v.life = newLifetime(&o)
 	v.state = newState(v.life, &o)
+	v.store = new(newStoreClient(v.life, &o))
+	v.prober = newProber(v.life, v.store)
 	v.order = appendOrder{life: v.life}
 	cache, err1 := lru.New[format.Ref, *format.Page](limits.pages)
 	fronts, err2 := lru.New[format.Name, *format.Front](limits.fronts)
@@ -196,8 +196,8 @@ func (v *Volume) create(ctx context.Context) error {
 		return fmt.Errorf("%w: it has records up to LSN %d, and none says what the store holds", ErrLogBehind, v.log.Tail())
 	}
 	stored := errors.New("stored")
-	err := v.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
-		err := v.store.List(ctx, v.opts.ID.String()+"/", func(name string, _ int64) error {
+	err := v.store.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
+		err := v.store.backend.List(ctx, v.opts.ID.String()+"/", func(name string, _ int64) error {
 			if n, _ := format.ParseName(name); n.Kind == format.KindCheckpoint && n.Number.Number == 1 && v.beginsWithCheckpoint() {
 				return nil // the last attempt ended there
 			}
@@ -251,18 +251,18 @@ func errWrongSize(is, want uint64) error {
 
 // tail reads and decodes the end of an object. One that is missing or damaged ends the open with a [DamagedError]: without it, older
 // blocks would be read in the place of newer ones.
-func (v *Volume) tail(ctx context.Context, name format.Name, most int64, decode func([]byte) error) error {
-	err := v.tailOf(ctx, v.store, name, most, decode)
+func (s *storeClient) tail(ctx context.Context, name format.Name, most int64, decode func([]byte) error) error {
+	err := s.tailOf(ctx, s.backend, name, most, decode)
 	if errors.Is(err, format.ErrCorrupt) {
-		err = v.otherwise(name.String(), err, func(one objects.Store) error { return v.tailOf(ctx, one, name, most, decode) })
+		err = s.tryEachCopy(name.String(), err, func(one objects.Store) error { return s.tailOf(ctx, one, name, most, decode) })
 	}
 	return err
 }
 
 // tailOf is tail for one copy of the store.
-func (v *Volume) tailOf(ctx context.Context, store objects.Store, name format.Name, most int64, decode func([]byte) error) error {
+func (s *storeClient) tailOf(ctx context.Context, store objects.Store, name format.Name, most int64, decode func([]byte) error) error {
 	var b []byte
-	err := v.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
+	err := s.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 		var err error
 		b, err = store.Tail(ctx, name.String(), most)
 		return isLost(err), err
@@ -293,7 +293,7 @@ func (v *Volume) loadSegments(ctx context.Context, head *format.Head, last uint6
 		}
 		name := format.Name{Volume: v.opts.ID, Kind: format.KindSegment, Number: format.Number{Number: number, Term: term}}
 		g.Go(func() error {
-			err := v.tail(gctx, name, format.MaxTail, func(b []byte) (err error) {
+			err := v.store.tail(gctx, name, format.MaxTail, func(b []byte) (err error) {
 				all[i].Trailer, all[i].Extents, err = format.DecodeTail(b, name)
 				return err
 			})

@@ -107,9 +107,9 @@ func (v *Volume) putOne(s *layout.Segment) error {
 func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
 	ctx := v.life.ctx
 	if s.Sequence > cachedWindows/segmentWindows {
-		ctx = objects.InStream(ctx, v.notDirect)
+		ctx = objects.InStream(ctx, v.store.logNoDirectIO)
 	}
-	return v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
+	return v.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		v.state.mu.Lock()
 		abandoned, err := v.state.layout.IsAbandoned(), v.state.layout.RefusedBefore(s)
 		v.state.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
@@ -138,7 +138,7 @@ func (v *Volume) name(kind format.Kind, number uint64) format.Name {
 
 // putObject stores an object of a checkpoint, however long that takes.
 func (v *Volume) putObject(ctx context.Context, name format.Name, b []byte) error {
-	return v.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
+	return v.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		err := v.tryPut(ctx, name, b, room{})
 		v.noRoom.Store(errors.Is(err, objects.ErrFull))
 		return false, err
@@ -147,7 +147,7 @@ func (v *Volume) putObject(ctx context.Context, name format.Name, b []byte) erro
 
 // tryPut stores an object, unless the store would have less room then than has to be left.
 func (v *Volume) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
-	return v.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return v.store.Put(ctx, name.String(), b) })
+	return v.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return v.store.backend.Put(ctx, name.String(), b) })
 }
 
 // tryStore is tryPut for an object of n bytes, which put stores.
@@ -160,7 +160,7 @@ func (v *Volume) tryStore(ctx context.Context, n int, leave room, put func(conte
 	if err == nil {
 		err = put(reserve.Leaving(ctx, leave.halves))
 	}
-	if v.health.note(err, begun) {
+	if v.store.health.note(err, begun) {
 		v.mergeForRoom()
 		v.state.broadcast() // writes that have waited for this fail now, unless space is about to be freed
 	}

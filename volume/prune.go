@@ -36,7 +36,7 @@ func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()
 		return err
 	}
 	defer v.life.cancel()
-	top, _, err := v.readEither(ctx, r.Volume, at, 0)
+	top, _, err := v.store.readCheckpointOrCopy(ctx, r.Volume, at, 0)
 	if err != nil {
 		return err
 	}
@@ -164,12 +164,12 @@ func (p *pruner) markAll(s *format.Snapshot) {
 func (p *pruner) remove(ctx context.Context, removed func()) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(deletes)
-	err := p.v.store.List(ctx, p.v.opts.ID.String()+"/", func(name string, _ int64) error {
+	err := p.v.store.backend.List(ctx, p.v.opts.ID.String()+"/", func(name string, _ int64) error {
 		if n, ok := format.ParseName(name); !ok || p.needed[n] {
 			return nil
 		}
 		g.Go(func() error {
-			err := objects.Remove(gctx, p.v.store, name)
+			err := objects.Remove(gctx, p.v.store.backend, name)
 			if err == nil || errors.As(err, new(*objects.KeptError)) {
 				removed()
 				return nil

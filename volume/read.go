@@ -181,7 +181,7 @@ var errUnmapped = errors.New("the part of the map that named its objects was los
 // unmapped returns the error for a block that was damaged when its page of the map was lost.
 func (v *Volume) unmapped(place uint64) error {
 	const page = format.PageRefs * block
-	v.noteDamage(fmt.Sprintf("2 MiB of the disk at %d", place/format.PageRefs*page), errUnmapped)
+	v.store.noteDamage(fmt.Sprintf("2 MiB of the disk at %d", place/format.PageRefs*page), errUnmapped)
 	return fmt.Errorf("%w: %w", ErrDamaged, errUnmapped)
 }
 

@@ -61,8 +61,8 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 		known[head.Checkpoint] = true
 	}
 	objects, segments := map[format.Name]bool{}, map[uint64][]format.Name{}
-	err = v.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
-		return false, v.store.List(ctx, o.ID.String()+"/", func(name string, _ int64) error {
+	err = v.store.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
+		return false, v.store.backend.List(ctx, o.ID.String()+"/", func(name string, _ int64) error {
 			n, ok := format.ParseName(name)
 			if ok && !objects[n] {
 				objects[n] = true
@@ -101,7 +101,7 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 
 // countShared counts what is missing of the objects that a clone shares. Their store may be away, which does not keep it from being recovered.
 func (r *Recovery) countShared(ctx context.Context) {
-	s, err := findShared(ctx, r.v.store, r.v.opts.ID, r.top)
+	s, err := findShared(ctx, r.v.store.backend, r.v.opts.ID, r.top)
 	if err != nil {
 		r.v.opts.Logger.Warn("it is not known whether the store has all objects that the clone shares", "err", err)
 		return
@@ -126,7 +126,7 @@ func (r *Recovery) findTop(ctx context.Context, known map[format.Number]bool) er
 	})
 	var first error
 	for _, n := range all {
-		top, _, err := r.v.readEither(ctx, r.v.opts.ID, n, 0)
+		top, _, err := r.v.store.readCheckpointOrCopy(ctx, r.v.opts.ID, n, 0)
 		if err == nil {
 			r.top, r.number, r.version, r.Since, r.upto, r.Damaged = top, n, top.Version, time.UnixMilli(top.Time), top.Upto, first
 			return nil
@@ -165,7 +165,7 @@ func (r *Recovery) follow(ctx context.Context, head *format.Head, stored map[uin
 		slices.SortFunc(all, func(a, b format.Name) int { return cmp.Compare(b.Epoch, a.Epoch) })
 		found := false
 		for _, name := range all {
-			d, err := r.v.directory(ctx, layout.Object{Name: name})
+			d, err := r.v.store.directory(ctx, layout.Object{Name: name})
 			if err != nil && !isGone(err) {
 				return err
 			}

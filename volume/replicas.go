@@ -36,19 +36,19 @@ func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 	if newest != nil {
 		named = newest.Stores
 	}
-	if v.copies == nil {
+	if v.store.copies == nil {
 		if newest != nil && !slices.Contains(named, v.opts.StoreID) {
 			return fmt.Errorf("volume: its store is %v, not %v", named, v.opts.StoreID)
 		}
 		return nil
 	}
-	v.measureBy(needs.Unknown)
-	return v.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, v.askForSweep)
+	v.store.measureBy(needs.Unknown)
+	return v.store.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, v.askForSweep)
 }
 
 // measureBy tells the store from where it learns what the volume needs, if the store has a use for that.
-func (v *Volume) measureBy(source needs.Source) {
-	if m, ok := v.store.(needs.Measured); ok {
+func (s *storeClient) measureBy(source needs.Source) {
+	if m, ok := s.backend.(needs.Measured); ok {
 		m.Measure(source)
 	}
 }
@@ -62,21 +62,21 @@ func (st *state) neededObjects() *needs.Set {
 }
 
 // mustName reports whether another head is needed only to name other copies.
-func (v *Volume) mustName() bool { return v.copies != nil && v.copies.MustName() }
+func (v *Volume) mustName() bool { return v.store.copies != nil && v.store.copies.MustName() }
 
 // Lost says that the store has given up blocks of an object, so that [Stats] name it before a guest reads them.
-func (v *Volume) Lost(object string, why error) { v.noteDamage(object, why) }
+func (v *Volume) Lost(object string, why error) { v.store.noteDamage(object, why) }
 
-// otherwise has f read an object from one copy after the other, after any of them has given something damaged, until one is right. why is what was wrong.
-func (v *Volume) otherwise(name string, why error, f func(one objects.Store) error) error {
-	if v.copies == nil {
+// tryEachCopy has f read an object from one copy after the other, after any of them has given something damaged, until one is right. why is what was wrong.
+func (s *storeClient) tryEachCopy(name string, why error, f func(one objects.Store) error) error {
+	if s.copies == nil {
 		return why
 	}
-	v.copies.Suspect(name)
+	s.copies.Suspect(name)
 	// Twice: one that was damaged may have been stored anew while the last one was asked.
 	for round, changed := 0, false; round < 2 || changed; round++ {
 		changed = false
-		for _, one := range v.copies.Each(name) {
+		for _, one := range s.copies.Each(name) {
 			err := f(one)
 			if !errors.Is(err, format.ErrCorrupt) && !isLost(err) {
 				return err

@@ -18,8 +18,8 @@ type room struct{ halves, more int }
 
 // keepRoom returns an ErrFull if an object of n bytes would leave less. A store that can move to other disks decides itself, unless older objects wait.
 func (v *Volume) keepRoom(n int, leave room) error {
-	store, ok := v.store.(objects.Roomy)
-	itself := reserve.IsKeptBy(v.store)
+	store, ok := v.store.backend.(objects.Roomy)
+	itself := reserve.IsKeptBy(v.store.backend)
 	if !ok || leave == (room{}) || n < reserve.Small || itself && leave.more == 0 {
 		return nil
 	}

@@ -87,7 +87,7 @@ func (s *sharing) measure(ctx context.Context, p *pruner) error {
 		g.Go(func() error {
 			one, cancel := context.WithTimeout(gctx, giveUp)
 			defer cancel()
-			d, err := p.v.directory(one, o)
+			d, err := p.v.store.directory(one, o)
 			mu.Lock()
 			defer mu.Unlock()
 			if damage, ok := errors.AsType[*DamagedError](err); ok {

@@ -62,7 +62,7 @@ func (v *Volume) Stats() Stats {
 	v.pace.mu.Lock()
 	s.Rate = v.pace.rate
 	v.pace.mu.Unlock()
-	h := &v.health
+	h := &v.store.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(h.failing)) {

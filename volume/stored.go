@@ -65,18 +65,18 @@ func (v *Volume) readStored(r *request, p []byte, ref format.Ref) error {
 	}
 	err = v.readVersion2(r, p, o, ref)
 	if errors.Is(err, format.ErrCorrupt) && r.now {
-		if v.copies != nil { // the next read may be from another one
-			v.copies.Suspect(o.String())
+		if v.store.copies != nil { // the next read may be from another one
+			v.store.copies.Suspect(o.String())
 		}
 		return errWait
 	}
-	if errors.Is(err, format.ErrCorrupt) && v.copies == nil { // the checksums in memory may be what is damaged, or the object may have been put back since
+	if errors.Is(err, format.ErrCorrupt) && v.store.copies == nil { // the checksums in memory may be what is damaged, or the object may have been put back since
 		v.forget(o)
 		err = v.readVersion2(r, p, o, ref)
 	}
 	if errors.Is(err, format.ErrCorrupt) {
 		v.fronts.Remove(o.Name)
-		err = v.otherwise(o.String(), err, func(one objects.Store) error {
+		err = v.store.tryEachCopy(o.String(), err, func(one objects.Store) error {
 			other := *r
 			other.from = one
 			return v.readVersion2(&other, p, o, ref)
@@ -156,7 +156,7 @@ func (v *Volume) fetch(r *request, p []byte, o layout.Object, ref format.Ref, in
 // get reads a part of an object.
 func (v *Volume) get(r *request, p []byte, o layout.Object, ref format.Ref, off int64) error {
 	if r.now {
-		return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(v.store, o.String(), off, p)]
+		return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(v.store.backend, o.String(), off, p)]
 	}
 	name := o.String()
 	if r.from != nil {
@@ -165,7 +165,7 @@ func (v *Volume) get(r *request, p []byte, o layout.Object, ref format.Ref, off 
 			return isLost(err), err
 		})
 	}
-	return v.ask(r, o, ref, off, int64(len(p)), func(ctx context.Context) error { return v.store.Get(ctx, name, off, p) })
+	return v.ask(r, o, ref, off, int64(len(p)), func(ctx context.Context) error { return v.store.backend.Get(ctx, name, off, p) })
 }
 
 // ask calls f, which reads a part of an object, until it succeeds. While the store can't be reached, it waits. What is missing for a while,
@@ -186,14 +186,14 @@ func (v *Volume) ask(r *request, o layout.Object, ref format.Ref, off, n int64, 
 		if since.IsZero() {
 			since = time.Now()
 		}
-		return time.Since(since) > v.opts.AbsentAfter || v.health.isKnown(name, off, n, err), err
+		return time.Since(since) > v.opts.AbsentAfter || v.store.health.isKnown(name, off, n, err), err
 	})
 	if isLost(err) {
 		v.lose(r, o, off, n, err)
 		return v.damaged(o, err)
 	}
 	if err == nil {
-		v.health.found(name, off, n)
+		v.store.health.found(name, off, n)
 	}
 	return err
 }
@@ -204,14 +204,14 @@ func (v *Volume) lose(ctx context.Context, o layout.Object, off, n int64, err er
 	switch {
 	case errors.Is(err, objects.ErrRefused):
 		part = lostPart{objects.ErrRefused, 0, math.MaxInt64}
-	case v.health.isKnown(object, off, n, err):
+	case v.store.health.isKnown(object, off, n, err):
 		return
 	case isMissing(err):
 		part = lostPart{objects.ErrNotExist, 0, math.MaxInt64}
 	case errors.Is(err, objects.ErrShort):
 		part = lostPart{objects.ErrShort, v.endOf(ctx, o, off+n), math.MaxInt64}
 	}
-	v.health.lose(object, part)
+	v.store.health.lose(object, part)
 }
 
 // endOf returns the place of the first block that an object lacks. It lacks the one before end.
@@ -222,7 +222,7 @@ func (v *Volume) endOf(ctx context.Context, o layout.Object, end int64) int64 {
 		return 0 // the front
 	}
 	lacks := sort.Search(most-1, func(i int) bool {
-		return errors.Is(v.store.Get(ctx, o.String(), o.Offset(i), b), objects.ErrShort)
+		return errors.Is(v.store.backend.Get(ctx, o.String(), o.Offset(i), b), objects.ErrShort)
 	})
 	return o.Offset(lacks)
 }

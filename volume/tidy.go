@@ -67,7 +67,7 @@ func (v *Volume) packRecording(ctx context.Context, record func(context.Context)
 	recording, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for v.state.await(recording, func() bool { return v.health.fullSince(time.Time{}) && v.freer.some() }) == nil && record(recording) == nil {
+		for v.state.await(recording, func() bool { return v.store.health.fullSince(time.Time{}) && v.freer.some() }) == nil && record(recording) == nil {
 			select {
 			case <-time.After(fullRetry):
 			case <-recording.Done():

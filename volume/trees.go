@@ -15,12 +15,12 @@ func (v *Volume) treeOf(ctx context.Context, s *format.Snapshot) (*format.Checkp
 	if t, ok := v.trees.Get(s.Checkpoint); ok {
 		return t, nil
 	}
-	t, first, err := v.readEither(ctx, v.opts.ID, s.Checkpoint, 0)
+	t, first, err := v.store.readCheckpointOrCopy(ctx, v.opts.ID, s.Checkpoint, 0)
 	if first != nil && err == nil {
 		v.opts.Logger.Warn("the checkpoint of a snapshot is damaged or missing, and its second copy is used", "snapshot", s.Name, "err", first)
 	}
 	if damage := (*DamagedError)(nil); errors.As(err, &damage) {
-		v.noteDamage(damage.Object, damage.Why)
+		v.store.noteDamage(damage.Object, damage.Why)
 	}
 	if err != nil {
 		return nil, err

@@ -5,17 +5,39 @@ import (
 	"time"
 )
 
-// unanswered is a read of the store that was failing when its reader gave up.
-type unanswered struct {
+// prober keeps the store's health accurate after a client has given up on a failing read. It
+// repeats the read until the store answers, and the store counts as failing until then.
+type prober struct {
+	life      lifetime
+	store     *storeClient
+	abandoned chan abandonedRead // capacity 1
+}
+
+// abandonedRead is a read from the store that was failing when its client gave up.
+type abandonedRead struct {
 	object  string
 	failing uint64 // see health.fail
+}
+
+func newProber(life lifetime, store *storeClient) prober {
+	return prober{life: life, store: store, abandoned: make(chan abandonedRead, 1)}
+}
+
+// adopt takes over a read of an object, whose last attempt has failed with err.
+func (p *prober) adopt(object string, err error) {
+	u := abandonedRead{object, p.store.health.fail(0, err)}
+	select {
+	case p.abandoned <- u:
+	default: // the queued read already marks the store as failing
+		p.store.health.ended(u.failing)
+	}
 }
 
 // retryRead is retry for a read of an object. A reader that gives up does not make the store work: see askAgain.
 func (v *Volume) retryRead(ctx context.Context, object string, f func(context.Context) (final bool, err error)) error {
 	var failed error // the store's last own error
 	begun := time.Now()
-	err := v.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
+	err := v.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 		final, err := f(ctx)
 		if ctx.Err() == nil {
 			failed = err
@@ -25,28 +47,23 @@ func (v *Volume) retryRead(ctx context.Context, object string, f func(context.Co
 	if err == nil || ctx.Err() == nil || failed == nil || isLost(failed) || time.Since(begun) <= failingAfter {
 		return err
 	}
-	u := unanswered{object, v.health.fail(0, failed)}
-	select {
-	case v.unanswered <- u:
-	default: // another one stands for it
-		v.health.ended(u.failing)
-	}
+	v.prober.adopt(object, failed)
 	return err
 }
 
-// askAgain repeats the reads that their readers have given up, until the store answers. The store counts as failing until then.
-func (v *Volume) askAgain() {
+// run repeats the reads that their readers have given up, until the store answers. The store counts as failing until then.
+func (p *prober) run() {
 	for {
 		select {
-		case u := <-v.unanswered:
-			_ = v.retry(v.life.ctx, "read from the store", func(ctx context.Context) (bool, error) { // any answer will do
-				err := v.store.Get(ctx, u.object, 0, make([]byte, 1))
+		case u := <-p.abandoned:
+			_ = p.store.retry(p.life.ctx, "read from the store", func(ctx context.Context) (bool, error) { // any answer will do
+				err := p.store.backend.Get(ctx, u.object, 0, make([]byte, 1))
 				return isLost(err), err
 			})
-			if v.life.ctx.Err() == nil {
-				v.health.ended(u.failing)
+			if p.life.ctx.Err() == nil {
+				p.store.health.ended(u.failing)
 			}
-		case <-v.life.ctx.Done():
+		case <-p.life.ctx.Done():
 			return
 		}
 	}

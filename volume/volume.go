@@ -137,9 +137,7 @@ type Volume struct {
 	opts     Options
 	limits   limits
 	log      Log
-	store    objects.Store
-	copies   Copies // the store, or nil if it is not one that keeps several copies
-	maxWrite int    // bytes of a record
+	maxWrite int // bytes of a record
 
 	ended   context.Context // has ended before the volume was opened
 	cache   *lru.Cache[format.Ref, *format.Page]
@@ -150,19 +148,17 @@ type Volume struct {
 	ahead   ahead
 	rest    resting
 	pace    pace
-	health  health
 
-	unanswered chan unanswered // capacity 1
-	slow       slowLog
-	stored     atomic.Int64 // bytes of objects
-	freer      freer
-	kept       sync.Once      // says that the store keeps what was deleted
-	refused    rate.Sometimes // says that the store deletes nothing
-	noRoom     atomic.Bool    // the store was full for the last object of a checkpoint
-	light      atomic.Bool    // see Lighten
-	merged     time.Time      // when the last collection began; only merges use it
-	backlog    backlog        // only merges use it
-	urgent     atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
+	slow    slowLog
+	stored  atomic.Int64 // bytes of objects
+	freer   freer
+	kept    sync.Once      // says that the store keeps what was deleted
+	refused rate.Sometimes // says that the store deletes nothing
+	noRoom  atomic.Bool    // the store was full for the last object of a checkpoint
+	light   atomic.Bool    // see Lighten
+	merged  time.Time      // when the last collection began; only merges use it
+	backlog backlog        // only merges use it
+	urgent  atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
 
 	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one
 
@@ -181,6 +177,8 @@ type Volume struct {
 	life                        lifetime
 	state                       state
 	order                       appendOrder
+	store                       *storeClient
+	prober                      prober
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.

@@ -277,7 +277,7 @@ func (v *Volume) mayFree(came time.Time) bool {
 
 // isFullSince reports whether the store was asked since a request came, and was full, and nothing is being freed. An older answer may be out of date. The caller holds state.mu.
 func (v *Volume) isFullSince(came time.Time) bool {
-	return v.health.fullSince(came.Add(fullTime)) && !v.mayFree(came)
+	return v.store.health.fullSince(came.Add(fullTime)) && !v.mayFree(came)
 }
 
 // full returns a channel to wait for if the log has no space for a record of this size, or the memory for what the store
