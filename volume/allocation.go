@@ -88,7 +88,7 @@ func (a *allocation) look(r *request, place, blocks uint64) (goOn bool, err erro
 func (a *allocation) lookInMap(r *request, top *format.Checkpoint, place, blocks uint64) (goOn bool, err error) {
 	first, last := place/format.PageRefs, (place+blocks-1)/format.PageRefs
 	refs := top.Pages[first : last+1]
-	pages, err := a.v.pagesOrLost(r, refs)
+	pages, err := a.v.reader.pagesOrLost(r, refs)
 	if err != nil {
 		return false, err
 	}

@@ -126,7 +126,7 @@ func (m *merger) writeAgain(ctx context.Context) error {
 			refs[i] = m.Top.Pages[n]
 		}
 		one, cancel := context.WithTimeout(ctx, 2*giveUp)
-		pages, err := m.v.manyPages(m.request(one), refs)
+		pages, err := m.v.reader.manyPages(m.request(one), refs)
 		cancel()
 		if err != nil {
 			return context.Cause(ctx) // they stay where they are
@@ -144,20 +144,20 @@ func (m *merger) writeAgain(ctx context.Context) error {
 // that. Then what the page mapped is damaged for good. An object that is there, and that the gateway may not read, is waited for without
 // an end: nothing is lost.
 func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error) {
-	pages, err := m.v.manyPages(r, refs)
+	pages, err := m.v.reader.manyPages(r, refs)
 	if !errors.Is(err, ErrDamaged) {
 		return pages, err
 	}
 	pages = nil
 	for _, ref := range refs {
-		one, err := m.v.pages(r, []format.Ref{ref})
+		one, err := m.v.reader.pages(r, []format.Ref{ref})
 		for errors.Is(err, ErrDamaged) && (errors.Is(err, objects.ErrRefused) || m.v.state.canDelayCheckpoint()) {
 			select {
 			case <-time.After(slowestRetry):
 			case <-r.Done():
 				return nil, context.Cause(r)
 			}
-			one, err = m.v.pages(r, []format.Ref{ref})
+			one, err = m.v.reader.pages(r, []format.Ref{ref})
 		}
 		if errors.Is(err, ErrDamaged) {
 			m.v.opts.Logger.Error("a page of the map is permanently lost: the blocks that it named can't be read until they are written again", "page", ref, "err", err)
@@ -196,7 +196,7 @@ func (m *merger) write(ctx context.Context, number uint64, page *format.Page) er
 	}
 	m.Place(number, ref)
 	if !m.uncached {
-		m.v.cache.Add(ref, page)
+		m.v.reader.pageCache.Add(ref, page)
 	}
 	if m.builder.Blocks() == format.MaxBlocks {
 		m.many = true

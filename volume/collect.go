@@ -224,16 +224,16 @@ func span(left []layout.Living) int {
 func (m *merger) moveSpan(ctx context.Context, b *format.Builder, from layout.Victim, some []layout.Living) error {
 	first := some[0].Index
 	size := int(format.BlockBytes(from.Version))
-	buf := m.v.buffer(int(some[len(some)-1].Index-first+1) * size)
-	defer m.v.buffers.Put(buf)
+	buf := m.v.reader.buffer(int(some[len(some)-1].Index-first+1) * size)
+	defer m.v.reader.buffers.Put(buf)
 	r := inTree(ctx, m.Top)
-	if err := m.v.fetch(r, *buf, from.Object, some[0].Ref, int(first)); err != nil {
+	if err := m.v.reader.fetch(r, *buf, from.Object, some[0].Ref, int(first)); err != nil {
 		return err
 	}
 	var front *format.Front
 	if from.Version == format.Version2 {
 		var err error
-		if front, err = m.v.frontOf(r, from.Object, some[0].Ref); err != nil {
+		if front, err = m.v.reader.frontOf(r, from.Object, some[0].Ref); err != nil {
 			return err
 		}
 	}
@@ -247,12 +247,12 @@ func (m *merger) moveSpan(ctx context.Context, b *format.Builder, from layout.Vi
 		}
 		if sum != want && m.v.store.copies != nil { // another copy may have it
 			m.v.store.copies.Suspect(from.String())
-			if err := m.v.readStored(r, stored, l.Ref); err != nil {
+			if err := m.v.reader.readStored(r, stored, l.Ref); err != nil {
 				return err
 			}
 			sum = format.Sum(stored, l.Ref)
 		} else if sum != want {
-			return m.v.damaged(from.Object, fmt.Errorf("%w: block %v", format.ErrCorrupt, l.Ref))
+			return m.v.reader.damaged(from.Object, fmt.Errorf("%w: block %v", format.ErrCorrupt, l.Ref))
 		}
 		b.Move(l.Place, l.Ref, stored, sum)
 	}

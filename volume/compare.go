@@ -11,7 +11,7 @@ import (
 
 // Comparison tells in which blocks two snapshots differ, from the store alone. So it works on any host, beside the volume's gateway.
 type Comparison struct {
-	v            *Volume
+	reader       *reader
 	top          *format.Checkpoint
 	older, newer *format.Checkpoint
 }
@@ -23,12 +23,12 @@ func Compare(ctx context.Context, store objects.Store, id format.ID, checkpoint,
 	if !ok {
 		return nil, fmt.Errorf("%w in the store: %s", ErrNoSnapshot, newer)
 	}
-	v, err := newVolume(Options{ID: id, Store: store, Log: noLog{}, Ring: 8 * headReserve})
+	rd, err := newOfflineReader(Options{ID: id, Store: store})
 	if err != nil {
 		return nil, err
 	}
-	c := &Comparison{v: v, older: &format.Checkpoint{}}
-	if c.top, _, err = v.store.readCheckpointOrCopy(ctx, id, at, 0); err == nil {
+	c := &Comparison{reader: rd, older: &format.Checkpoint{}}
+	if c.top, _, err = rd.store.readCheckpointOrCopy(ctx, id, at, 0); err == nil {
 		c.newer, err = c.tree(ctx, newer)
 	}
 	if err == nil && older != "" {
@@ -46,11 +46,11 @@ func (c *Comparison) tree(ctx context.Context, name string) (*format.Checkpoint,
 	if i < 0 {
 		return nil, fmt.Errorf("%w in the store: %s", ErrNoSnapshot, name)
 	}
-	return c.v.treeOf(ctx, &c.top.Snapshots[i])
+	return c.reader.treeOf(ctx, &c.top.Snapshots[i])
 }
 
 // Close ends the comparison.
-func (c *Comparison) Close() { c.v.life.cancel() }
+func (c *Comparison) Close() { c.reader.close() }
 
 // Ranges calls f for the ranges of the newer snapshot that may differ, in their order, from the block at an offset on. It fails with ErrDamaged if the
 // gateway has moved a page of the map since the checkpoint: then compare again with the newest one.
@@ -70,7 +70,7 @@ func (c *Comparison) Ranges(ctx context.Context, from uint64, f func(off, n uint
 		if refs[0] == refs[1] {
 			continue
 		}
-		pages, err := c.v.manyPages(inTree(ctx, c.top), refs)
+		pages, err := c.reader.manyPages(inTree(ctx, c.top), refs)
 		if err != nil {
 			return err
 		}

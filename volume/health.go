@@ -133,17 +133,17 @@ func (e *DamagedError) Error() string {
 func (e *DamagedError) Unwrap() []error { return []error{ErrDamaged, e.Why} }
 
 // damaged records that an object is damaged, and returns the error for the reader.
-func (v *Volume) damaged(o layout.Object, why error) error {
+func (rd *reader) damaged(o layout.Object, why error) error {
 	name := o.String()
-	v.store.noteDamage(name, why)
-	v.forget(o)
+	rd.store.noteDamage(name, why)
+	rd.forget(o)
 	return &DamagedError{name, why}
 }
 
 // forget drops what is kept of an object that is damaged: it may be put back.
-func (v *Volume) forget(o layout.Object) {
-	v.fronts.Remove(o.Name)
-	if s, ok := v.store.backend.(objects.Forgetful); ok {
+func (rd *reader) forget(o layout.Object) {
+	rd.fronts.Remove(o.Name)
+	if s, ok := rd.store.backend.(objects.Forgetful); ok {
 		s.Forget(o.String())
 	}
 }

@@ -71,8 +71,8 @@ func (v *Volume) memory() Memory {
 	if l, ok := v.log.(Releaser); ok {
 		m.Log = l.Held()
 	}
-	m.Caches = uint64(v.cache.Len()*block + v.fronts.Len()*frontMemory)
-	for _, t := range v.trees.Values() {
+	m.Caches = uint64(v.reader.pageCache.Len()*block + v.reader.fronts.Len()*frontMemory)
+	for _, t := range v.reader.trees.Values() {
 		m.Caches += t.Memory()
 	}
 	v.ahead.mu.RLock()

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/errgroup"
 
 	logformat "github.com/gravenio/graven/pmemlog/format"
@@ -42,7 +41,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		}
 	})
 	v.life.running.Go(v.frees)
-	v.life.running.Go(v.prober.run)
+	v.life.running.Go(v.reader.prober.run)
 	v.finding(func() {
 		v.stored.Add(v.sweepOnce(false))
 		v.life.running.Go(v.sweepLater)
@@ -89,14 +88,9 @@ func newVolume(o Options) (*Volume, error) {
 	cancel()
 	v.life = newLifetime(&o)
 	v.state = newState(v.life, &o)
-	v.store = new(newStoreClient(v.life, &o))
-	v.prober = newProber(v.life, v.store)
+	v.store = &v.reader.store
 	v.order = appendOrder{life: v.life}
-	cache, err1 := lru.New[format.Ref, *format.Page](limits.pages)
-	fronts, err2 := lru.New[format.Name, *format.Front](limits.fronts)
-	trees, err3 := lru.New[format.Number, *format.Checkpoint](cachedTrees)
-	v.cache, v.fronts, v.trees = cache, fronts, trees
-	return v, errors.Join(err1, err2, err3)
+	return v, v.reader.init(v.life, &o, limits, &v.state)
 }
 
 func (v *Volume) open(ctx context.Context) error {

@@ -52,7 +52,7 @@ func (v *Volume) OpenSnapshot(ctx context.Context, name string) (*Snapshot, erro
 		return nil, fmt.Errorf("%w: %.100s", ErrNoSnapshot, name)
 	}
 	var err error
-	if s.tree, err = v.treeOf(ctx, &s.info); err != nil {
+	if s.tree, err = v.reader.treeOf(ctx, &s.info); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func (s *Snapshot) pages(ctx context.Context, refs []format.Ref) ([]*format.Page
 	r := s.request(ctx)
 	for {
 		r.top = s.v.state.top()
-		pages, err := s.v.pagesOrLost(r, refs)
+		pages, err := s.v.reader.pagesOrLost(r, refs)
 		if !errors.Is(err, errMoved) {
 			return pages, err
 		}

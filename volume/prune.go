@@ -31,12 +31,12 @@ func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()
 	if !ok {
 		return fmt.Errorf("volume: the checkpoint %.100q has no name", r.Checkpoint)
 	}
-	v, err := newVolume(Options{ID: r.Volume, Store: store, Log: noLog{}, Ring: 8 * headReserve})
+	rd, err := newOfflineReader(Options{ID: r.Volume, Store: store})
 	if err != nil {
 		return err
 	}
-	defer v.life.cancel()
-	top, _, err := v.store.readCheckpointOrCopy(ctx, r.Volume, at, 0)
+	defer rd.close()
+	top, _, err := rd.store.readCheckpointOrCopy(ctx, r.Volume, at, 0)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()
 			return nil // others need the same snapshot
 		}
 	}
-	p := &pruner{v: v, top: top, needed: map[format.Name]bool{}}
+	p := &pruner{reader: rd, top: top, needed: map[format.Name]bool{}}
 	p.keep(at)
 	look, cancel := context.WithTimeout(ctx, pruneTime)
 	err = p.mark(look, held)
@@ -79,20 +79,15 @@ func heldFor(top *format.Checkpoint, clones []format.ID) (held []format.Snapshot
 	return held, nil
 }
 
-// noLog stands for the log of a deleted volume.
-type noLog struct{ Log }
-
-func (noLog) MaxPayload() int { return block }
-
 type pruner struct {
-	v      *Volume
+	reader *reader
 	top    *format.Checkpoint
 	needed map[format.Name]bool
 }
 
 func (p *pruner) keep(checkpoint format.Number) {
 	for _, kind := range checkpointKinds {
-		p.needed[format.Name{Volume: p.v.opts.ID, Kind: kind, Number: checkpoint}] = true
+		p.needed[format.Name{Volume: p.reader.id, Kind: kind, Number: checkpoint}] = true
 	}
 }
 
@@ -103,11 +98,11 @@ func (p *pruner) mark(ctx context.Context, held []format.Snapshot) error {
 		p.keep(held[i].Checkpoint)
 	}
 	for i := range held {
-		tree, err := p.v.treeOf(ctx, &held[i])
+		tree, err := p.reader.treeOf(ctx, &held[i])
 		if err != nil {
 			return err
 		}
-		err = p.markTree(tree.Pages, before, func(refs []format.Ref) ([]*format.Page, error) { return p.v.manyPages(inTree(ctx, p.top), refs) })
+		err = p.markTree(tree.Pages, before, func(refs []format.Ref) ([]*format.Page, error) { return p.reader.manyPages(inTree(ctx, p.top), refs) })
 		if err != nil {
 			return err
 		}
@@ -164,12 +159,12 @@ func (p *pruner) markAll(s *format.Snapshot) {
 func (p *pruner) remove(ctx context.Context, removed func()) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(deletes)
-	err := p.v.store.backend.List(ctx, p.v.opts.ID.String()+"/", func(name string, _ int64) error {
+	err := p.reader.store.backend.List(ctx, p.reader.id.String()+"/", func(name string, _ int64) error {
 		if n, ok := format.ParseName(name); !ok || p.needed[n] {
 			return nil
 		}
 		g.Go(func() error {
-			err := objects.Remove(gctx, p.v.store.backend, name)
+			err := objects.Remove(gctx, p.reader.store.backend, name)
 			if err == nil || errors.As(err, new(*objects.KeptError)) {
 				removed()
 				return nil

@@ -148,9 +148,9 @@ func (v *Volume) locateMapped(r *request, runs []run, p []byte, place uint64, to
 	for len(p) > 0 {
 		at := int(place % format.PageRefs)
 		ref := top.Pages[place/format.PageRefs]
-		page, cached := v.cache.Get(ref)
+		page, cached := v.reader.pageCache.Get(ref)
 		if !cached {
-			pages, err := v.pages(r, []format.Ref{ref})
+			pages, err := v.reader.pages(r, []format.Ref{ref})
 			if err != nil {
 				return nil, notBegun(err)
 			}
@@ -186,7 +186,7 @@ func (v *Volume) unmapped(place uint64) error {
 }
 
 // pages returns pages of the map. A page in the cache costs no request, and neighbours in an object cost one.
-func (v *Volume) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
+func (rd *reader) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 	out := make([]*format.Page, len(refs))
 	for i := 0; i < len(refs); {
 		if refs[i] == format.Hole {
@@ -194,26 +194,26 @@ func (v *Volume) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 			i++
 			continue
 		}
-		if p, ok := v.cache.Get(refs[i]); ok {
+		if p, ok := rd.pageCache.Get(refs[i]); ok {
 			out[i] = p
 			i++
 			continue
 		}
 		n := format.Run(refs[i:])
 		b := make([]byte, n*block)
-		if err := v.readStored(r, b, refs[i]); err != nil {
+		if err := rd.readStored(r, b, refs[i]); err != nil {
 			return nil, err
 		}
 		for ; n > 0; n-- {
 			p := &format.Page{}
 			if err := p.Decode(b); err != nil {
-				if o, oerr := v.state.objectOf(r, refs[i]); oerr == nil {
-					err = v.damaged(o, err)
+				if o, oerr := rd.state.objectOf(r, refs[i]); oerr == nil {
+					err = rd.damaged(o, err)
 				}
 				return nil, err
 			}
 			if !r.uncached {
-				v.cache.Add(refs[i], p)
+				rd.pageCache.Add(refs[i], p)
 			}
 			out[i], b = p, b[block:]
 			i++
@@ -223,14 +223,14 @@ func (v *Volume) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 }
 
 // pagesOrLost returns pages of the map. In the place of one that can't be read, there is one that leads to nothing but damaged blocks.
-func (v *Volume) pagesOrLost(r *request, refs []format.Ref) ([]*format.Page, error) {
-	pages, err := v.manyPages(r, refs)
+func (rd *reader) pagesOrLost(r *request, refs []format.Ref) ([]*format.Page, error) {
+	pages, err := rd.manyPages(r, refs)
 	if !errors.Is(err, ErrDamaged) {
 		return pages, err
 	}
 	pages = nil
 	for _, ref := range refs {
-		one, err := v.pages(r, []format.Ref{ref})
+		one, err := rd.pages(r, []format.Ref{ref})
 		if errors.Is(err, ErrDamaged) {
 			one, err = []*format.Page{damagedPage()}, nil
 		}

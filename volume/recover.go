@@ -277,14 +277,14 @@ func (r *Recovery) copySegment(ctx context.Context, i int) error {
 			continue
 		}
 		p := make([]byte, int(e.Blocks)*block)
-		whole := v.readStored(inTree(ctx, tree), p, e.Ref)
+		whole := v.reader.readStored(inTree(ctx, tree), p, e.Ref)
 		if whole != nil && !isGone(whole) {
 			return whole
 		}
 		for at := range uint64(e.Blocks) {
 			one, err := p[at*block:][:block], whole
 			if whole != nil {
-				err = v.readStored(inTree(ctx, tree), one, e.Ref.Plus(at))
+				err = v.reader.readStored(inTree(ctx, tree), one, e.Ref.Plus(at))
 			}
 			ref := format.Hole
 			switch {
@@ -294,7 +294,7 @@ func (r *Recovery) copySegment(ctx context.Context, i int) error {
 				ref, err = b.AddDamaged(e.Place + at)
 			}
 			if err == nil && ref != e.Ref.Plus(at) {
-				err = v.damaged(from, fmt.Errorf("%w: block %v is where %v should be", format.ErrCorrupt, e.Ref.Plus(at), ref))
+				err = v.reader.damaged(from, fmt.Errorf("%w: block %v is where %v should be", format.ErrCorrupt, e.Ref.Plus(at), ref))
 			}
 			if err != nil {
 				return err

@@ -79,11 +79,11 @@ func (v *Volume) giveBack(unread int) uint64 {
 	before := v.memory()
 	if unread >= coldTimes {
 		v.ahead.sequences.forget()
-		v.cache.Resize(restPages)
-		v.cache.Resize(v.limits.pages)
-		v.fronts.Resize(restFronts)
-		v.fronts.Resize(v.limits.fronts)
-		v.trees.Purge()
+		v.reader.pageCache.Resize(restPages)
+		v.reader.pageCache.Resize(v.limits.pages)
+		v.reader.fronts.Resize(restFronts)
+		v.reader.fronts.Resize(v.limits.fronts)
+		v.reader.trees.Purge()
 	}
 	v.ahead.mu.Lock()
 	v.dropWindows(func(w *window) bool { return !v.ahead.sequences.comesTo(w) })

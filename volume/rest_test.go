@@ -136,8 +136,8 @@ func TestLargeCheckpointLeavesTheCacheAlone(t *testing.T) {
 	if err := v.pack(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := v.Grow(t.Context(), v.Size()+block); err != nil || v.cache.Len() > 0 { // which makes a checkpoint
-		t.Errorf("%d pages are in the cache: %v", v.cache.Len(), err)
+	if err := v.Grow(t.Context(), v.Size()+block); err != nil || v.reader.pageCache.Len() > 0 { // which makes a checkpoint
+		t.Errorf("%d pages are in the cache: %v", v.reader.pageCache.Len(), err)
 	}
 	d.want(v, (pages-1)*pageBytes, fill(1, block))
 }

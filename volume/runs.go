@@ -34,7 +34,7 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 	}
 	v.rest.notesRead()
 	if len(runs) == 1 {
-		return v.readStored(r, runs[0].p, runs[0].ref)
+		return v.readRun(r, runs[0])
 	}
 	begun, others, err := v.fetchRuns(r, runs)
 	switch {
@@ -49,11 +49,20 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 		return err
 	}
 	for _, c := range begun {
-		if err := v.readStored(r, c.p, c.ref); err != nil {
+		if err := v.readRun(r, c); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// readRun reads one run. No run is a hole: see addRun.
+func (v *Volume) readRun(r *request, c run) error {
+	o, err := v.state.objectOf(r, c.ref)
+	if err != nil {
+		return err
+	}
+	return v.reader.readObject(r, c.p, o, c.ref)
 }
 
 // fetchRuns reads the runs that the store has at hand. It returns those for which a disk has been asked, and the others.
@@ -63,7 +72,7 @@ func (v *Volume) fetchRuns(r *request, runs []run) (begun, others []run, err err
 	for _, c := range runs {
 		err := errWait
 		if !r.stream || len(c.p) < leastStreamed { // else it would be read into the cache
-			err = v.readStored(&quick, c.p, c.ref)
+			err = v.readRun(&quick, c)
 		}
 		switch {
 		case errors.Is(err, errBegun):
@@ -87,7 +96,7 @@ func (v *Volume) readSideBySide(r *request, runs []run) error {
 	for _, c := range runs {
 		own := *r // the times of a request are measured by one goroutine
 		own.Context = ctx
-		g.Go(func() error { return v.readStored(&own, c.p, c.ref) })
+		g.Go(func() error { return v.readRun(&own, c) })
 	}
 	return g.Wait()
 }

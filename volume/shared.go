@@ -27,12 +27,12 @@ func findShared(ctx context.Context, store objects.Store, id format.ID, top *for
 	if top == nil || !top.Shares {
 		return s, nil
 	}
-	v, err := newVolume(Options{ID: id, Store: store, Log: noLog{}, Ring: 8 * headReserve, AbsentAfter: time.Nanosecond, Logger: slog.New(slog.DiscardHandler)})
+	rd, err := newOfflineReader(Options{ID: id, Store: store, AbsentAfter: time.Nanosecond, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, err
 	}
-	defer v.life.cancel()
-	p := &pruner{v: v, top: top, needed: map[format.Name]bool{}}
+	defer rd.close()
+	p := &pruner{reader: rd, top: top, needed: map[format.Name]bool{}}
 	if err := s.mark(ctx, p); err != nil {
 		return nil, err
 	}
@@ -44,10 +44,10 @@ func (s *sharing) mark(ctx context.Context, p *pruner) error {
 	read := func(refs []format.Ref) ([]*format.Page, error) {
 		ctx, cancel := context.WithTimeout(ctx, giveUp)
 		defer cancel()
-		pages, err := p.v.manyPages(inTree(ctx, p.top), refs)
+		pages, err := p.reader.manyPages(inTree(ctx, p.top), refs)
 		if errors.Is(err, ErrDamaged) {
 			s.partial = true
-			return p.v.pagesOrLost(inTree(ctx, p.top), refs)
+			return p.reader.pagesOrLost(inTree(ctx, p.top), refs)
 		}
 		return pages, err
 	}
@@ -57,7 +57,7 @@ func (s *sharing) mark(ctx context.Context, p *pruner) error {
 	newer := p.top.Pages
 	for i := len(p.top.Snapshots) - 1; i >= 0; i-- {
 		one, cancel := context.WithTimeout(ctx, giveUp)
-		tree, err := p.v.treeOf(one, &p.top.Snapshots[i])
+		tree, err := p.reader.treeOf(one, &p.top.Snapshots[i])
 		cancel()
 		if errors.Is(err, ErrDamaged) {
 			s.partial = true
@@ -81,13 +81,13 @@ func (s *sharing) measure(ctx context.Context, p *pruner) error {
 	g.SetLimit(gets)
 	for i := range p.top.Objects {
 		o, ok := layout.Find(p.top, p.top.Objects[i].First)
-		if !ok || o.Volume == p.v.opts.ID || !p.needed[o.Name] {
+		if !ok || o.Volume == p.reader.id || !p.needed[o.Name] {
 			continue
 		}
 		g.Go(func() error {
 			one, cancel := context.WithTimeout(gctx, giveUp)
 			defer cancel()
-			d, err := p.v.store.directory(one, o)
+			d, err := p.reader.store.directory(one, o)
 			mu.Lock()
 			defer mu.Unlock()
 			if damage, ok := errors.AsType[*DamagedError](err); ok {

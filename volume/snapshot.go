@@ -221,7 +221,7 @@ func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	if err != nil {
 		return err
 	}
-	tree, err := v.treeOf(ctx, &s)
+	tree, err := v.reader.treeOf(ctx, &s)
 	if err != nil {
 		return err
 	}

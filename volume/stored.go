@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"math"
 	"sort"
+	"sync"
 	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/layout"
@@ -22,6 +25,9 @@ var errMoved = errors.New("the block is elsewhere by now")
 // objectOf returns the object that has a reference's block.
 func (st *state) objectOf(r *request, ref format.Ref) (layout.Object, error) {
 	var o layout.Object
+	if ref == format.Damaged {
+		return o, ErrDamaged
+	}
 	found, old := false, false
 	if r.tree != nil {
 		o, found = layout.Find(r.tree, ref)
@@ -47,61 +53,106 @@ func (st *state) isOld(r *request) bool {
 	return r.tree == nil && st.layout.Top() != r.top
 }
 
+// reader reads blocks, pages of the map and the maps of snapshots from the object store. It
+// verifies their checksums, and caches the metadata.
+type reader struct {
+	id          format.ID
+	absentAfter time.Duration
+	state       *state // locates the objects for requests that don't bring a checkpoint
+	store       storeClient
+	prober      prober
+
+	pageCache *lru.Cache[format.Ref, *format.Page]
+	fronts    *lru.Cache[format.Name, *format.Front]        // the checksums of objects
+	trees     *lru.Cache[format.Number, *format.Checkpoint] // the maps of snapshots
+	buffers   sync.Pool
+}
+
+// init prepares a reader in place, because its prober points into it.
+func (rd *reader) init(life lifetime, o *Options, l limits, st *state) error {
+	rd.id, rd.absentAfter, rd.state = o.ID, o.AbsentAfter, st
+	rd.store = newStoreClient(life, o)
+	rd.prober = newProber(life, &rd.store)
+	var errs [3]error
+	rd.pageCache, errs[0] = lru.New[format.Ref, *format.Page](l.pages)
+	rd.fronts, errs[1] = lru.New[format.Name, *format.Front](l.fronts)
+	rd.trees, errs[2] = lru.New[format.Number, *format.Checkpoint](cachedTrees)
+	return errors.Join(errs[:]...)
+}
+
+// newOfflineReader returns a reader for a volume that is not open. Each request must bring its
+// checkpoint: see inTree. The caller closes the reader.
+func newOfflineReader(o Options) (*reader, error) {
+	o.Log = noLog{}
+	o.setDefaults()
+	l, err := limitsOf(&o)
+	if err != nil {
+		return nil, err
+	}
+	rd := &reader{}
+	return rd, rd.init(newLifetime(&o), &o, l, &state{})
+}
+
+// close ends the retries of an offline reader.
+func (rd *reader) close() { rd.store.life.cancel() }
+
 // readStored fills p with consecutive blocks of an object.
-func (v *Volume) readStored(r *request, p []byte, ref format.Ref) error {
-	switch ref {
-	case format.Hole:
+func (rd *reader) readStored(r *request, p []byte, ref format.Ref) error {
+	if ref == format.Hole {
 		clear(p)
 		return nil
-	case format.Damaged:
-		return ErrDamaged
 	}
-	o, err := v.state.objectOf(r, ref)
+	o, err := rd.state.objectOf(r, ref)
 	if err != nil {
 		return err
 	}
+	return rd.readObject(r, p, o, ref)
+}
+
+// readObject is readStored for an object that is already known.
+func (rd *reader) readObject(r *request, p []byte, o layout.Object, ref format.Ref) error {
 	if o.Version != format.Version2 {
-		return v.readVersion1(r, p, o, ref)
+		return rd.readVersion1(r, p, o, ref)
 	}
-	err = v.readVersion2(r, p, o, ref)
+	err := rd.readVersion2(r, p, o, ref)
 	if errors.Is(err, format.ErrCorrupt) && r.now {
-		if v.store.copies != nil { // the next read may be from another one
-			v.store.copies.Suspect(o.String())
+		if rd.store.copies != nil { // the next read may be from another one
+			rd.store.copies.Suspect(o.String())
 		}
 		return errWait
 	}
-	if errors.Is(err, format.ErrCorrupt) && v.store.copies == nil { // the checksums in memory may be what is damaged, or the object may have been put back since
-		v.forget(o)
-		err = v.readVersion2(r, p, o, ref)
+	if errors.Is(err, format.ErrCorrupt) && rd.store.copies == nil { // the checksums in memory may be what is damaged, or the object may have been put back since
+		rd.forget(o)
+		err = rd.readVersion2(r, p, o, ref)
 	}
 	if errors.Is(err, format.ErrCorrupt) {
-		v.fronts.Remove(o.Name)
-		err = v.store.tryEachCopy(o.String(), err, func(one objects.Store) error {
+		rd.fronts.Remove(o.Name)
+		err = rd.store.tryEachCopy(o.String(), err, func(one objects.Store) error {
 			other := *r
 			other.from = one
-			return v.readVersion2(&other, p, o, ref)
+			return rd.readVersion2(&other, p, o, ref)
 		})
 	}
 	if errors.Is(err, format.ErrCorrupt) {
-		err = v.damaged(o, err)
+		err = rd.damaged(o, err)
 	}
 	return err
 }
 
 // readVersion2 fills p with consecutive blocks of an object that begins with their checksums.
-func (v *Volume) readVersion2(r *request, p []byte, o layout.Object, ref format.Ref) error {
-	front, err := v.frontOf(r, o, ref)
+func (rd *reader) readVersion2(r *request, p []byte, o layout.Object, ref format.Ref) error {
+	front, err := rd.frontOf(r, o, ref)
 	if err != nil {
 		return err
 	}
 	index, ok := front.Find(ref, len(p)/block)
-	if !ok && v.state.isOld(r) {
+	if !ok && rd.state.isOld(r) {
 		return errMoved
 	}
 	if !ok {
 		return fmt.Errorf("%w: it has no block %v", format.ErrCorrupt, ref)
 	}
-	if err := v.fetch(r, p, o, ref, index); err != nil {
+	if err := rd.fetch(r, p, o, ref, index); err != nil {
 		return err
 	}
 	for i := range len(p) / block {
@@ -110,22 +161,22 @@ func (v *Volume) readVersion2(r *request, p []byte, o layout.Object, ref format.
 		}
 	}
 	if r.from != nil {
-		v.fronts.Add(o.Name, front)
+		rd.fronts.Add(o.Name, front)
 	}
 	return nil
 }
 
 // readVersion1 fills p with consecutive blocks of an object that has their checksums between them.
-func (v *Volume) readVersion1(r *request, p []byte, o layout.Object, ref format.Ref) error {
-	stored := v.buffer(len(p) / block * format.StoredBlock)
-	defer v.buffers.Put(stored)
-	if err := v.fetch(r, *stored, o, ref, ref.Block()); err != nil {
+func (rd *reader) readVersion1(r *request, p []byte, o layout.Object, ref format.Ref) error {
+	stored := rd.buffer(len(p) / block * format.StoredBlock)
+	defer rd.buffers.Put(stored)
+	if err := rd.fetch(r, *stored, o, ref, ref.Block()); err != nil {
 		return err
 	}
 	for i := range len(p) / block {
 		b, err := format.OpenBlock((*stored)[i*format.StoredBlock:], ref.Plus(uint64(i)))
 		if err != nil {
-			return v.damaged(o, err)
+			return rd.damaged(o, err)
 		}
 		copy(p[i*block:], b)
 	}
@@ -133,96 +184,96 @@ func (v *Volume) readVersion1(r *request, p []byte, o layout.Object, ref format.
 }
 
 // frontOf returns the checksums of an object's blocks. Those in memory may be damaged ones of another copy than the request is for.
-func (v *Volume) frontOf(r *request, o layout.Object, ref format.Ref) (*format.Front, error) {
-	if f, ok := v.fronts.Get(o.Name); ok && r.from == nil {
+func (rd *reader) frontOf(r *request, o layout.Object, ref format.Ref) (*format.Front, error) {
+	if f, ok := rd.fronts.Get(o.Name); ok && r.from == nil {
 		return f, nil
 	}
 	b := make([]byte, format.FrontSize(o.Version, o.Kind, o.Blocks))
-	if err := v.get(r, b, o, ref, 0); err != nil {
+	if err := rd.get(r, b, o, ref, 0); err != nil {
 		return nil, notBegun(err)
 	}
 	f := format.DecodeFront(b, o.Kind, o.Blocks)
 	if r.from == nil {
-		v.fronts.Add(o.Name, f)
+		rd.fronts.Add(o.Name, f)
 	}
 	return f, nil
 }
 
 // fetch reads consecutive blocks into p as the object has them.
-func (v *Volume) fetch(r *request, p []byte, o layout.Object, ref format.Ref, index int) error {
-	return v.get(r, p, o, ref, o.Offset(index))
+func (rd *reader) fetch(r *request, p []byte, o layout.Object, ref format.Ref, index int) error {
+	return rd.get(r, p, o, ref, o.Offset(index))
 }
 
 // get reads a part of an object.
-func (v *Volume) get(r *request, p []byte, o layout.Object, ref format.Ref, off int64) error {
+func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off int64) error {
 	if r.now {
-		return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(v.store.backend, o.String(), off, p)]
+		return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(rd.store.backend, o.String(), off, p)]
 	}
 	name := o.String()
 	if r.from != nil {
-		return v.retryRead(r, name, func(ctx context.Context) (bool, error) {
+		return rd.retryRead(r, name, func(ctx context.Context) (bool, error) {
 			err := r.from.Get(ctx, name, off, p)
 			return isLost(err), err
 		})
 	}
-	return v.ask(r, o, ref, off, int64(len(p)), func(ctx context.Context) error { return v.store.backend.Get(ctx, name, off, p) })
+	return rd.readUntilLost(r, o, ref, off, int64(len(p)), func(ctx context.Context) error { return rd.store.backend.Get(ctx, name, off, p) })
 }
 
-// ask calls f, which reads a part of an object, until it succeeds. While the store can't be reached, it waits. What is missing for a while,
+// readUntilLost calls f, which reads a part of an object, until it succeeds. While the store can't be reached, it waits. What is missing for a while,
 // or can't be read though the store works, is damaged. The next reads of that object don't wait again: a merge reads each of its pages.
-func (v *Volume) ask(r *request, o layout.Object, ref format.Ref, off, n int64, f func(context.Context) error) error {
+func (rd *reader) readUntilLost(r *request, o layout.Object, ref format.Ref, off, n int64, f func(context.Context) error) error {
 	begun, name := time.Now(), o.String()
 	defer func() { r.measure(stored, begun) }()
 	var since time.Time // when it was found to be missing; an outage before that says nothing
-	err := v.retryRead(r, name, func(ctx context.Context) (bool, error) {
+	err := rd.retryRead(r, name, func(ctx context.Context) (bool, error) {
 		err := f(ctx)
 		if !isLost(err) {
 			since = time.Time{}
 			return false, err
 		}
-		if now, ferr := v.state.objectOf(r, ref); errors.Is(ferr, errMoved) || ferr == nil && now.Name != o.Name {
+		if now, ferr := rd.state.objectOf(r, ref); errors.Is(ferr, errMoved) || ferr == nil && now.Name != o.Name {
 			return true, errMoved
 		}
 		if since.IsZero() {
 			since = time.Now()
 		}
-		return time.Since(since) > v.opts.AbsentAfter || v.store.health.isKnown(name, off, n, err), err
+		return time.Since(since) > rd.absentAfter || rd.store.health.isKnown(name, off, n, err), err
 	})
 	if isLost(err) {
-		v.lose(r, o, off, n, err)
-		return v.damaged(o, err)
+		rd.noteLost(r, o, off, n, err)
+		return rd.damaged(o, err)
 	}
 	if err == nil {
-		v.store.health.found(name, off, n)
+		rd.store.health.found(name, off, n)
 	}
 	return err
 }
 
-// lose remembers what is lost of an object, so that no other read of it has to wait.
-func (v *Volume) lose(ctx context.Context, o layout.Object, off, n int64, err error) {
+// noteLost remembers what is lost of an object, so that no other read of it has to wait.
+func (rd *reader) noteLost(ctx context.Context, o layout.Object, off, n int64, err error) {
 	object, part := o.String(), lostPart{objects.ErrUnreadable, off, off + n}
 	switch {
 	case errors.Is(err, objects.ErrRefused):
 		part = lostPart{objects.ErrRefused, 0, math.MaxInt64}
-	case v.store.health.isKnown(object, off, n, err):
+	case rd.store.health.isKnown(object, off, n, err):
 		return
 	case isMissing(err):
 		part = lostPart{objects.ErrNotExist, 0, math.MaxInt64}
 	case errors.Is(err, objects.ErrShort):
-		part = lostPart{objects.ErrShort, v.endOf(ctx, o, off+n), math.MaxInt64}
+		part = lostPart{objects.ErrShort, rd.endOf(ctx, o, off+n), math.MaxInt64}
 	}
-	v.store.health.lose(object, part)
+	rd.store.health.lose(object, part)
 }
 
 // endOf returns the place of the first block that an object lacks. It lacks the one before end.
-func (v *Volume) endOf(ctx context.Context, o layout.Object, end int64) int64 {
+func (rd *reader) endOf(ctx context.Context, o layout.Object, end int64) int64 {
 	b := make([]byte, format.BlockBytes(o.Version))
 	most := int((end - o.Offset(0)) / int64(len(b)))
 	if most <= 0 {
 		return 0 // the front
 	}
 	lacks := sort.Search(most-1, func(i int) bool {
-		return errors.Is(v.store.backend.Get(ctx, o.String(), o.Offset(i), b), objects.ErrShort)
+		return errors.Is(rd.store.backend.Get(ctx, o.String(), o.Offset(i), b), objects.ErrShort)
 	})
 	return o.Offset(lacks)
 }
@@ -235,8 +286,8 @@ func isLost(err error) bool {
 func isMissing(err error) bool { return errors.Is(err, objects.ErrNotExist) }
 
 // buffer returns a buffer for stored blocks, which the caller puts back.
-func (v *Volume) buffer(n int) *[]byte {
-	b, _ := v.buffers.Get().(*[]byte)
+func (rd *reader) buffer(n int) *[]byte {
+	b, _ := rd.buffers.Get().(*[]byte)
 	if b == nil || cap(*b) < n {
 		fresh := make([]byte, n)
 		return &fresh

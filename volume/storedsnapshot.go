@@ -22,7 +22,7 @@ func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapsh
 	if top == nil {
 		return nil, ErrNoSnapshot
 	}
-	v, err := newVolume(Options{ID: volume, Store: store, Log: readerLog{}, Ring: 8 * headReserve, AbsentAfter: time.Nanosecond, Logger: slog.New(slog.DiscardHandler)})
+	v, err := newVolume(Options{ID: volume, Store: store, Log: noLog{}, Ring: 8 * headReserve, AbsentAfter: time.Nanosecond, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, err
 	}
@@ -42,11 +42,14 @@ func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapsh
 	return s, nil
 }
 
-// readerLog is the log of a volume that only reads from its store.
-type readerLog struct{ noLog }
+// noLog is the log of a volume that only reads from its store.
+type noLog struct{ Log }
+
+// MaxPayload implements [Log].
+func (noLog) MaxPayload() int { return block }
 
 // AwaitQuorum implements [Log].
-func (readerLog) AwaitQuorum(context.Context) error { return nil }
+func (noLog) AwaitQuorum(context.Context) error { return nil }
 
 // Err implements [Log].
-func (readerLog) Err() error { return nil }
+func (noLog) Err() error { return nil }

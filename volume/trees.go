@@ -11,16 +11,16 @@ import (
 )
 
 // treeOf returns the checkpoint of a snapshot, whose pages are its map. Its objects are in the newest checkpoint.
-func (v *Volume) treeOf(ctx context.Context, s *format.Snapshot) (*format.Checkpoint, error) {
-	if t, ok := v.trees.Get(s.Checkpoint); ok {
+func (rd *reader) treeOf(ctx context.Context, s *format.Snapshot) (*format.Checkpoint, error) {
+	if t, ok := rd.trees.Get(s.Checkpoint); ok {
 		return t, nil
 	}
-	t, first, err := v.store.readCheckpointOrCopy(ctx, v.opts.ID, s.Checkpoint, 0)
+	t, first, err := rd.store.readCheckpointOrCopy(ctx, rd.id, s.Checkpoint, 0)
 	if first != nil && err == nil {
-		v.opts.Logger.Warn("the checkpoint of a snapshot is damaged or missing, and its second copy is used", "snapshot", s.Name, "err", first)
+		rd.store.logger.Warn("the checkpoint of a snapshot is damaged or missing, and its second copy is used", "snapshot", s.Name, "err", first)
 	}
 	if damage := (*DamagedError)(nil); errors.As(err, &damage) {
-		v.store.noteDamage(damage.Object, damage.Why)
+		rd.store.noteDamage(damage.Object, damage.Why)
 	}
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (v *Volume) treeOf(ctx context.Context, s *format.Snapshot) (*format.Checkp
 		t.Pages = t.Pages[:pages:pages]
 	}
 	t.Size, t.Objects, t.Authors = s.Size, nil, nil // the newest table has them
-	v.trees.Add(s.Checkpoint, t)
+	rd.trees.Add(s.Checkpoint, t)
 	return t, nil
 }
 
@@ -40,7 +40,7 @@ func (m *merger) tree(ctx context.Context, i int) ([]format.Ref, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
 	defer cancel()
-	t, err := m.v.treeOf(ctx, &m.Top.Snapshots[i])
+	t, err := m.v.reader.treeOf(ctx, &m.Top.Snapshots[i])
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (m *merger) pages(ctx context.Context) layout.Pages {
 		}
 		ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
 		defer cancel()
-		return m.v.pagesOrLost(m.request(ctx), refs)
+		return m.v.reader.pagesOrLost(m.request(ctx), refs)
 	}
 }
 
@@ -93,7 +93,7 @@ func (m *merger) forgetDeleted(ctx context.Context) error {
 }
 
 // manyPages is pages with several requests at a time.
-func (v *Volume) manyPages(r *request, refs []format.Ref) ([]*format.Page, error) {
+func (rd *reader) manyPages(r *request, refs []format.Ref) ([]*format.Page, error) {
 	out := make([]*format.Page, len(refs))
 	var g errgroup.Group
 	g.SetLimit(gets)
@@ -102,7 +102,7 @@ func (v *Volume) manyPages(r *request, refs []format.Ref) ([]*format.Page, error
 		some, to := refs[from:from+n], out[from:]
 		g.Go(func() error {
 			own := *r // the times of a request are measured by one goroutine
-			pages, err := v.pages(&own, some)
+			pages, err := rd.pages(&own, some)
 			copy(to, pages)
 			return err
 		})

@@ -34,10 +34,10 @@ func (p *prober) adopt(object string, err error) {
 }
 
 // retryRead is retry for a read of an object. A reader that gives up does not make the store work: see askAgain.
-func (v *Volume) retryRead(ctx context.Context, object string, f func(context.Context) (final bool, err error)) error {
+func (rd *reader) retryRead(ctx context.Context, object string, f func(context.Context) (final bool, err error)) error {
 	var failed error // the store's last own error
 	begun := time.Now()
-	err := v.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
+	err := rd.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 		final, err := f(ctx)
 		if ctx.Err() == nil {
 			failed = err
@@ -47,7 +47,7 @@ func (v *Volume) retryRead(ctx context.Context, object string, f func(context.Co
 	if err == nil || ctx.Err() == nil || failed == nil || isLost(failed) || time.Since(begun) <= failingAfter {
 		return err
 	}
-	v.prober.adopt(object, failed)
+	rd.prober.adopt(object, failed)
 	return err
 }
 

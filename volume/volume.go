@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
@@ -140,10 +139,6 @@ type Volume struct {
 	maxWrite int // bytes of a record
 
 	ended   context.Context // has ended before the volume was opened
-	cache   *lru.Cache[format.Ref, *format.Page]
-	fronts  *lru.Cache[format.Name, *format.Front]
-	trees   *lru.Cache[format.Number, *format.Checkpoint] // of snapshots
-	buffers sync.Pool
 	objects objectBuffers
 	ahead   ahead
 	rest    resting
@@ -178,7 +173,7 @@ type Volume struct {
 	state                       state
 	order                       appendOrder
 	store                       *storeClient
-	prober                      prober
+	reader                      reader
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.
