@@ -156,7 +156,7 @@ func TestCheckBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	kill(v)
-	lost := v.name(format.KindSegment, 2).String()
+	lost := v.upload.name(format.KindSegment, 2).String()
 	if err := store.Delete(ctx, lost); err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestCheckOvertaken(t *testing.T) {
 		d.write(v, 2, 64*block, 64*block)
 		time.Sleep(time.Minute)
 		kill(v)
-		second := v.name(format.KindSegment, 2).String()
+		second := v.upload.name(format.KindSegment, 2).String()
 		b, err := store.get(second)
 		if err != nil {
 			t.Fatal(err)

@@ -79,7 +79,7 @@ func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	m.Finish()
 	name := format.Name{Volume: m.v.opts.ID, Kind: format.KindCheckpoint, Number: m.Name()}
 	object := m.Top.Encode(format.Trailer{Name: name, Before: m.Before, End: m.Top.Upto})
-	return name.Number, object, m.v.putObject(ctx, name, object)
+	return name.Number, object, m.v.upload.putObject(ctx, name, object)
 }
 
 // stored waits until all pages are stored that were written. It returns err if that is not nil.
@@ -180,10 +180,10 @@ func (st *state) canDelayCheckpoint() bool {
 // write adds a page to the object that is being made.
 func (m *merger) write(ctx context.Context, number uint64, page *format.Page) error {
 	if m.builder == nil {
-		m.name = m.v.name(format.KindPages, m.NewObject())
+		m.name = m.v.upload.name(format.KindPages, m.NewObject())
 		var buf []byte // the first object may have few pages
 		if m.built = func() {}; m.many {
-			buf, m.built = m.v.objects.get(format.MaxBlocks)
+			buf, m.built = m.v.upload.buffers.get(format.MaxBlocks)
 		}
 		m.builder = format.NewBuilder(format.Trailer{Name: m.name, Version: m.Top.Version}, buf)
 	}
@@ -216,6 +216,6 @@ func (m *merger) putPages(ctx context.Context) {
 	m.builder = nil
 	m.puts.Go(func() error {
 		defer built()
-		return m.v.putObject(ctx, name, object)
+		return m.v.upload.putObject(ctx, name, object)
 	})
 }

@@ -66,9 +66,9 @@ func (v *Volume) clone(ctx context.Context, o *Origin) (*format.Head, *format.Ch
 	if err != nil {
 		return nil, nil, err
 	}
-	top, name := layout.Clone(newest, s, tree), v.name(format.KindCheckpoint, 1)
+	top, name := layout.Clone(newest, s, tree), v.upload.name(format.KindCheckpoint, 1)
 	object := top.Encode(format.Trailer{Name: name})
-	if err := v.putObject(ctx, name, object); err != nil {
+	if err := v.upload.putObject(ctx, name, object); err != nil {
 		return nil, nil, err
 	}
 	return &format.Head{

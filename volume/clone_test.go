@@ -198,7 +198,7 @@ func TestEmptyCloneIsMarked(t *testing.T) {
 		}
 		time.Sleep(5 * time.Minute)
 		at, _ := format.ParseNumber(c.Stats().Checkpoint)
-		object, err := store.get(c.name(format.KindCheckpoint, at.Number).String())
+		object, err := store.get(c.upload.name(format.KindCheckpoint, at.Number).String())
 		if err != nil || at.Number < 2 {
 			t.Fatalf("checkpoint %v: %v", at, err)
 		}

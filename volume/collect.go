@@ -185,8 +185,8 @@ func (m *merger) move(ctx context.Context, g *layout.Group) error {
 		m.Replace(g, 0)
 		return nil
 	}
-	name := m.v.name(format.KindMerged, m.NewObject())
-	buf, done := m.v.objects.get(len(g.Living))
+	name := m.v.upload.name(format.KindMerged, m.NewObject())
+	buf, done := m.v.upload.buffers.get(len(g.Living))
 	defer done()
 	b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, buf)
 	for left := g.Living; len(left) > 0; {
@@ -198,7 +198,7 @@ func (m *merger) move(ctx context.Context, g *layout.Group) error {
 	}
 	object, _ := b.Finish()
 	err := m.v.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := m.v.tryPut(ctx, name, object, room{halves: 1})
+		err := m.v.upload.tryPut(ctx, name, object, room{halves: 1})
 		return errors.Is(err, objects.ErrFull), err // the checkpoint frees space without it
 	})
 	if err != nil {

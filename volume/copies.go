@@ -17,19 +17,19 @@ var checkpointKinds = [...]format.Kind{format.KindCheckpoint, format.KindCopy}
 
 // committed stores the second copy of a checkpoint that a head names, and then has deleted what it does not need.
 func (v *Volume) committed(checkpoint format.Number, object []byte, dropped []layout.Dropped) {
-	v.putCopy(format.KindCopy, checkpoint, object)
+	v.upload.putCopy(format.KindCopy, checkpoint, object)
 	v.free(checkpoint, dropped)
 }
 
 // putCopy stores a copy of a checkpoint. In a full store there is none: what frees space comes first.
-func (v *Volume) putCopy(kind format.Kind, checkpoint format.Number, object []byte) {
-	name := format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}
-	err := v.store.retry(v.life.ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := v.tryPut(ctx, name, object, room{})
+func (u *uploader) putCopy(kind format.Kind, checkpoint format.Number, object []byte) {
+	name := format.Name{Volume: u.id, Kind: kind, Number: checkpoint}
+	err := u.store.retry(u.life.ctx, "write to the store", func(ctx context.Context) (bool, error) {
+		err := u.tryPut(ctx, name, object, room{})
 		return errors.Is(err, objects.ErrFull), err
 	})
-	if err != nil && v.life.ctx.Err() == nil {
-		v.opts.Logger.Warn("there is no second copy of the checkpoint: the store is full", "checkpoint", checkpoint, "err", err)
+	if err != nil && u.life.ctx.Err() == nil {
+		u.store.logger.Warn("there is no second copy of the checkpoint: the store is full", "checkpoint", checkpoint, "err", err)
 	}
 }
 
@@ -91,7 +91,7 @@ func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 		needs := v.state.layout.Named()
 		v.state.mu.Unlock()
 		if whole != nil && needs(format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}) {
-			v.putCopy(kind, checkpoint, whole)
+			v.upload.putCopy(kind, checkpoint, whole)
 		}
 	}
 }

@@ -180,7 +180,7 @@ func (v *Volume) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 				left, first = append(left, o), err
 				return nil
 			}
-			v.stored.Add(-o.Size)
+			v.upload.storedBytes.Add(-o.Size)
 			v.store.health.hasRoom()
 			v.freer.mu.Lock()
 			v.freer.bytes -= uint64(o.Size)
@@ -262,7 +262,7 @@ func (v *Volume) sweepOnce(again bool) (sum int64) {
 		}
 		for _, o := range left {
 			if again { // it does not count so far
-				v.stored.Add(o.Size)
+				v.upload.storedBytes.Add(o.Size)
 			}
 		}
 		v.free(checkpoint, left)

@@ -316,7 +316,7 @@ func TestSweepOfOwnObjects(t *testing.T) {
 		rest(2, true)
 		copies.away.Store(false)
 		rest(3, false)
-		next := v.name(format.KindSegment, 99).String()
+		next := v.upload.name(format.KindSegment, 99).String()
 		if err := store.Put(t.Context(), next, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -43,7 +43,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.life.running.Go(v.frees)
 	v.life.running.Go(v.reader.prober.run)
 	v.finding(func() {
-		v.stored.Add(v.sweepOnce(false))
+		v.upload.storedBytes.Add(v.sweepOnce(false))
 		v.life.running.Go(v.sweepLater)
 	})
 	v.startMerge()
@@ -89,6 +89,7 @@ func newVolume(o Options) (*Volume, error) {
 	v.life = newLifetime(&o)
 	v.state = newState(v.life, &o)
 	v.store = &v.reader.store
+	v.upload = uploader{life: v.life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.rest.notes}
 	v.order = appendOrder{life: v.life}
 	return v, v.reader.init(v.life, &o, limits, &v.state)
 }
@@ -228,10 +229,10 @@ func (v *Volume) first(ctx context.Context) (*format.Head, *format.Checkpoint, e
 	if !v.beginsWithCheckpoint() {
 		return head, top, nil
 	}
-	name := v.name(format.KindCheckpoint, 1)
+	name := v.upload.name(format.KindCheckpoint, 1)
 	head.Checkpoint, top.Version, top.Time, top.Short = name.Number, format.Version2, time.Now().UnixMilli(), true
 	top.CountRuns()
-	return head, top, v.putObject(ctx, name, top.Encode(format.Trailer{Name: name}))
+	return head, top, v.upload.putObject(ctx, name, top.Encode(format.Trailer{Name: name}))
 }
 
 // beginsWithCheckpoint reports whether a new disk has one: it is a clone, or so large that its checkpoints are short, which the first one says.

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
@@ -85,7 +86,7 @@ func (v *Volume) put() {
 }
 
 func (v *Volume) putOne(s *layout.Segment) error {
-	buf, done := v.objects.get(s.Blocks)
+	buf, done := v.upload.buffers.get(s.Blocks)
 	defer done()
 	b, err := v.build(s, buf)
 	if err != nil {
@@ -124,7 +125,7 @@ func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
 		older := v.state.layout.UnstoredBefore(s) // they need room first
 		v.state.mu.Unlock()
 		leave := room{halves: 2, more: older * v.opts.SegmentBlocks * block}
-		err = v.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return v.storeSegment(ctx, s, object) })
+		err = v.upload.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return v.storeSegment(ctx, s, object) })
 		v.state.mu.Lock()
 		v.state.layout.Refused(s, err)
 		v.state.mu.Unlock()
@@ -132,48 +133,62 @@ func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
 	})
 }
 
-func (v *Volume) name(kind format.Kind, number uint64) format.Name {
-	return format.Name{Volume: v.opts.ID, Kind: kind, Number: format.Number{Number: number, Term: v.opts.Term}}
+// uploader names and stores new objects. It keeps the store's reserve free, and counts the space
+// that the volume uses.
+type uploader struct {
+	life     lifetime
+	id       format.ID
+	term     format.Term
+	store    *storeClient
+	onFull   func()             // called when the store has refused an object for lack of space
+	onStored func(bytes uint64) // called after each stored object
+
+	buffers     objectBuffers
+	storedBytes atomic.Int64 // the size of all of the volume's objects
+	noRoom      atomic.Bool  // the store was full for the last object of a checkpoint
+}
+
+func (u *uploader) name(kind format.Kind, number uint64) format.Name {
+	return format.Name{Volume: u.id, Kind: kind, Number: format.Number{Number: number, Term: u.term}}
 }
 
 // putObject stores an object of a checkpoint, however long that takes.
-func (v *Volume) putObject(ctx context.Context, name format.Name, b []byte) error {
-	return v.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := v.tryPut(ctx, name, b, room{})
-		v.noRoom.Store(errors.Is(err, objects.ErrFull))
+func (u *uploader) putObject(ctx context.Context, name format.Name, b []byte) error {
+	return u.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
+		err := u.tryPut(ctx, name, b, room{})
+		u.noRoom.Store(errors.Is(err, objects.ErrFull))
 		return false, err
 	})
 }
 
 // tryPut stores an object, unless the store would have less room then than has to be left.
-func (v *Volume) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
-	return v.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return v.store.backend.Put(ctx, name.String(), b) })
+func (u *uploader) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
+	return u.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return u.store.backend.Put(ctx, name.String(), b) })
 }
 
 // tryStore is tryPut for an object of n bytes, which put stores.
-func (v *Volume) tryStore(ctx context.Context, n int, leave room, put func(context.Context) error) error {
+func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(context.Context) error) error {
 	begun := time.Now()
-	err := v.keepRoom(n, leave)
+	err := u.keepRoom(n, leave)
 	if errors.Is(err, errOlderFirst) { // it says nothing about the store
 		return err
 	}
 	if err == nil {
 		err = put(reserve.Leaving(ctx, leave.halves))
 	}
-	if v.store.health.note(err, begun) {
-		v.mergeForRoom()
-		v.state.broadcast() // writes that have waited for this fail now, unless space is about to be freed
+	if u.store.health.note(err, begun) {
+		u.onFull()
 	}
 	if err == nil {
-		v.stored.Add(int64(n))
-		v.rest.notes(uint64(n))
+		u.storedBytes.Add(int64(n))
+		u.onStored(uint64(n))
 	}
 	return err
 }
 
 // build reads the segment's blocks from the log.
 func (v *Volume) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
-	b := format.NewBuilder(format.Trailer{Name: v.name(format.KindSegment, s.Number), Version: v.state.version, Before: s.Before, First: s.First, End: s.End}, buf)
+	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, s.Number), Version: v.state.version, Before: s.Before, First: s.First, End: s.End}, buf)
 	var err error
 	s.Pieces(func(place, blocks uint64, at layout.LogRef) bool {
 		if at.Zero {

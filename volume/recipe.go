@@ -13,7 +13,7 @@ const leastRecipe = 256 << 10
 
 // storeSegment stores a segment. A store on hosts with replicas of the log also gets the recipe, since they have the blocks.
 func (v *Volume) storeSegment(ctx context.Context, s *layout.Segment, object []byte) error {
-	name := v.name(format.KindSegment, s.Number).String()
+	name := v.upload.name(format.KindSegment, s.Number).String()
 	if store, ok := v.store.backend.(objects.ByRecipe); ok && len(object) >= leastRecipe {
 		if recipe := format.EncodeRecipe(object, v.state.version, sourcesOf(s)); recipe != nil {
 			return store.PutByRecipe(ctx, name, object, recipe)

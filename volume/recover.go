@@ -227,10 +227,10 @@ func (r *Recovery) Apply(ctx context.Context) error {
 	if err := r.copySegments(ctx); err != nil {
 		return err
 	}
-	top, name := *r.top, v.name(format.KindCheckpoint, r.highest+1)
+	top, name := *r.top, v.upload.name(format.KindCheckpoint, r.highest+1)
 	top.Version, top.Upto = r.version, r.upto
 	object := top.Encode(format.Trailer{Name: name, Before: r.number, End: r.upto})
-	if err := v.putObject(ctx, name, object); err != nil {
+	if err := v.upload.putObject(ctx, name, object); err != nil {
 		return err
 	}
 	h := &format.Head{
@@ -266,7 +266,7 @@ func (r *Recovery) copySegment(ctx context.Context, i int) error {
 	if i > 0 {
 		before.Term = v.opts.Term
 	}
-	b := format.NewBuilder(format.Trailer{Name: v.name(format.KindSegment, d.Number.Number), Version: r.version, Before: before, First: d.First, End: d.End}, nil)
+	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, d.Number.Number), Version: r.version, Before: before, First: d.First, End: d.End}, nil)
 	from := layout.Object{Name: d.Name, Version: d.Version, Blocks: int(d.Blocks)}
 	tree := &format.Checkpoint{Objects: []format.Object{{
 		First: format.SegmentRef(d.Number.Number, 0), Number: d.Number.Number, Blocks: uint16(d.Blocks), Version: uint8(d.Version),
@@ -302,5 +302,5 @@ func (r *Recovery) copySegment(ctx context.Context, i int) error {
 		}
 	}
 	object, _ := b.Finish()
-	return v.putObject(ctx, v.name(format.KindSegment, d.Number.Number), object)
+	return v.upload.putObject(ctx, v.upload.name(format.KindSegment, d.Number.Number), object)
 }

@@ -135,7 +135,7 @@ func TestRecoverRefused(t *testing.T) {
 	if err := v.pack(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	name := v.name(format.KindSegment, 2).String()
+	name := v.upload.name(format.KindSegment, 2).String()
 	kill(v)
 	o := d.options()
 	o.Store = &refusing{store, name}
@@ -245,7 +245,7 @@ func TestRecoverDamagedBlock(t *testing.T) {
 		if err := v.pack(context.Background()); err != nil {
 			t.Fatal(err)
 		}
-		name := v.name(format.KindSegment, 2).String()
+		name := v.upload.name(format.KindSegment, 2).String()
 		kill(v)
 		b, _ := store.get(name)
 		b = append([]byte(nil), b...)
@@ -281,7 +281,7 @@ func TestRecoverInOneTerm(t *testing.T) {
 	if err := v.pack(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	name := v.name(format.KindSegment, 3).String()
+	name := v.upload.name(format.KindSegment, 3).String()
 	kill(v)
 	b, _ := store.get(name)
 	b = append([]byte(nil), b...)

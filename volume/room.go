@@ -17,9 +17,9 @@ const urgentEvery = 2 * time.Second
 type room struct{ halves, more int }
 
 // keepRoom returns an ErrFull if an object of n bytes would leave less. A store that can move to other disks decides itself, unless older objects wait.
-func (v *Volume) keepRoom(n int, leave room) error {
-	store, ok := v.store.backend.(objects.Roomy)
-	itself := reserve.IsKeptBy(v.store.backend)
+func (u *uploader) keepRoom(n int, leave room) error {
+	store, ok := u.store.backend.(objects.Roomy)
+	itself := reserve.IsKeptBy(u.store.backend)
 	if !ok || leave == (room{}) || n < reserve.Small || itself && leave.more == 0 {
 		return nil
 	}
@@ -40,6 +40,12 @@ var errOlderFirst = errors.New("the store is nearly full, and older segments get
 // hasHeadRoom reports whether the log has room for the heads of checkpoints that nothing else needs. Without the rest of the reserve, the log
 // could never be trimmed again.
 func (v *Volume) hasHeadRoom() bool { return v.log.Free() > headReserve/2 }
+
+// storeIsFull responds to an object that the store has refused for lack of space.
+func (v *Volume) storeIsFull() {
+	v.mergeForRoom()
+	v.state.broadcast() // waiting writes now fail, unless space is about to be freed
+}
 
 // mergeForRoom begins a checkpoint if that may free space.
 func (v *Volume) mergeForRoom() {

@@ -40,7 +40,7 @@ func TestCheckClone(t *testing.T) {
 			name   format.Name
 			needed int
 		}{
-			{v.name(format.KindSegment, 1), 0}, {v.name(format.KindSegment, 2), 1}, {v.name(format.KindSegment, 3), 1}, {v.name(format.KindPages, 1), 1},
+			{v.upload.name(format.KindSegment, 1), 0}, {v.upload.name(format.KindSegment, 2), 1}, {v.upload.name(format.KindSegment, 3), 1}, {v.upload.name(format.KindPages, 1), 1},
 		} {
 			name := one.name.String()
 			b, err := store.get(name)
@@ -90,11 +90,11 @@ func TestRecoverNewClone(t *testing.T) {
 		cd.log = newRingLog(64 << 20)
 		o := cd.options()
 		o.Size, o.Origin = 8<<20, &Origin{} // what the volume's record has
-		_ = store.Delete(ctx, c.name(format.KindCopy, 1).String())
+		_ = store.Delete(ctx, c.upload.name(format.KindCopy, 1).String())
 		if r, err := FindRecovery(ctx, o, ""); err != nil || r.Since.IsZero() || r.Segments != 1 {
 			t.Errorf("%+v, %v", r, err)
 		}
-		_ = store.Delete(ctx, c.name(format.KindCheckpoint, 1).String())
+		_ = store.Delete(ctx, c.upload.name(format.KindCheckpoint, 1).String())
 		if r, err := FindRecovery(ctx, o, ""); err == nil {
 			t.Errorf("without a checkpoint: %+v", r)
 		}

@@ -138,18 +138,15 @@ type Volume struct {
 	log      Log
 	maxWrite int // bytes of a record
 
-	ended   context.Context // has ended before the volume was opened
-	objects objectBuffers
-	ahead   ahead
-	rest    resting
-	pace    pace
+	ended context.Context // has ended before the volume was opened
+	ahead ahead
+	rest  resting
+	pace  pace
 
 	slow    slowLog
-	stored  atomic.Int64 // bytes of objects
 	freer   freer
 	kept    sync.Once      // says that the store keeps what was deleted
 	refused rate.Sometimes // says that the store deletes nothing
-	noRoom  atomic.Bool    // the store was full for the last object of a checkpoint
 	light   atomic.Bool    // see Lighten
 	merged  time.Time      // when the last collection began; only merges use it
 	backlog backlog        // only merges use it
@@ -174,6 +171,7 @@ type Volume struct {
 	order                       appendOrder
 	store                       *storeClient
 	reader                      reader
+	upload                      uploader
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.

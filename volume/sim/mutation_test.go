@@ -29,7 +29,7 @@ func mutations() []mutate.Mutation {
 		one("the index keeps what is newer than a segment", "layout/head.go", "return at.LSN < h.Upto", "return true"),
 		one("the log is trimmed to the head's LSN", "head.go", "v.log.Trim(h.Upto)", "v.log.Trim(v.log.Commit())"),
 		one("what is being merged is still read", "layout/layer.go", "case len(older) == 0:", "case true:"),
-		one("no name is used twice", "pack.go", "Number: format.Number{Number: number, Term: v.opts.Term}}", "Number: format.Number{Number: number}}"),
+		one("no name is used twice", "pack.go", "Number: format.Number{Number: number, Term: u.term}}", "Number: format.Number{Number: number}}"),
 		one("an open reads the records that the store lacks", "layout/layout.go", "if c.At.LSN >= head.Upto {", "if false {"),
 		one("an open reads the segments behind the checkpoint", "layout/layer.go", ".load(segments[:n])", ".load(nil)"),
 		one("a merge keeps the reference of each block", "layout/merge.go", "*slot = p.ref.Plus(at)", "*slot = p.ref"),
