@@ -18,7 +18,7 @@ var checkpointKinds = [...]format.Kind{format.KindCheckpoint, format.KindCopy}
 // committed stores the second copy of a checkpoint that a head names, and then has deleted what it does not need.
 func (v *Volume) committed(checkpoint format.Number, object []byte, dropped []layout.Dropped) {
 	v.upload.putCopy(format.KindCopy, checkpoint, object)
-	v.free(checkpoint, dropped)
+	v.deleter.enqueue(checkpoint, dropped)
 }
 
 // putCopy stores a copy of a checkpoint. In a full store there is none: what frees space comes first.
@@ -41,7 +41,7 @@ func (v *Volume) loadTop(ctx context.Context, head *format.Head) (*format.Checkp
 	top, first, err := v.store.readCheckpointOrCopy(ctx, v.opts.ID, head.Checkpoint, head.Size)
 	if first != nil && err == nil {
 		v.opts.Logger.Warn("the checkpoint is damaged or missing, and its second copy is used", "err", first)
-		v.mend = true
+		v.sweeper.checkpointDamaged = true
 	}
 	return top, err
 }
@@ -70,15 +70,15 @@ func (s *storeClient) readCheckpoint(ctx context.Context, name format.Name, size
 	return top, object, err
 }
 
-// mendCheckpoint stores a copy of a checkpoint again that is damaged or missing.
-func (v *Volume) mendCheckpoint(checkpoint format.Number) {
+// repairCheckpoint stores a copy of a checkpoint again that is damaged or missing.
+func (sw *sweeper) repairCheckpoint(checkpoint format.Number) {
 	if checkpoint.Number == 0 {
 		return
 	}
 	var whole []byte
 	var lost []format.Kind
 	for _, kind := range checkpointKinds {
-		_, object, err := v.store.readCheckpoint(v.life.ctx, format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}, 0)
+		_, object, err := sw.store.readCheckpoint(sw.life.ctx, format.Name{Volume: sw.id, Kind: kind, Number: checkpoint}, 0)
 		switch {
 		case err == nil:
 			whole = object
@@ -87,11 +87,11 @@ func (v *Volume) mendCheckpoint(checkpoint format.Number) {
 		}
 	}
 	for _, kind := range lost {
-		v.state.mu.Lock()
-		needs := v.state.layout.Named()
-		v.state.mu.Unlock()
-		if whole != nil && needs(format.Name{Volume: v.opts.ID, Kind: kind, Number: checkpoint}) {
-			v.upload.putCopy(kind, checkpoint, whole)
+		sw.state.mu.Lock()
+		needs := sw.state.layout.Named()
+		sw.state.mu.Unlock()
+		if whole != nil && needs(format.Name{Volume: sw.id, Kind: kind, Number: checkpoint}) {
+			sw.upload.putCopy(kind, checkpoint, whole)
 		}
 	}
 }

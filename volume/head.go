@@ -90,7 +90,7 @@ func (v *Volume) putHead(h format.Head, before format.Number) error {
 	if h.Checkpoint != before {
 		v.checkpoint = nil
 		v.state.size.Store(h.Size)
-		v.finding(func() { v.committed(h.Checkpoint, checkpoint, dropped) })
+		v.deleter.produce(func() { v.committed(h.Checkpoint, checkpoint, dropped) })
 	}
 	v.state.mu.Unlock()
 	if err := v.log.Trim(h.Upto); err != nil {

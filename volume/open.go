@@ -40,12 +40,9 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		case <-v.life.ctx.Done():
 		}
 	})
-	v.life.running.Go(v.frees)
+	v.life.running.Go(v.deleter.run)
 	v.life.running.Go(v.reader.prober.run)
-	v.finding(func() {
-		v.upload.storedBytes.Add(v.sweepOnce(false))
-		v.life.running.Go(v.sweepLater)
-	})
+	v.sweeper.start()
 	v.startMerge()
 	wake(v.wakeCut)
 	return v, nil
@@ -75,14 +72,13 @@ func newVolume(o Options) (*Volume, error) {
 	v := &Volume{
 		opts: o, limits: limits, log: o.Log, maxWrite: o.Log.MaxPayload() / block * block,
 		changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
-		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), wakeFree: make(chan struct{}, 1), tidied: make(chan struct{}, 1), sweepAgain: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
+		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
 	}
 	v.rest.wake = make(chan struct{}, 1)
 	v.slow.Interval = slowEvery
-	v.refused.Interval = time.Hour
 	var cancel context.CancelFunc
 	v.ended, cancel = context.WithCancel(context.Background())
 	cancel()
@@ -90,6 +86,8 @@ func newVolume(o Options) (*Volume, error) {
 	v.state = newState(v.life, &o)
 	v.store = &v.reader.store
 	v.upload = uploader{life: v.life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.rest.notes}
+	v.deleter = newDeleter(v.life, v.store, o.Reports, v.upload.deleted)
+	v.sweeper = newSweeper(v.life, &v.state, v.store, &v.upload, v.deleter)
 	v.order = appendOrder{life: v.life}
 	return v, v.reader.init(v.life, &o, limits, &v.state)
 }

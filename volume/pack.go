@@ -186,6 +186,9 @@ func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(con
 	return err
 }
 
+// deleted accounts for an object that was deleted.
+func (u *uploader) deleted(bytes int64) { u.storedBytes.Add(-bytes) }
+
 // build reads the segment's blocks from the log.
 func (v *Volume) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
 	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, s.Number), Version: v.state.version, Before: s.Before, First: s.First, End: s.End}, buf)

@@ -43,7 +43,7 @@ func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 		return nil
 	}
 	v.store.measureBy(needs.Unknown)
-	return v.store.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, v.askForSweep)
+	return v.store.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, v.sweeper.request)
 }
 
 // measureBy tells the store from where it learns what the volume needs, if the store has a use for that.

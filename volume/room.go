@@ -58,7 +58,7 @@ func (v *Volume) mergeForRoom() {
 	}
 	v.state.mu.Lock()
 	next := v.state.layout.FullMerge()
-	if next == nil && !v.freer.some() {
+	if next == nil && !v.deleter.hasPending() {
 		next = v.state.layout.TrimMerge()
 	}
 	v.state.mu.Unlock()

@@ -41,9 +41,7 @@ type Stats struct {
 // Stats returns what the volume is doing.
 func (v *Volume) Stats() Stats {
 	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.upload.storedBytes.Load())), Version: v.state.version, Memory: v.memory()}
-	v.freer.mu.Lock()
-	s.Freeing = v.freer.bytes
-	v.freer.mu.Unlock()
+	s.Freeing = v.deleter.pendingBytes()
 	v.state.mu.Lock()
 	s.Used = min(v.state.layout.Used()*block, v.Size())
 	s.Freeing += v.state.layout.Freeing()

@@ -50,16 +50,7 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 		}
 		v.merge(next, turnWithin(ctx))
 	}
-	for !v.freer.isIdle() {
-		select {
-		case <-v.tidied:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-v.life.ctx.Done():
-			return v.life.err()
-		}
-	}
-	return nil
+	return v.deleter.awaitIdle(ctx)
 }
 
 // packRecording is pack for a store that may be full: the room for the last segments comes from what newer checkpoints free, once they are registered.
@@ -67,7 +58,7 @@ func (v *Volume) packRecording(ctx context.Context, record func(context.Context)
 	recording, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for v.state.await(recording, func() bool { return v.store.health.fullSince(time.Time{}) && v.freer.some() }) == nil && record(recording) == nil {
+		for v.state.await(recording, func() bool { return v.store.health.fullSince(time.Time{}) && v.deleter.hasPending() }) == nil && record(recording) == nil {
 			select {
 			case <-time.After(fullRetry):
 			case <-recording.Done():

@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/layout"
@@ -144,13 +141,10 @@ type Volume struct {
 	pace  pace
 
 	slow    slowLog
-	freer   freer
-	kept    sync.Once      // says that the store keeps what was deleted
-	refused rate.Sometimes // says that the store deletes nothing
-	light   atomic.Bool    // see Lighten
-	merged  time.Time      // when the last collection began; only merges use it
-	backlog backlog        // only merges use it
-	urgent  atomic.Int64   // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
+	light   atomic.Bool  // see Lighten
+	merged  time.Time    // when the last collection began; only merges use it
+	backlog backlog      // only merges use it
+	urgent  atomic.Int64 // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
 
 	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one
 
@@ -158,20 +152,18 @@ type Volume struct {
 
 	checkpoint []byte // the object of one that is stored and that no head names yet
 
-	mend bool // a copy of the checkpoint was damaged at the open
-
-	wakeCut, wakeHead, wakeFree chan struct{}        // capacity 1
-	tidied                      chan struct{}        // capacity 1: the freer may be idle
-	sweepAgain                  chan struct{}        // capacity 1: a copy may have what nothing needs
-	left                        chan struct{}        // capacity 1: a request has failed, and may have left records that nobody waits for
-	toPut                       chan *layout.Segment // segments to be stored
-	flush                       chan chan struct{}   // asks for everything to be packed
-	life                        lifetime
-	state                       state
-	order                       appendOrder
-	store                       *storeClient
-	reader                      reader
-	upload                      uploader
+	wakeCut, wakeHead chan struct{}        // capacity 1
+	left              chan struct{}        // capacity 1: a request has failed, and may have left records that nobody waits for
+	toPut             chan *layout.Segment // segments to be stored
+	flush             chan chan struct{}   // asks for everything to be packed
+	life              lifetime
+	state             state
+	order             appendOrder
+	store             *storeClient
+	reader            reader
+	upload            uploader
+	deleter           *deleter
+	sweeper           *sweeper
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.

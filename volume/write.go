@@ -272,7 +272,7 @@ const (
 
 // mayFree reports whether a write that came at a time should go on waiting for space in a full store. The caller holds state.mu.
 func (v *Volume) mayFree(came time.Time) bool {
-	return time.Since(came) < freeTime && (v.state.layout.Merging() && !v.upload.noRoom.Load() || v.freer.some())
+	return time.Since(came) < freeTime && (v.state.layout.Merging() && !v.upload.noRoom.Load() || v.deleter.hasPending())
 }
 
 // isFullSince reports whether the store was asked since a request came, and was full, and nothing is being freed. An older answer may be out of date. The caller holds state.mu.
