@@ -22,21 +22,21 @@ type backlog struct {
 	rate        int // at which, in bytes a second
 }
 
-// putsOff reports whether the checkpoint has to be finished now, and leave the space that it could free to the next one.
-func (m *merger) putsOff() bool {
-	if !m.PutOff && !m.IsForRoom() && (m.v.backlog.checkpoints < mostPutOff || m.hadTurn()) {
-		m.v.state.mu.Lock()
-		m.PutOff = m.v.state.layout.Awaited()
-		m.v.state.mu.Unlock()
+// yields reports whether the checkpoint has to be finished now, and leave the space that it could free to the next one.
+func (gc *collector) yields(m *merger) bool {
+	if !m.PutOff && !m.IsForRoom() && (gc.backlog.checkpoints < mostPutOff || m.hadTurn()) {
+		gc.state.mu.Lock()
+		m.PutOff = gc.state.layout.Awaited()
+		gc.state.mu.Unlock()
 	}
 	return m.PutOff
 }
 
 func (m *merger) hadTurn() bool { return !m.moving.IsZero() && time.Since(m.moving) >= ownTurn }
 
-// leave notes for the next checkpoint what this one has not moved of its budget.
-func (m *merger) leave(blocks, rate int) {
-	switch b := &m.v.backlog; {
+// carryOver notes for the next checkpoint what this one has not moved of its budget.
+func (gc *collector) carryOver(m *merger, blocks, rate int) {
+	switch b := &gc.backlog; {
 	case !m.PutOff:
 		*b = backlog{}
 	case m.hadTurn():
@@ -46,15 +46,15 @@ func (m *merger) leave(blocks, rate int) {
 	}
 }
 
-// awaiting has checkpoints hurry until that of the snapshot of this name is made, or until end.
-func (v *Volume) awaiting(snapshot string) (end func()) {
-	v.state.mu.Lock()
-	defer v.state.mu.Unlock()
-	v.state.layout.BeginAwaiting(snapshot)
+// expedite has checkpoints hurry until that of the snapshot of this name is made, or until end.
+func (c *checkpointer) expedite(snapshot string) (end func()) {
+	c.state.mu.Lock()
+	defer c.state.mu.Unlock()
+	c.state.layout.BeginAwaiting(snapshot)
 	return func() {
-		v.state.mu.Lock()
-		v.state.layout.EndAwaiting(snapshot)
-		v.state.mu.Unlock()
-		wake(v.wakeHead) // the next checkpoint may catch up
+		c.state.mu.Lock()
+		c.state.layout.EndAwaiting(snapshot)
+		c.state.mu.Unlock()
+		c.wakeHeads() // the next checkpoint may catch up
 	}
 }

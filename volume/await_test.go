@@ -100,7 +100,7 @@ func TestCollectionsGetTheirTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, v := collecting(t)
 		defer kill(v)
-		defer v.awaiting(layout.AnySnapshot)()
+		defer v.checkpoints.expedite(layout.AnySnapshot)()
 		for i := range 100 {
 			name := fmt.Sprint("s", i)
 			id := take(t, v, name)

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,38 +16,80 @@ import (
 // mergeStep is how many pages of the map are read at a time.
 const mergeStep = 256
 
-// startMerge begins a checkpoint if it is time for one, and none is being made.
-func (v *Volume) startMerge() {
-	v.state.mu.Lock()
-	next := v.state.layout.NextMerge()
-	v.state.mu.Unlock()
-	v.merge(next, 0)
+// checkpointIO is what a checkpoint uses of its volume while it is being built.
+type checkpointIO struct {
+	state  *state
+	reader *reader
+	upload *uploader
 }
 
-// merge makes a checkpoint in the background. Nil stands for none. rest is for how long it may move blocks while the guest rests, and 0 if that writes.
-func (v *Volume) merge(next *layout.Merge, rest time.Duration) {
+// checkpointer starts checkpoints, and builds each on its own goroutine. The layout hands out one
+// [layout.Merge] at a time, so at most one of these goroutines is at work.
+type checkpointer struct {
+	checkpointIO
+	life      lifetime
+	log       logSpace
+	limits    limits
+	deleter   *deleter
+	wakeHeads func()
+
+	gc          collector    // used only by the checkpoint in progress
+	uncommitted []byte       // the stored checkpoint that no head names yet; guarded by state.mu
+	lastForRoom atomic.Int64 // when startForRoom last started one, in nanoseconds since the open
+}
+
+func newCheckpointer(life lifetime, o *Options, l limits, io checkpointIO, d *deleter, wakeHeads func()) *checkpointer {
+	return &checkpointer{
+		checkpointIO: io, life: life, log: o.Log, limits: l, deleter: d, wakeHeads: wakeHeads,
+		gc: collector{checkpointIO: io, rate: o.CollectRate},
+	}
+}
+
+// startIfDue begins a checkpoint if it is time for one, and none is being made.
+func (c *checkpointer) startIfDue() {
+	c.state.mu.Lock()
+	next := c.state.layout.NextMerge()
+	c.state.mu.Unlock()
+	c.start(next, 0)
+}
+
+// startForGarbage starts a checkpoint of an idle volume if that is likely to free space.
+func (c *checkpointer) startForGarbage() {
+	if !hasHeadRoom(c.log) {
+		return
+	}
+	c.state.mu.Lock()
+	next := c.state.layout.RestMerge()
+	c.state.mu.Unlock()
+	c.start(next, restTurn)
+}
+
+// start makes a checkpoint in the background. Nil stands for none. rest is for how long it may move blocks while the guest rests, and 0 if that writes.
+func (c *checkpointer) start(next *layout.Merge, rest time.Duration) {
 	if next == nil {
 		return
 	}
-	v.life.running.Go(func() {
-		m := &merger{v: v, Merge: next, rest: rest}
-		name, object, err := m.run(v.life.ctx)
+	c.life.running.Go(func() {
+		m := &merger{Merge: next, checkpointIO: c.checkpointIO, gc: &c.gc, limits: c.limits, rest: rest}
+		name, object, err := m.run(c.life.ctx)
 		if err != nil {
 			return // the volume has ended
 		}
-		v.state.mu.Lock()
-		v.state.layout.Merged(name, next)
-		v.checkpoint = object
-		v.state.mu.Unlock()
-		wake(v.wakeHead)
+		c.state.mu.Lock()
+		c.state.layout.Merged(name, next)
+		c.uncommitted = object
+		c.state.mu.Unlock()
+		c.wakeHeads()
 	})
 }
 
 // merger makes a checkpoint: it reads the pages of the map that change, and stores the new ones. Then it merges objects that hold little.
 type merger struct {
 	*layout.Merge
-	v    *Volume
-	rest time.Duration // see merge
+	checkpointIO
+	gc     *collector
+	limits limits
+	rest   time.Duration // see merge
 	// uncached says that more pages change than the cache holds. They would only displace those that reads need.
 	uncached bool
 	moving   time.Time // since when it moves blocks; zero before
@@ -61,8 +104,8 @@ type merger struct {
 func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	m.Start(time.Now().UnixMilli())
 	m.Revert()
-	m.uncached = m.ChangedPages() > m.v.limits.pages
-	m.puts.SetLimit(m.v.limits.puts / 2)
+	m.uncached = m.ChangedPages() > m.limits.pages
+	m.puts.SetLimit(m.limits.puts / 2)
 	err := m.Changes(mergeStep, func(some []layout.PageChange) error { return m.mergeSome(ctx, some) })
 	if err = m.stored(ctx, err); err == nil {
 		err = m.stored(ctx, m.writeAgain(ctx))
@@ -71,15 +114,15 @@ func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 		err = m.forgetDeleted(ctx)
 	}
 	if err == nil {
-		err = m.collect(ctx)
+		err = m.gc.collect(ctx, m)
 	}
 	if err != nil {
 		return format.Number{}, nil, err
 	}
 	m.Finish()
-	name := format.Name{Volume: m.v.opts.ID, Kind: format.KindCheckpoint, Number: m.Name()}
+	name := format.Name{Volume: m.upload.id, Kind: format.KindCheckpoint, Number: m.Name()}
 	object := m.Top.Encode(format.Trailer{Name: name, Before: m.Before, End: m.Top.Upto})
-	return name.Number, object, m.v.upload.putObject(ctx, name, object)
+	return name.Number, object, m.upload.putObject(ctx, name, object)
 }
 
 // stored waits until all pages are stored that were written. It returns err if that is not nil.
@@ -126,7 +169,7 @@ func (m *merger) writeAgain(ctx context.Context) error {
 			refs[i] = m.Top.Pages[n]
 		}
 		one, cancel := context.WithTimeout(ctx, 2*giveUp)
-		pages, err := m.v.reader.manyPages(m.request(one), refs)
+		pages, err := m.reader.manyPages(m.request(one), refs)
 		cancel()
 		if err != nil {
 			return context.Cause(ctx) // they stay where they are
@@ -144,23 +187,23 @@ func (m *merger) writeAgain(ctx context.Context) error {
 // that. Then what the page mapped is damaged for good. An object that is there, and that the gateway may not read, is waited for without
 // an end: nothing is lost.
 func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error) {
-	pages, err := m.v.reader.manyPages(r, refs)
+	pages, err := m.reader.manyPages(r, refs)
 	if !errors.Is(err, ErrDamaged) {
 		return pages, err
 	}
 	pages = nil
 	for _, ref := range refs {
-		one, err := m.v.reader.pages(r, []format.Ref{ref})
-		for errors.Is(err, ErrDamaged) && (errors.Is(err, objects.ErrRefused) || m.v.state.canDelayCheckpoint()) {
+		one, err := m.reader.pages(r, []format.Ref{ref})
+		for errors.Is(err, ErrDamaged) && (errors.Is(err, objects.ErrRefused) || m.state.canDelayCheckpoint()) {
 			select {
 			case <-time.After(slowestRetry):
 			case <-r.Done():
 				return nil, context.Cause(r)
 			}
-			one, err = m.v.reader.pages(r, []format.Ref{ref})
+			one, err = m.reader.pages(r, []format.Ref{ref})
 		}
 		if errors.Is(err, ErrDamaged) {
-			m.v.opts.Logger.Error("a page of the map is permanently lost: the blocks that it named can't be read until they are written again", "page", ref, "err", err)
+			m.reader.store.logger.Error("a page of the map is permanently lost: the blocks that it named can't be read until they are written again", "page", ref, "err", err)
 			one, err = []*format.Page{damagedPage()}, nil
 		}
 		if err != nil {
@@ -180,10 +223,10 @@ func (st *state) canDelayCheckpoint() bool {
 // write adds a page to the object that is being made.
 func (m *merger) write(ctx context.Context, number uint64, page *format.Page) error {
 	if m.builder == nil {
-		m.name = m.v.upload.name(format.KindPages, m.NewObject())
+		m.name = m.upload.name(format.KindPages, m.NewObject())
 		var buf []byte // the first object may have few pages
 		if m.built = func() {}; m.many {
-			buf, m.built = m.v.upload.buffers.get(format.MaxBlocks)
+			buf, m.built = m.upload.buffers.get(format.MaxBlocks)
 		}
 		m.builder = format.NewBuilder(format.Trailer{Name: m.name, Version: m.Top.Version}, buf)
 	}
@@ -196,7 +239,7 @@ func (m *merger) write(ctx context.Context, number uint64, page *format.Page) er
 	}
 	m.Place(number, ref)
 	if !m.uncached {
-		m.v.reader.pageCache.Add(ref, page)
+		m.reader.pageCache.Add(ref, page)
 	}
 	if m.builder.Blocks() == format.MaxBlocks {
 		m.many = true
@@ -216,6 +259,6 @@ func (m *merger) putPages(ctx context.Context) {
 	m.builder = nil
 	m.puts.Go(func() error {
 		defer built()
-		return m.v.upload.putObject(ctx, name, object)
+		return m.upload.putObject(ctx, name, object)
 	})
 }

@@ -35,7 +35,7 @@ func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, ne
 	if !ok {
 		return ErrClones
 	}
-	v.startMerge()
+	v.checkpoints.startIfDue()
 	held := false
 	err := v.state.await(ctx, func() bool {
 		held = v.state.layout.Holds(snapshot, clone)

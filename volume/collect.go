@@ -20,24 +20,33 @@ const (
 	spanGap  = 16              // dead blocks that are read along, so that an object takes few requests
 )
 
+// collector is the garbage collector. It runs as the last step of each checkpoint, and copies the
+// live blocks of sparse objects into new objects. Between checkpoints it keeps its pace and backlog.
+type collector struct {
+	checkpointIO
+	rate    int       // see Options.CollectRate
+	lastRun time.Time // when the last collection began
+	backlog backlog
+}
+
 // collect merges objects of which the disk needs little, by the new map. While the guest writes, it moves at most as many blocks as have come
 // since the last checkpoint, and at their pace, so that the guest keeps most of the store's rate.
-func (m *merger) collect(ctx context.Context) error {
-	pace, budget := m.v.collectPace(m)
-	defer func() { m.leave(budget, int(pace.Limit())) }()
+func (gc *collector) collect(ctx context.Context, m *merger) error {
+	pace, budget := gc.budget(m)
+	defer func() { gc.carryOver(m, budget, int(pace.Limit())) }()
 	for goOn := true; goOn; {
 		groups := m.Sparse(budget)
 		if len(groups) == 0 {
 			return nil
 		}
-		if m.PutOff = m.PutOff || m.IsAwaited(); m.putsOff() {
+		if m.PutOff = m.PutOff || m.IsAwaited(); gc.yields(m) {
 			return nil
 		}
 		for goOn && len(groups) > 0 {
 			some := m.Open(groups)
 			groups = groups[len(some):]
 			moved, err := 0, error(nil)
-			if moved, goOn, err = m.collectSome(ctx, some, pace); err != nil {
+			if moved, goOn, err = gc.collectSome(ctx, m, some, pace); err != nil {
 				return err
 			}
 			budget -= moved
@@ -48,8 +57,8 @@ func (m *merger) collect(ctx context.Context) error {
 }
 
 // collectSome merges some groups. It returns how many blocks it has moved, and whether there is time and room for more.
-func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *rate.Limiter) (moved int, goOn bool, err error) {
-	if err := m.readDirectories(ctx, groups); err != nil || m.putsOff() {
+func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout.Group, pace *rate.Limiter) (moved int, goOn bool, err error) {
+	if err := gc.readDirectories(ctx, m, groups); err != nil || gc.yields(m) {
 		return 0, false, err
 	}
 	tree, err := m.tree(ctx, groups[0].Tree)
@@ -63,14 +72,14 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 		err = m.FindIn(groups, tree, mergeStep, m.pages(ctx))
 	}
 	if err == nil {
-		err = m.pin(ctx, groups)
+		err = gc.pin(ctx, m, groups)
 	}
 	if err != nil {
 		return 0, false, context.Cause(ctx) // the next checkpoint tries again
 	}
 	for i := range groups {
 		g := &groups[i]
-		if m.putsOff() {
+		if gc.yields(m) {
 			return moved, false, nil
 		}
 		if !g.Movable() {
@@ -85,7 +94,7 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 			return moved, false, err
 		}
 		one, cancel := context.WithTimeout(ctx, giveUp)
-		err := m.move(one, g)
+		err := gc.move(one, m, g)
 		cancel()
 		switch {
 		case ctx.Err() != nil:
@@ -97,11 +106,11 @@ func (m *merger) collectSome(ctx context.Context, groups []layout.Group, pace *r
 		}
 		moved += len(g.Living)
 	}
-	return moved, !m.v.state.checkpointDue(), nil // segments must not wait for this
+	return moved, !gc.state.checkpointDue(), nil // segments must not wait for this
 }
 
 // pin finds out which objects of groups a clone needs. Without the map of its snapshot, all may be needed.
-func (m *merger) pin(ctx context.Context, groups []layout.Group) error {
+func (gc *collector) pin(ctx context.Context, m *merger, groups []layout.Group) error {
 	for _, snapshot := range m.Pinning(&groups[0]) {
 		if !layout.MayMove(groups) {
 			return nil
@@ -127,33 +136,33 @@ func (st *state) checkpointDue() bool {
 	return st.layout.Due()
 }
 
-// collectPace returns at which rate, in bytes a second, a checkpoint may move blocks, and how many.
-func (v *Volume) collectPace(m *merger) (*rate.Limiter, int) {
-	bytes := v.opts.CollectRate
+// budget returns at which rate, in bytes a second, a checkpoint may move blocks, and how many.
+func (gc *collector) budget(m *merger) (*rate.Limiter, int) {
+	bytes := gc.rate
 	budget := int(float64(bytes) * m.rest.Seconds() / block)
 	if m.rest == 0 {
 		budget = m.NewBlocks()
-		bytes = max(bytes, v.backlog.rate, 2*budget*block/int(max(1, time.Since(v.merged).Seconds())))
-		budget += v.backlog.blocks
+		bytes = max(bytes, gc.backlog.rate, 2*budget*block/int(max(1, time.Since(gc.lastRun).Seconds())))
+		budget += gc.backlog.blocks
 	}
-	v.merged = time.Now()
+	gc.lastRun = time.Now()
 	return rate.NewLimiter(rate.Limit(bytes), max(bytes, format.MaxBlocks*block)), budget
 }
 
 // readDirectories reads what the objects of groups hold. One that can't be read stays as it is.
-func (m *merger) readDirectories(ctx context.Context, groups []layout.Group) error {
+func (gc *collector) readDirectories(ctx context.Context, m *merger, groups []layout.Group) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(gets)
 	for i := range groups {
 		for j := range groups[i].Victims {
-			if m.putsOff() {
+			if gc.yields(m) {
 				return g.Wait()
 			}
 			victim := &groups[i].Victims[j]
 			g.Go(func() error {
 				one, cancel := context.WithTimeout(gctx, giveUp)
 				defer cancel()
-				if d, err := m.v.store.directory(one, victim.Object); err == nil {
+				if d, err := gc.reader.store.directory(one, victim.Object); err == nil {
 					victim.Directory = d
 				}
 				return context.Cause(gctx)
@@ -180,25 +189,25 @@ func (s *storeClient) directory(ctx context.Context, o layout.Object) (*layout.D
 }
 
 // move puts what is alive in a group into a new object, and that in the place of the group.
-func (m *merger) move(ctx context.Context, g *layout.Group) error {
+func (gc *collector) move(ctx context.Context, m *merger, g *layout.Group) error {
 	if len(g.Living) == 0 {
 		m.Replace(g, 0)
 		return nil
 	}
-	name := m.v.upload.name(format.KindMerged, m.NewObject())
-	buf, done := m.v.upload.buffers.get(len(g.Living))
+	name := gc.upload.name(format.KindMerged, m.NewObject())
+	buf, done := gc.upload.buffers.get(len(g.Living))
 	defer done()
 	b := format.NewBuilder(format.Trailer{Name: name, Version: format.Version2}, buf)
 	for left := g.Living; len(left) > 0; {
 		n := span(left)
-		if err := m.moveSpan(ctx, b, g.Victims[left[0].Victim], left[:n]); err != nil {
+		if err := gc.moveSpan(ctx, m, b, g.Victims[left[0].Victim], left[:n]); err != nil {
 			return err
 		}
 		left = left[n:]
 	}
 	object, _ := b.Finish()
-	err := m.v.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := m.v.upload.tryPut(ctx, name, object, room{halves: 1})
+	err := gc.reader.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
+		err := gc.upload.tryPut(ctx, name, object, room{halves: 1})
 		return errors.Is(err, objects.ErrFull), err // the checkpoint frees space without it
 	})
 	if err != nil {
@@ -221,19 +230,19 @@ func span(left []layout.Living) int {
 }
 
 // moveSpan adds blocks of one object to another one.
-func (m *merger) moveSpan(ctx context.Context, b *format.Builder, from layout.Victim, some []layout.Living) error {
+func (gc *collector) moveSpan(ctx context.Context, m *merger, b *format.Builder, from layout.Victim, some []layout.Living) error {
 	first := some[0].Index
 	size := int(format.BlockBytes(from.Version))
-	buf := m.v.reader.buffer(int(some[len(some)-1].Index-first+1) * size)
-	defer m.v.reader.buffers.Put(buf)
+	buf := gc.reader.buffer(int(some[len(some)-1].Index-first+1) * size)
+	defer gc.reader.buffers.Put(buf)
 	r := inTree(ctx, m.Top)
-	if err := m.v.reader.fetch(r, *buf, from.Object, some[0].Ref, int(first)); err != nil {
+	if err := gc.reader.fetch(r, *buf, from.Object, some[0].Ref, int(first)); err != nil {
 		return err
 	}
 	var front *format.Front
 	if from.Version == format.Version2 {
 		var err error
-		if front, err = m.v.reader.frontOf(r, from.Object, some[0].Ref); err != nil {
+		if front, err = gc.reader.frontOf(r, from.Object, some[0].Ref); err != nil {
 			return err
 		}
 	}
@@ -245,14 +254,14 @@ func (m *merger) moveSpan(ctx context.Context, b *format.Builder, from layout.Vi
 		} else {
 			want = format.StoredSum(stored)
 		}
-		if sum != want && m.v.store.copies != nil { // another copy may have it
-			m.v.store.copies.Suspect(from.String())
-			if err := m.v.reader.readStored(r, stored, l.Ref); err != nil {
+		if sum != want && gc.reader.store.copies != nil { // another copy may have it
+			gc.reader.store.copies.Suspect(from.String())
+			if err := gc.reader.readStored(r, stored, l.Ref); err != nil {
 				return err
 			}
 			sum = format.Sum(stored, l.Ref)
 		} else if sum != want {
-			return m.v.reader.damaged(from.Object, fmt.Errorf("%w: block %v", format.ErrCorrupt, l.Ref))
+			return gc.reader.damaged(from.Object, fmt.Errorf("%w: block %v", format.ErrCorrupt, l.Ref))
 		}
 		b.Move(l.Place, l.Ref, stored, sum)
 	}

@@ -15,10 +15,15 @@ import (
 // checkpointKinds are those of the two copies; read-only.
 var checkpointKinds = [...]format.Kind{format.KindCheckpoint, format.KindCopy}
 
-// committed stores the second copy of a checkpoint that a head names, and then has deleted what it does not need.
-func (v *Volume) committed(checkpoint format.Number, object []byte, dropped []layout.Dropped) {
-	v.upload.putCopy(format.KindCopy, checkpoint, object)
-	v.deleter.enqueue(checkpoint, dropped)
+// committed finishes a checkpoint that a committed head names. In the background, it stores the
+// second copy, and then hands the dropped objects to the deleter. The caller holds state.mu.
+func (c *checkpointer) committed(checkpoint format.Number, dropped []layout.Dropped) {
+	object := c.uncommitted
+	c.uncommitted = nil
+	c.deleter.produce(func() {
+		c.upload.putCopy(format.KindCopy, checkpoint, object)
+		c.deleter.enqueue(checkpoint, dropped)
+	})
 }
 
 // putCopy stores a copy of a checkpoint. In a full store there is none: what frees space comes first.

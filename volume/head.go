@@ -20,13 +20,7 @@ func (v *Volume) heads() {
 		select {
 		case <-v.wakeHead:
 		case <-rest.C:
-			if !v.hasHeadRoom() {
-				continue
-			}
-			v.state.mu.Lock()
-			next := v.state.layout.RestMerge()
-			v.state.mu.Unlock()
-			v.merge(next, restTurn)
+			v.checkpoints.startForGarbage()
 			continue
 		case <-v.life.ctx.Done():
 			return
@@ -52,14 +46,14 @@ func (v *Volume) commitHead() (bool, error) {
 	before := v.state.layout.Head().Checkpoint
 	v.state.mu.Unlock()
 	if !some {
-		if v.hasHeadRoom() {
-			v.startMerge()
+		if hasHeadRoom(v.log) {
+			v.checkpoints.startIfDue()
 		}
 		if !v.mustName() {
 			return false, nil
 		}
 	}
-	if !v.passHeads(&h) && !some && !v.hasHeadRoom() {
+	if !v.passHeads(&h) && !some && !hasHeadRoom(v.log) {
 		return false, nil
 	}
 	return some, v.putHead(h, before)
@@ -86,11 +80,10 @@ func (v *Volume) putHead(h format.Head, before format.Number) error {
 	}
 	freed := h.Upto - v.log.TrimLSN()
 	v.state.mu.Lock()
-	segments, dropped, checkpoint := v.state.layout.HeadCommitted(h), v.state.layout.Dropped(), v.checkpoint
+	segments, dropped := v.state.layout.HeadCommitted(h), v.state.layout.Dropped()
 	if h.Checkpoint != before {
-		v.checkpoint = nil
 		v.state.size.Store(h.Size)
-		v.deleter.produce(func() { v.committed(h.Checkpoint, checkpoint, dropped) })
+		v.checkpoints.committed(h.Checkpoint, dropped)
 	}
 	v.state.mu.Unlock()
 	if err := v.log.Trim(h.Upto); err != nil {
@@ -106,7 +99,7 @@ func (v *Volume) putHead(h format.Head, before format.Number) error {
 		v.pace.freed(freed, more)
 	}
 	v.state.broadcast()
-	v.startMerge()
+	v.checkpoints.startIfDue()
 	return nil
 }
 

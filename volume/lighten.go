@@ -24,7 +24,7 @@ func (v *Volume) Lighten(ctx context.Context) {
 		case <-v.life.ctx.Done():
 			return
 		}
-		v.mergeEarly()
+		v.checkpoints.startEarly()
 		select {
 		case <-time.After(lightEvery):
 		case <-ctx.Done():
@@ -33,13 +33,13 @@ func (v *Volume) Lighten(ctx context.Context) {
 	}
 }
 
-func (v *Volume) mergeEarly() {
-	if !v.hasHeadRoom() {
+func (c *checkpointer) startEarly() {
+	if !hasHeadRoom(c.log) {
 		return
 	}
-	v.state.mu.Lock()
-	defer v.state.mu.Unlock()
-	if !v.state.closed { // Close waits for what has begun before
-		v.merge(v.state.layout.EarlyMerge(lightSegments), 0)
+	c.state.mu.Lock()
+	defer c.state.mu.Unlock()
+	if !c.state.closed { // Close waits for what has begun before
+		c.start(c.state.layout.EarlyMerge(lightSegments), 0)
 	}
 }

@@ -43,7 +43,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.life.running.Go(v.deleter.run)
 	v.life.running.Go(v.reader.prober.run)
 	v.sweeper.start()
-	v.startMerge()
+	v.checkpoints.startIfDue()
 	wake(v.wakeCut)
 	return v, nil
 }
@@ -88,6 +88,8 @@ func newVolume(o Options) (*Volume, error) {
 	v.upload = uploader{life: v.life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.rest.notes}
 	v.deleter = newDeleter(v.life, v.store, o.Reports, v.upload.deleted)
 	v.sweeper = newSweeper(v.life, &v.state, v.store, &v.upload, v.deleter)
+	io := checkpointIO{state: &v.state, reader: &v.reader, upload: &v.upload}
+	v.checkpoints = newCheckpointer(v.life, &o, limits, io, v.deleter, func() { wake(v.wakeHead) })
 	v.order = appendOrder{life: v.life}
 	return v, v.reader.init(v.life, &o, limits, &v.state)
 }

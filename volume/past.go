@@ -27,7 +27,7 @@ func (v *Volume) OpenSnapshot(ctx context.Context, name string) (*Snapshot, erro
 	if err := v.settleAll(background(ctx)); err != nil {
 		return nil, err
 	}
-	defer v.awaiting(name)()
+	defer v.checkpoints.expedite(name)()
 	s := &Snapshot{v: v, older: map[string]*Snapshot{}}
 	find := func() bool {
 		for _, now := range v.state.layout.Snapshots() {

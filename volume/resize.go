@@ -21,7 +21,7 @@ func (v *Volume) Grow(ctx context.Context, size uint64) error {
 		return err
 	}
 	if v.Size() < size {
-		if err := v.checkpointUntil(ctx, func() *layout.Merge { return v.state.layout.GrowMerge(size) }, (*layout.Merge).Resizes); err != nil {
+		if err := v.checkpoints.runUntil(ctx, func() *layout.Merge { return v.state.layout.GrowMerge(size) }, (*layout.Merge).Resizes); err != nil {
 			return err
 		}
 	}
@@ -52,29 +52,29 @@ func (v *Volume) Resize(ctx context.Context, size uint64) error {
 	if err := v.pack(ctx); err != nil {
 		return err
 	}
-	return v.checkpointUntil(ctx, func() *layout.Merge { return v.state.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
+	return v.checkpoints.runUntil(ctx, func() *layout.Merge { return v.state.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
 }
 
 // Shorten returns when [Options.Shorten] has taken effect, and reports whether the volume's checkpoints are short.
 func (v *Volume) Shorten(ctx context.Context) (short bool, err error) {
 	if !v.state.top().Short && v.opts.Shorten && v.state.version == format.Version2 && layout.IsLarge(v.Size()) {
-		err = v.checkpointUntil(ctx, v.state.layout.ShortMerge, func(*layout.Merge) bool { return true })
+		err = v.checkpoints.runUntil(ctx, v.state.layout.ShortMerge, func(*layout.Merge) bool { return true })
 	}
 	return v.state.top().Short, err
 }
 
-// checkpointUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
+// runUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
 // is to be called later.
-func (v *Volume) checkpointUntil(ctx context.Context, next func() *layout.Merge, isLast func(*layout.Merge) bool) error {
-	defer v.awaiting(layout.AnySnapshot)()
+func (c *checkpointer) runUntil(ctx context.Context, next func() *layout.Merge, isLast func(*layout.Merge) bool) error {
+	defer c.expedite(layout.AnySnapshot)()
 	for last := false; !last; {
 		var m *layout.Merge
-		if err := v.state.await(ctx, func() bool { m = next(); return m != nil }); err != nil {
+		if err := c.state.await(ctx, func() bool { m = next(); return m != nil }); err != nil {
 			return err
 		}
 		last = isLast(m)
-		v.merge(m, restTurn)
-		if err := v.state.await(ctx, func() bool { return !v.state.layout.Merging() }); err != nil {
+		c.start(m, restTurn)
+		if err := c.state.await(ctx, func() bool { return !c.state.layout.Merging() }); err != nil {
 			return err
 		}
 	}

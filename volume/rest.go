@@ -55,7 +55,7 @@ func (v *Volume) rests() {
 			continue
 		}
 		if moved < calmBytes/16 {
-			v.mergeAtRest()
+			v.checkpoints.startToShrinkIndex()
 		}
 		used += v.giveBack(unread)
 		if used >= calmBytes/4 {
@@ -99,14 +99,14 @@ func (v *Volume) release() {
 	}
 }
 
-// mergeAtRest begins a checkpoint if that frees much of the index.
-func (v *Volume) mergeAtRest() {
-	if !v.hasHeadRoom() {
+// startToShrinkIndex begins a checkpoint if that frees much of the index.
+func (c *checkpointer) startToShrinkIndex() {
+	if !hasHeadRoom(c.log) {
 		return
 	}
-	v.state.mu.Lock()
-	defer v.state.mu.Unlock()
-	if !v.state.closed && v.state.layout.Unmerged() >= restExtents { // Close waits for what has begun before
-		v.merge(v.state.layout.EarlyMerge(1), 0)
+	c.state.mu.Lock()
+	defer c.state.mu.Unlock()
+	if !c.state.closed && c.state.layout.Unmerged() >= restExtents { // Close waits for what has begun before
+		c.start(c.state.layout.EarlyMerge(1), 0)
 	}
 }

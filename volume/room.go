@@ -37,35 +37,38 @@ func (u *uploader) keepRoom(n int, leave room) error {
 
 var errOlderFirst = errors.New("the store is nearly full, and older segments get its room first")
 
+// logSpace is the part of a [Log] that tells how many bytes are free.
+type logSpace interface{ Free() uint64 }
+
 // hasHeadRoom reports whether the log has room for the heads of checkpoints that nothing else needs. Without the rest of the reserve, the log
 // could never be trimmed again.
-func (v *Volume) hasHeadRoom() bool { return v.log.Free() > headReserve/2 }
+func hasHeadRoom(log logSpace) bool { return log.Free() > headReserve/2 }
 
 // storeIsFull responds to an object that the store has refused for lack of space.
 func (v *Volume) storeIsFull() {
-	v.mergeForRoom()
+	v.checkpoints.startForRoom()
 	v.state.broadcast() // waiting writes now fail, unless space is about to be freed
 }
 
-// mergeForRoom begins a checkpoint if that may free space.
-func (v *Volume) mergeForRoom() {
-	if !v.hasHeadRoom() {
+// startForRoom begins a checkpoint if that may free space.
+func (c *checkpointer) startForRoom() {
+	if !hasHeadRoom(c.log) {
 		return
 	}
-	now := int64(time.Since(v.life.opened))
-	if last := v.urgent.Load(); last > 0 && now-last < int64(urgentEvery) || !v.urgent.CompareAndSwap(v.urgent.Load(), now) {
+	now := int64(time.Since(c.life.opened))
+	if last := c.lastForRoom.Load(); last > 0 && now-last < int64(urgentEvery) || !c.lastForRoom.CompareAndSwap(c.lastForRoom.Load(), now) {
 		return
 	}
-	v.state.mu.Lock()
-	next := v.state.layout.FullMerge()
-	if next == nil && !v.deleter.hasPending() {
-		next = v.state.layout.TrimMerge()
+	c.state.mu.Lock()
+	next := c.state.layout.FullMerge()
+	if next == nil && !c.deleter.hasPending() {
+		next = c.state.layout.TrimMerge()
 	}
-	v.state.mu.Unlock()
+	c.state.mu.Unlock()
 	if next == nil {
-		v.urgent.Store(0)
+		c.lastForRoom.Store(0)
 	}
-	v.merge(next, restTurn)
+	c.start(next, restTurn)
 }
 
 // unlessFull returns a context that ends with an ErrFull when the store is full, and nothing is being freed: what waits for the store would wait for ever.

@@ -98,8 +98,8 @@ func (v *Volume) DeleteSnapshot(ctx context.Context, id format.ID) error {
 		return nil
 	}
 	err := v.changeSnapshot(r, &format.SnapshotChange{ID: id, Delete: true, Time: time.Now().UnixMilli()})
-	if err == nil && v.hasHeadRoom() { // in a full store, no head would begin a checkpoint
-		v.startMerge()
+	if err == nil && hasHeadRoom(v.log) { // in a full store, no head would begin a checkpoint
+		v.checkpoints.startIfDue()
 	}
 	return err
 }
@@ -168,7 +168,7 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 			return context.Cause(r)
 		}
 		wait, err := v.full(logformat.RecordSize(len(payload)), false, came)
-		if c.Delete && !errors.Is(err, ErrClosed) && v.hasHeadRoom() {
+		if c.Delete && !errors.Is(err, ErrClosed) && hasHeadRoom(v.log) {
 			wait, err = nil, nil
 		}
 		if wait == nil {
@@ -209,7 +209,7 @@ func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	}
 	ctx, stop := v.unlessFull(ctx)
 	defer stop()
-	defer v.awaiting(layout.AnySnapshot)()
+	defer v.checkpoints.expedite(layout.AnySnapshot)()
 	var s format.Snapshot
 	isIt := func(s *format.Snapshot) bool { return s.ID == id }
 	err := v.state.await(ctx, func() bool {
@@ -225,5 +225,5 @@ func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	if err != nil {
 		return err
 	}
-	return v.checkpointUntil(ctx, func() *layout.Merge { return v.state.layout.RollbackMerge(id, tree) }, (*layout.Merge).Reverts)
+	return v.checkpoints.runUntil(ctx, func() *layout.Merge { return v.state.layout.RollbackMerge(id, tree) }, (*layout.Merge).Reverts)
 }

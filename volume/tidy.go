@@ -10,7 +10,7 @@ import (
 
 // StoreSnapshots returns when each snapshot has its checkpoint. Until then only the log knows of it.
 func (v *Volume) StoreSnapshots(ctx context.Context) error {
-	defer v.awaiting(layout.AnySnapshot)()
+	defer v.checkpoints.expedite(layout.AnySnapshot)()
 	return v.state.await(ctx, func() bool {
 		_, taken := v.state.layout.Changes()
 		return taken == 0
@@ -37,7 +37,7 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 				return true
 			case v.state.layout.Merging():
 				return false
-			case v.hasHeadRoom():
+			case hasHeadRoom(v.log):
 				if next = v.state.layout.NextMerge(); next == nil {
 					next = v.state.layout.RestMerge()
 				}
@@ -48,7 +48,7 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 		if err != nil {
 			return err
 		}
-		v.merge(next, turnWithin(ctx))
+		v.checkpoints.start(next, turnWithin(ctx))
 	}
 	return v.deleter.awaitIdle(ctx)
 }

@@ -40,7 +40,7 @@ func (m *merger) tree(ctx context.Context, i int) ([]format.Ref, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
 	defer cancel()
-	t, err := m.v.reader.treeOf(ctx, &m.Top.Snapshots[i])
+	t, err := m.reader.treeOf(ctx, &m.Top.Snapshots[i])
 	if err != nil {
 		return nil, err
 	}
@@ -50,12 +50,12 @@ func (m *merger) tree(ctx context.Context, i int) ([]format.Ref, error) {
 // pages returns a function that reads pages of any map while there is time.
 func (m *merger) pages(ctx context.Context) layout.Pages {
 	return func(refs []format.Ref) ([]*format.Page, error) {
-		if m.putsOff() {
+		if m.gc.yields(m) {
 			return nil, errPutOff
 		}
 		ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
 		defer cancel()
-		return m.v.reader.pagesOrLost(m.request(ctx), refs)
+		return m.reader.pagesOrLost(m.request(ctx), refs)
 	}
 }
 
@@ -65,10 +65,10 @@ var errDue = errors.New("the next checkpoint has to be made")
 // Another checkpoint does what this one has no time for.
 func (m *merger) forgetDeleted(ctx context.Context) error {
 	read := m.pages(ctx)
-	isLate := func() bool { return !m.v.state.canDelayCheckpoint() } // for the first one: else the table would grow while snapshots come and go
-	for ; ; isLate = m.v.state.checkpointDue {
+	isLate := func() bool { return !m.state.canDelayCheckpoint() } // for the first one: else the table would grow while snapshots come and go
+	for ; ; isLate = m.state.checkpointDue {
 		i, some := m.Deleted()
-		if !some || isLate() || m.putsOff() {
+		if !some || isLate() || m.gc.yields(m) {
 			return nil
 		}
 		err := m.Forget(i, func(at int) ([]format.Ref, error) {
@@ -86,7 +86,7 @@ func (m *merger) forgetDeleted(ctx context.Context) error {
 		switch {
 		case errors.Is(err, ErrDamaged): // the next one's map is lost
 			m.Keep(i)
-		case err != nil && (ctx.Err() != nil || m.v.state.checkpointDue()):
+		case err != nil && (ctx.Err() != nil || m.state.checkpointDue()):
 			return context.Cause(ctx)
 		}
 	}

@@ -140,17 +140,12 @@ type Volume struct {
 	rest  resting
 	pace  pace
 
-	slow    slowLog
-	light   atomic.Bool  // see Lighten
-	merged  time.Time    // when the last collection began; only merges use it
-	backlog backlog      // only merges use it
-	urgent  atomic.Int64 // when the last checkpoint was begun to free space in a full store, in nanoseconds since the open
+	slow  slowLog
+	light atomic.Bool // see Lighten
 
 	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one
 
 	refusing bool // a write has failed with ErrFull, and the log has had no space since
-
-	checkpoint []byte // the object of one that is stored and that no head names yet
 
 	wakeCut, wakeHead chan struct{}        // capacity 1
 	left              chan struct{}        // capacity 1: a request has failed, and may have left records that nobody waits for
@@ -164,6 +159,7 @@ type Volume struct {
 	upload            uploader
 	deleter           *deleter
 	sweeper           *sweeper
+	checkpoints       *checkpointer
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.

@@ -35,7 +35,7 @@ func mutations() []mutate.Mutation {
 		one("a merge keeps the reference of each block", "layout/merge.go", "*slot = p.ref.Plus(at)", "*slot = p.ref"),
 		one("a collection keeps the blocks to which the map leads", "layout/collect.go", "looks[0].check(read[i])", "_ = read[i]"),
 		one("an object of pages never has the number of another", "layout/merge.go", "LastObject: m.old.LastObject,", ""),
-		one("objects are deleted when a head names the checkpoint that does not need them", "collect.go", "		m.Replace(g, 0)\n", "		_ = m.v.store.backend.Delete(ctx, g.Victims[0].String())\n		m.Replace(g, 0)\n"),
+		one("objects are deleted when a head names the checkpoint that does not need them", "collect.go", "		m.Replace(g, 0)\n", "		_ = gc.reader.store.backend.Delete(ctx, g.Victims[0].String())\n		m.Replace(g, 0)\n"),
 		one("a sweep keeps what is named", "free.go", "&& !keeps(n)", "&& (!keeps(n) || isOld(n, ok))"),
 		one("a sweep leaves the next head's objects alone", "free.go", "(isOld(n, ok) || isOwn) && !keeps(n)", "isOld(n, ok) && !keeps(n) || isOwn || n.Term == sw.term"),
 		one("a read finds a block that was moved meanwhile", "read.go", "if !errors.Is(err, errMoved) {", "if true {"),
