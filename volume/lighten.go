@@ -17,11 +17,7 @@ func (v *Volume) Lighten(ctx context.Context) {
 	v.light.Store(true)
 	defer v.light.Store(false)
 	for {
-		select {
-		case v.flush <- make(chan struct{}):
-		case <-ctx.Done():
-			return
-		case <-v.life.ctx.Done():
+		if _, err := v.packer.requestFlush(ctx); err != nil {
 			return
 		}
 		v.checkpoints.startEarly()

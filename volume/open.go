@@ -26,10 +26,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		return nil, err
 	}
 	v.store.measureBy(v.state.neededObjects)
-	v.life.running.Go(v.cut)
-	for range v.limits.puts {
-		v.life.running.Go(v.put)
-	}
+	v.packer.start(v.limits.puts)
 	v.life.running.Go(v.heads)
 	v.life.running.Go(v.rests)
 	v.life.running.Go(v.settleLeft)
@@ -44,7 +41,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.life.running.Go(v.reader.prober.run)
 	v.sweeper.start()
 	v.checkpoints.startIfDue()
-	wake(v.wakeCut)
+	v.packer.notify()
 	return v, nil
 }
 
@@ -72,7 +69,7 @@ func newVolume(o Options) (*Volume, error) {
 	v := &Volume{
 		opts: o, limits: limits, log: o.Log, maxWrite: o.Log.MaxPayload() / block * block,
 		changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
-		wakeCut: make(chan struct{}, 1), wakeHead: make(chan struct{}, 1), left: make(chan struct{}, 1), toPut: make(chan *layout.Segment), flush: make(chan chan struct{}),
+		wakeHead: make(chan struct{}, 1), left: make(chan struct{}, 1),
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
@@ -90,6 +87,7 @@ func newVolume(o Options) (*Volume, error) {
 	v.sweeper = newSweeper(v.life, &v.state, v.store, &v.upload, v.deleter)
 	io := checkpointIO{state: &v.state, reader: &v.reader, upload: &v.upload}
 	v.checkpoints = newCheckpointer(v.life, &o, limits, io, v.deleter, func() { wake(v.wakeHead) })
+	v.packer = newPacker(v.life, &o, &v.state, &v.upload, &v.pace, func() { wake(v.wakeHead) })
 	v.order = appendOrder{life: v.life}
 	return v, v.reader.init(v.life, &o, limits, &v.state)
 }

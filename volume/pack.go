@@ -15,12 +15,98 @@ import (
 // cutEvery is the least time between two looks at what has been committed, so that not every write wakes another goroutine.
 const cutEvery = 5 * time.Millisecond
 
+// packer copies committed changes from the log into segments. One goroutine cuts the segments, and
+// several workers store them.
+type packer struct {
+	life      lifetime
+	log       logReader
+	state     *state
+	upload    *uploader
+	pace      *pace
+	wakeHeads func()
+
+	packAfter                 time.Duration // see Options
+	maxIndexed, segmentBlocks int
+
+	wakeup   chan struct{}        // capacity 1: changes were committed
+	flushes  chan chan struct{}   // each is closed when all committed changes are cut
+	segments chan *layout.Segment // from the cutter to the workers
+}
+
+// logReader is the part of a [Log] that reads records.
+type logReader interface {
+	ReadAt(p []byte, lsn uint64, off int) error
+}
+
+func newPacker(life lifetime, o *Options, st *state, upload *uploader, p *pace, wakeHeads func()) packer {
+	return packer{
+		life: life, log: o.Log, state: st, upload: upload, pace: p, wakeHeads: wakeHeads,
+		packAfter: o.PackAfter, maxIndexed: o.MaxIndexed, segmentBlocks: o.SegmentBlocks,
+		wakeup: make(chan struct{}, 1), flushes: make(chan chan struct{}), segments: make(chan *layout.Segment),
+	}
+}
+
+// start starts the cutter and the workers.
+func (pk *packer) start(workers int) {
+	pk.life.running.Go(pk.cut)
+	for range workers {
+		pk.life.running.Go(pk.storeSegments)
+	}
+}
+
+// notify tells the packer that changes were committed. It never blocks.
+func (pk *packer) notify() { wake(pk.wakeup) }
+
+// requestFlush has the packer cut all committed changes, even if their segment is not full. The
+// returned channel is closed when they are cut.
+func (pk *packer) requestFlush(ctx context.Context) (<-chan struct{}, error) {
+	done := make(chan struct{})
+	select {
+	case pk.flushes <- done:
+		return done, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	case <-pk.life.ctx.Done():
+		return nil, pk.life.err()
+	}
+}
+
+// flush stores all committed changes, and returns when a committed head names them.
+func (pk *packer) flush(ctx context.Context) error {
+	done, err := pk.requestFlush(ctx)
+	if err != nil {
+		return err
+	}
+	for {
+		select {
+		case <-done: // everything is cut
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-pk.life.ctx.Done():
+			return pk.life.err()
+		}
+		pk.state.mu.Lock()
+		left, freed := pk.state.layout.Waiting(), pk.state.progress
+		pk.state.mu.Unlock()
+		if left == 0 {
+			return nil
+		}
+		select {
+		case <-freed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-pk.life.ctx.Done():
+			return pk.life.err()
+		}
+	}
+}
+
 // cut packs committed changes into segments, until the volume ends. A segment is complete when the layout says so, or after a while.
-func (v *Volume) cut() {
-	defer close(v.toPut)
-	timer := time.NewTimer(v.opts.PackAfter)
+func (pk *packer) cut() {
+	defer close(pk.segments)
+	timer := time.NewTimer(pk.packAfter)
 	defer timer.Stop()
-	committed, again := v.wakeCut, time.NewTimer(cutEvery)
+	committed, again := pk.wakeup, time.NewTimer(cutEvery)
 	defer again.Stop()
 	for {
 		var flushed chan struct{}
@@ -30,19 +116,19 @@ func (v *Volume) cut() {
 			committed = nil
 			again.Reset(cutEvery)
 		case <-again.C:
-			committed = v.wakeCut
+			committed = pk.wakeup
 			continue
 		case <-timer.C:
 			all = true
-		case flushed = <-v.flush:
+		case flushed = <-pk.flushes:
 			all = true
-		case <-v.life.ctx.Done():
+		case <-pk.life.ctx.Done():
 			return
 		}
-		if since := v.cutAll(all); since == 0 {
+		if since := pk.cutAll(all); since == 0 {
 			timer.Stop()
 		} else {
-			timer.Reset(time.Until(v.life.opened.Add(time.Duration(since) + v.opts.PackAfter)))
+			timer.Reset(time.Until(pk.life.opened.Add(time.Duration(since) + pk.packAfter)))
 		}
 		if flushed != nil {
 			close(flushed)
@@ -52,24 +138,24 @@ func (v *Volume) cut() {
 
 // cutAll packs everything that is committed, and hands complete segments on. It returns since when the one waits that is not complete, or
 // 0 if there is none.
-func (v *Volume) cutAll(all bool) int64 {
+func (pk *packer) cutAll(all bool) int64 {
 	for {
-		v.state.mu.Lock()
-		before := v.state.layout.Indexed()
-		s, more := v.state.layout.Cut(all, int64(max(1, time.Since(v.life.opened))))
-		room := before >= v.opts.MaxIndexed && v.state.layout.Indexed() < v.opts.MaxIndexed
-		since := v.state.layout.FillingSince()
-		v.state.mu.Unlock()
+		pk.state.mu.Lock()
+		before := pk.state.layout.Indexed()
+		s, more := pk.state.layout.Cut(all, int64(max(1, time.Since(pk.life.opened))))
+		room := before >= pk.maxIndexed && pk.state.layout.Indexed() < pk.maxIndexed
+		since := pk.state.layout.FillingSince()
+		pk.state.mu.Unlock()
 		if room {
-			v.state.broadcast()
+			pk.state.broadcast()
 		}
 		if s != nil && s.IsStored() {
-			wake(v.wakeHead)
+			pk.wakeHeads()
 		} else if s != nil {
-			v.pace.packing()
+			pk.pace.packing()
 			select {
-			case v.toPut <- s:
-			case <-v.life.ctx.Done():
+			case pk.segments <- s:
+			case <-pk.life.ctx.Done():
 			}
 		}
 		if !more {
@@ -78,57 +164,57 @@ func (v *Volume) cutAll(all bool) int64 {
 	}
 }
 
-// put stores segments until there are no more.
-func (v *Volume) put() {
-	for s := range v.toPut {
-		_ = v.putOne(s) // it fails only when the volume ends, or is rolled back
+// storeSegments stores segments until there are no more.
+func (pk *packer) storeSegments() {
+	for s := range pk.segments {
+		_ = pk.storeOne(s) // it fails only when the volume ends, or is rolled back
 	}
 }
 
-func (v *Volume) putOne(s *layout.Segment) error {
-	buf, done := v.upload.buffers.get(s.Blocks)
+func (pk *packer) storeOne(s *layout.Segment) error {
+	buf, done := pk.upload.buffers.get(s.Blocks)
 	defer done()
-	b, err := v.build(s, buf)
+	b, err := pk.build(s, buf)
 	if err != nil {
 		return err
 	}
 	object, extents := b.Finish()
-	if err := v.putSegment(s, object); err != nil {
+	if err := pk.putSegment(s, object); err != nil {
 		return err
 	}
-	v.state.mu.Lock()
-	v.state.layout.Stored(s, extents, int64(len(object)))
-	v.state.mu.Unlock()
-	wake(v.wakeHead)
+	pk.state.mu.Lock()
+	pk.state.layout.Stored(s, extents, int64(len(object)))
+	pk.state.mu.Unlock()
+	pk.wakeHeads()
 	return nil
 }
 
 // putSegment stores a segment. While the store refuses an older one, it waits: newer ones would take the last room, and the
 // log can't be trimmed without the oldest.
-func (v *Volume) putSegment(s *layout.Segment, object []byte) error {
-	ctx := v.life.ctx
+func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
+	ctx := pk.life.ctx
 	if s.Sequence > cachedWindows/segmentWindows {
-		ctx = objects.InStream(ctx, v.store.logNoDirectIO)
+		ctx = objects.InStream(ctx, pk.upload.store.logNoDirectIO)
 	}
-	return v.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		v.state.mu.Lock()
-		abandoned, err := v.state.layout.IsAbandoned(), v.state.layout.RefusedBefore(s)
-		v.state.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
-		v.state.mu.Unlock()
+	return pk.upload.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
+		pk.state.mu.Lock()
+		abandoned, err := pk.state.layout.IsAbandoned(), pk.state.layout.RefusedBefore(s)
+		pk.state.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
+		pk.state.mu.Unlock()
 		if abandoned {
 			return true, ErrClosed
 		}
 		if err != nil {
 			return false, err
 		}
-		v.state.mu.Lock()
-		older := v.state.layout.UnstoredBefore(s) // they need room first
-		v.state.mu.Unlock()
-		leave := room{halves: 2, more: older * v.opts.SegmentBlocks * block}
-		err = v.upload.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return v.storeSegment(ctx, s, object) })
-		v.state.mu.Lock()
-		v.state.layout.Refused(s, err)
-		v.state.mu.Unlock()
+		pk.state.mu.Lock()
+		older := pk.state.layout.UnstoredBefore(s) // they need room first
+		pk.state.mu.Unlock()
+		leave := room{halves: 2, more: older * pk.segmentBlocks * block}
+		err = pk.upload.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return pk.sendSegment(ctx, s, object) })
+		pk.state.mu.Lock()
+		pk.state.layout.Refused(s, err)
+		pk.state.mu.Unlock()
 		return false, err
 	})
 }
@@ -190,8 +276,8 @@ func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(con
 func (u *uploader) deleted(bytes int64) { u.storedBytes.Add(-bytes) }
 
 // build reads the segment's blocks from the log.
-func (v *Volume) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
-	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, s.Number), Version: v.state.version, Before: s.Before, First: s.First, End: s.End}, buf)
+func (pk *packer) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
+	b := format.NewBuilder(format.Trailer{Name: pk.upload.name(format.KindSegment, s.Number), Version: pk.state.version, Before: s.Before, First: s.First, End: s.End}, buf)
 	var err error
 	s.Pieces(func(place, blocks uint64, at layout.LogRef) bool {
 		if at.Zero {
@@ -200,7 +286,7 @@ func (v *Volume) build(s *layout.Segment, buf []byte) (*format.Builder, error) {
 		}
 		for i := range blocks {
 			from := at.Plus(i)
-			if _, err = b.Add(place+i, func(p []byte) error { return v.log.ReadAt(p, from.LSN, int(from.Block)*block) }); err != nil {
+			if _, err = b.Add(place+i, func(p []byte) error { return pk.log.ReadAt(p, from.LSN, int(from.Block)*block) }); err != nil {
 				return false
 			}
 		}

@@ -11,15 +11,15 @@ import (
 // leastRecipe is the size of the smallest object for which a recipe pays, in bytes.
 const leastRecipe = 256 << 10
 
-// storeSegment stores a segment. A store on hosts with replicas of the log also gets the recipe, since they have the blocks.
-func (v *Volume) storeSegment(ctx context.Context, s *layout.Segment, object []byte) error {
-	name := v.upload.name(format.KindSegment, s.Number).String()
-	if store, ok := v.store.backend.(objects.ByRecipe); ok && len(object) >= leastRecipe {
-		if recipe := format.EncodeRecipe(object, v.state.version, sourcesOf(s)); recipe != nil {
+// sendSegment stores a segment. A store on hosts with replicas of the log also gets the recipe, since they have the blocks.
+func (pk *packer) sendSegment(ctx context.Context, s *layout.Segment, object []byte) error {
+	name := pk.upload.name(format.KindSegment, s.Number).String()
+	if store, ok := pk.upload.store.backend.(objects.ByRecipe); ok && len(object) >= leastRecipe {
+		if recipe := format.EncodeRecipe(object, pk.state.version, sourcesOf(s)); recipe != nil {
 			return store.PutByRecipe(ctx, name, object, recipe)
 		}
 	}
-	return v.store.backend.Put(ctx, name, object)
+	return pk.upload.store.backend.Put(ctx, name, object)
 }
 
 // sourcesOf returns where the log has the segment's blocks, in their order.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -147,19 +146,18 @@ type Volume struct {
 
 	refusing bool // a write has failed with ErrFull, and the log has had no space since
 
-	wakeCut, wakeHead chan struct{}        // capacity 1
-	left              chan struct{}        // capacity 1: a request has failed, and may have left records that nobody waits for
-	toPut             chan *layout.Segment // segments to be stored
-	flush             chan chan struct{}   // asks for everything to be packed
-	life              lifetime
-	state             state
-	order             appendOrder
-	store             *storeClient
-	reader            reader
-	upload            uploader
-	deleter           *deleter
-	sweeper           *sweeper
-	checkpoints       *checkpointer
+	wakeHead    chan struct{} // capacity 1
+	left        chan struct{} // capacity 1: a request has failed, and may have left records that nobody waits for
+	life        lifetime
+	state       state
+	order       appendOrder
+	store       *storeClient
+	reader      reader
+	upload      uploader
+	deleter     *deleter
+	sweeper     *sweeper
+	checkpoints *checkpointer
+	packer      packer
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.
@@ -199,36 +197,7 @@ func (v *Volume) pack(ctx context.Context) error {
 	if err := v.settleAll(background(ctx)); err != nil {
 		return err
 	}
-	done := make(chan struct{})
-	select {
-	case v.flush <- done:
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-v.life.ctx.Done():
-		return v.life.err()
-	}
-	for {
-		select {
-		case <-done: // everything is cut
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-v.life.ctx.Done():
-			return v.life.err()
-		}
-		v.state.mu.Lock()
-		left, freed := v.state.layout.Waiting(), v.state.progress
-		v.state.mu.Unlock()
-		if left == 0 {
-			return nil
-		}
-		select {
-		case <-freed:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-v.life.ctx.Done():
-			return v.life.err()
-		}
-	}
+	return v.packer.flush(ctx)
 }
 
 func wake(c chan struct{}) {

@@ -146,7 +146,7 @@ func (v *Volume) settle() {
 	v.state.mu.Lock()
 	defer v.state.mu.Unlock()
 	if v.state.layout.Committed(v.log.Commit()) {
-		wake(v.wakeCut)
+		v.packer.notify()
 	}
 }
 
