@@ -44,102 +44,128 @@ func (w *window) isFilled() bool {
 	}
 }
 
-// ahead is what a volume reads ahead.
-type ahead struct {
-	sequences sequences
-	buffers   sync.Pool
-	some      atomic.Bool // there are windows
+// prefetcher reads ahead of sequential readers. Each window is filled by its own goroutine.
+type prefetcher struct {
+	life         lifetime
+	state        *state
+	load         windowLoader
+	onNoDirectIO func(error)
 
-	mu      sync.RWMutex // held for reading while a window's bytes are copied
+	windowBlocks uint64
+	maxWindows   int
+	timeout      time.Duration // for filling a window
+
+	sequences  sequences
+	buffers    sync.Pool
+	hasWindows atomic.Bool
+
+	mu      sync.RWMutex // guards the fields below; read-locked while a window's bytes are copied
 	windows []*window
-	failed  time.Time // when a window was last given up
+	failed  time.Time // when a window last timed out
 }
 
-// windowBlocks is the size of a window.
-func (v *Volume) windowBlocks() uint64 { return uint64(max(1, v.opts.SegmentBlocks/segmentWindows)) }
+// windowLoader fills p with the blocks from place on, and returns the runs that came from the store.
+type windowLoader func(r *request, p []byte, place uint64) ([]run, error)
 
-// readAhead notes a read of a disk with the given size, and begins to fill the windows that its sequence will need.
-func (v *Volume) readAhead(r *request, off, n, size uint64) {
-	width := v.windowBlocks() * block
-	from, to, length := v.ahead.sequences.note(r.past, off, n, width, uint64(v.limits.windows))
+func newPrefetcher(life lifetime, o *Options, l limits, st *state, load windowLoader, onNoDirectIO func(error)) prefetcher {
+	return prefetcher{
+		life: life, state: st, load: load, onNoDirectIO: onNoDirectIO,
+		windowBlocks: uint64(max(1, o.SegmentBlocks/segmentWindows)), maxWindows: l.windows,
+		timeout: min(windowTime, o.AbsentAfter/2), // only a client's read may declare an object lost
+	}
+}
+
+// noteRead notes a read of a disk with the given size, and begins to fill the windows that its sequence will need.
+func (a *prefetcher) noteRead(r *request, off, n, size uint64) {
+	width := a.windowBlocks * block
+	from, to, length := a.sequences.note(r.past, off, n, width, uint64(a.maxWindows))
 	for ; from < to && from < size; from += width {
 		w := &window{past: r.past, place: from / block, blocks: min(width, size-from) / block, begun: time.Now(), filled: make(chan struct{})}
-		if !v.addWindow(w) {
+		if !a.addWindow(w) {
 			return
 		}
-		v.startWindow(w, length >= cachedWindows*width)
+		a.startWindow(w, length >= cachedWindows*width)
 	}
 }
 
 // addWindow takes a window, unless others have all the memory, or the store is too slow for it.
-func (v *Volume) addWindow(w *window) bool {
-	a := &v.ahead
+func (a *prefetcher) addWindow(w *window) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	v.dropWindows(func(old *window) bool { return old.unread.Load() <= 0 })
-	if len(a.windows) >= v.limits.windows {
-		v.dropWindows(func(old *window) bool { return !a.sequences.comesTo(old) })
+	a.dropWindows(func(old *window) bool { return old.unread.Load() <= 0 })
+	if len(a.windows) >= a.maxWindows {
+		a.dropWindows(func(old *window) bool { return !a.sequences.comesTo(old) })
 	}
-	if len(a.windows) >= v.limits.windows || !a.failed.IsZero() && time.Since(a.failed) < aheadPause {
+	if len(a.windows) >= a.maxWindows || !a.failed.IsZero() && time.Since(a.failed) < aheadPause {
 		return false
 	}
 	a.windows = append(a.windows, w)
-	a.some.Store(true)
+	a.hasWindows.Store(true)
 	return true
 }
 
 // dropWindows forgets some of the windows that are filled. The lock is held.
-func (v *Volume) dropWindows(which func(*window) bool) {
-	a := &v.ahead
+func (a *prefetcher) dropWindows(which func(*window) bool) {
 	a.windows = slices.DeleteFunc(a.windows, func(w *window) bool {
 		drop := w.isFilled() && which(w)
 		if drop && w.buf != nil {
-			v.ahead.buffers.Put(w.buf)
+			a.buffers.Put(w.buf)
 		}
 		return drop
 	})
-	a.some.Store(len(a.windows) > 0)
+	a.hasWindows.Store(len(a.windows) > 0)
+}
+
+// dropUnwanted drops the filled windows that no sequence is going to read.
+func (a *prefetcher) dropUnwanted() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.dropWindows(func(w *window) bool { return !a.sequences.comesTo(w) })
+}
+
+// memory returns the size of all windows in bytes.
+func (a *prefetcher) memory() uint64 {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	return uint64(len(a.windows)) * a.windowBlocks * block
 }
 
 // startWindow fills a window in the background.
-func (v *Volume) startWindow(w *window, stream bool) {
-	v.state.mu.Lock()
-	defer v.state.mu.Unlock()
-	if v.state.closed { // Close waits for what has begun before
+func (a *prefetcher) startWindow(w *window, stream bool) {
+	a.state.mu.Lock()
+	defer a.state.mu.Unlock()
+	if a.state.closed { // Close waits for what has begun before
 		close(w.filled)
 		return
 	}
 	if w.past != nil { // it may be closed meanwhile, and deleted
-		v.state.layout.BeginReading(w.past.info.ID)
+		a.state.layout.BeginReading(w.past.info.ID)
 	}
-	v.life.running.Go(func() {
+	a.life.running.Go(func() {
 		defer close(w.filled)
 		if w.past != nil {
-			defer v.endReading(w.past.info.ID)
+			defer w.past.unpin()
 		}
-		v.fillWindow(w, stream)
+		a.fillWindow(w, stream)
 	})
 }
 
-func (v *Volume) fillWindow(w *window, stream bool) {
-	ctx, cancel := context.WithTimeout(v.life.ctx, min(windowTime, v.opts.AbsentAfter/2)) // only a client's read finds that an object is lost
+func (a *prefetcher) fillWindow(w *window, stream bool) {
+	ctx, cancel := context.WithTimeout(a.life.ctx, a.timeout)
 	defer cancel()
 	if stream {
-		ctx = objects.InStream(ctx, v.store.logNoDirectIO)
+		ctx = objects.InStream(ctx, a.onNoDirectIO)
 	}
-	if w.buf, _ = v.ahead.buffers.Get().(*[]byte); w.buf == nil {
-		w.buf = new(make([]byte, v.windowBlocks()*block)) // what is this large begins at a page
+	if w.buf, _ = a.buffers.Get().(*[]byte); w.buf == nil {
+		w.buf = new(make([]byte, a.windowBlocks*block)) // what is this large begins at a page
 	}
 	r := &request{Context: ctx, past: w.past, stream: stream}
-	runs, err := v.locate(r, nil, (*w.buf)[:w.blocks*block], w.place)
-	if err == nil {
-		err = v.readRuns(r, runs)
-	}
+	runs, err := a.load(r, (*w.buf)[:w.blocks*block], w.place)
 	if err != nil {
 		if ctx.Err() != nil {
-			v.ahead.mu.Lock()
-			v.ahead.failed = time.Now()
-			v.ahead.mu.Unlock()
+			a.mu.Lock()
+			a.failed = time.Now()
+			a.mu.Unlock()
 		}
 		return // the client's read finds out why
 	}
@@ -155,15 +181,15 @@ func (s *storeClient) logNoDirectIO(err error) {
 	})
 }
 
-// takeAhead fills runs from windows, and returns what is left of them.
-func (v *Volume) takeAhead(r *request, runs []run) ([]run, error) {
-	if !v.ahead.some.Load() {
+// take fills runs from windows, and returns what is left of them.
+func (a *prefetcher) take(r *request, runs []run) ([]run, error) {
+	if !a.hasWindows.Load() {
 		return runs, nil
 	}
 	left := runs[:0]
 	for _, c := range runs {
 		for len(c.p) > 0 {
-			n, err := v.takeWindow(r, c)
+			n, err := a.takeWindow(r, c)
 			if err != nil {
 				return nil, err
 			}
@@ -178,8 +204,8 @@ func (v *Volume) takeAhead(r *request, runs []run) ([]run, error) {
 }
 
 // takeWindow fills the first blocks of a run from a window, and returns how many. It waits for one that is being filled.
-func (v *Volume) takeWindow(r *request, c run) (uint64, error) {
-	n, filling := v.ahead.copyTo(c)
+func (a *prefetcher) takeWindow(r *request, c run) (uint64, error) {
+	n, filling := a.copyTo(c)
 	if filling == nil || time.Since(filling.begun) > windowTime {
 		return n, nil
 	}
@@ -195,12 +221,12 @@ func (v *Volume) takeWindow(r *request, c run) (uint64, error) {
 	case <-r.Done():
 		return 0, context.Cause(r)
 	}
-	n, _ = v.ahead.copyTo(c)
+	n, _ = a.copyTo(c)
 	return n, nil
 }
 
 // copyTo fills the first blocks of a run, and returns how many. If no window has them, it returns one that may get them, or nil.
-func (a *ahead) copyTo(c run) (blocks uint64, filling *window) {
+func (a *prefetcher) copyTo(c run) (blocks uint64, filling *window) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	for _, w := range a.windows {

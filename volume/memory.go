@@ -75,9 +75,7 @@ func (v *Volume) memory() Memory {
 	for _, t := range v.reader.trees.Values() {
 		m.Caches += t.Memory()
 	}
-	v.ahead.mu.RLock()
-	m.Buffers += uint64(len(v.ahead.windows)) * v.windowBlocks() * block
-	v.ahead.mu.RUnlock()
+	m.Buffers += v.ahead.memory()
 	v.state.mu.Lock()
 	defer v.state.mu.Unlock()
 	m.Index = uint64(v.state.layout.Extents()+v.state.layout.Unmerged())*extentMemory + v.state.layout.Top().Memory()

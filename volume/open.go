@@ -88,6 +88,7 @@ func newVolume(o Options) (*Volume, error) {
 	io := checkpointIO{state: &v.state, reader: &v.reader, upload: &v.upload}
 	v.checkpoints = newCheckpointer(v.life, &o, limits, io, v.deleter, func() { wake(v.wakeHead) })
 	v.packer = newPacker(v.life, &o, &v.state, &v.upload, &v.pace, func() { wake(v.wakeHead) })
+	v.ahead = newPrefetcher(v.life, &o, limits, &v.state, v.loadWindow, v.store.logNoDirectIO)
 	v.order = appendOrder{life: v.life}
 	return v, v.reader.init(v.life, &o, limits, &v.state)
 }

@@ -70,18 +70,20 @@ func (s *Snapshot) Close() {
 	for _, o := range s.older {
 		o.Close()
 	}
-	s.v.endReading(s.info.ID)
+	s.unpin()
 	if s.alone {
 		s.v.life.cancel()
 		s.v.life.running.Wait()
 	}
 }
 
-func (v *Volume) endReading(id format.ID) {
-	v.state.mu.Lock()
-	defer v.state.mu.Unlock()
-	v.state.layout.EndReading(id)
-	wake(v.wakeHead) // space may be freed
+// unpin ends one layout.BeginReading of the snapshot.
+func (s *Snapshot) unpin() {
+	st := &s.v.state
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.layout.EndReading(s.info.ID)
+	wake(s.v.wakeHead) // a checkpoint may now free its space
 }
 
 // Size returns the size of the disk in bytes.

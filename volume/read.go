@@ -55,11 +55,11 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 	}
 	r.measure(logged, begun)
 	if !r.now {
-		v.readAhead(r, off, uint64(len(p)), size)
+		v.ahead.noteRead(r, off, uint64(len(p)), size)
 	}
 	err := v.readBytes(r, p, off)
 	if r.now && err == nil { // else it is repeated
-		v.readAhead(r, off, uint64(len(p)), size)
+		v.ahead.noteRead(r, off, uint64(len(p)), size)
 	}
 	return err
 }
@@ -94,7 +94,7 @@ func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
 		var few [4]run
 		runs, err := v.locate(r, few[:0], p, place)
 		if err == nil {
-			runs, err = v.takeAhead(r, runs)
+			runs, err = v.ahead.take(r, runs)
 		}
 		if err == nil {
 			err = v.readRuns(r, runs)
@@ -103,6 +103,15 @@ func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
 			return err
 		}
 	}
+}
+
+// loadWindow fills p for the prefetcher, and returns the runs that came from the store.
+func (v *Volume) loadWindow(r *request, p []byte, place uint64) ([]run, error) {
+	runs, err := v.locate(r, nil, p, place)
+	if err != nil {
+		return nil, err
+	}
+	return runs, v.readRuns(r, runs)
 }
 
 // locate fills the parts of p that are in the log, or zeroes. It adds the others to runs, in their order.

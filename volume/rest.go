@@ -85,9 +85,7 @@ func (v *Volume) giveBack(unread int) uint64 {
 		v.reader.fronts.Resize(v.limits.fronts)
 		v.reader.trees.Purge()
 	}
-	v.ahead.mu.Lock()
-	v.dropWindows(func(w *window) bool { return !v.ahead.sequences.comesTo(w) })
-	v.ahead.mu.Unlock()
+	v.ahead.dropUnwanted()
 	after := v.memory()
 	return max(before.Caches+before.Buffers, after.Caches+after.Buffers) - after.Caches - after.Buffers
 }

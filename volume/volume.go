@@ -135,7 +135,6 @@ type Volume struct {
 	maxWrite int // bytes of a record
 
 	ended context.Context // has ended before the volume was opened
-	ahead ahead
 	rest  resting
 	pace  pace
 
@@ -158,6 +157,7 @@ type Volume struct {
 	sweeper     *sweeper
 	checkpoints *checkpointer
 	packer      packer
+	ahead       prefetcher
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.
