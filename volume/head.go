@@ -89,9 +89,7 @@ func (v *Volume) putHead(h format.Head, before format.Number) error {
 	if err := v.log.Trim(h.Upto); err != nil {
 		return err
 	}
-	if v.rest.notes(freed); v.limits.log < v.opts.Ring {
-		v.release()
-	}
+	v.reclaim.logTrimmed(freed)
 	if segments > 0 {
 		v.state.mu.Lock()
 		more := v.state.layout.Waiting() > 0

@@ -71,10 +71,7 @@ func (v *Volume) memory() Memory {
 	if l, ok := v.log.(Releaser); ok {
 		m.Log = l.Held()
 	}
-	m.Caches = uint64(v.reader.pageCache.Len()*block + v.reader.fronts.Len()*frontMemory)
-	for _, t := range v.reader.trees.Values() {
-		m.Caches += t.Memory()
-	}
+	m.Caches = v.reader.memory()
 	m.Buffers += v.ahead.memory()
 	v.state.mu.Lock()
 	defer v.state.mu.Unlock()

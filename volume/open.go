@@ -28,7 +28,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.store.measureBy(v.state.neededObjects)
 	v.packer.start(v.limits.puts)
 	v.life.running.Go(v.heads)
-	v.life.running.Go(v.rests)
+	v.life.running.Go(v.reclaim.run)
 	v.life.running.Go(v.settleLeft)
 	v.life.running.Go(func() {
 		select {
@@ -74,7 +74,6 @@ func newVolume(o Options) (*Volume, error) {
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
 	}
-	v.rest.wake = make(chan struct{}, 1)
 	v.slow.Interval = slowEvery
 	var cancel context.CancelFunc
 	v.ended, cancel = context.WithCancel(context.Background())
@@ -82,13 +81,14 @@ func newVolume(o Options) (*Volume, error) {
 	v.life = newLifetime(&o)
 	v.state = newState(v.life, &o)
 	v.store = &v.reader.store
-	v.upload = uploader{life: v.life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.rest.notes}
+	v.upload = uploader{life: v.life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.reclaim.noteBytes}
 	v.deleter = newDeleter(v.life, v.store, o.Reports, v.upload.deleted)
 	v.sweeper = newSweeper(v.life, &v.state, v.store, &v.upload, v.deleter)
 	io := checkpointIO{state: &v.state, reader: &v.reader, upload: &v.upload}
 	v.checkpoints = newCheckpointer(v.life, &o, limits, io, v.deleter, func() { wake(v.wakeHead) })
 	v.packer = newPacker(v.life, &o, &v.state, &v.upload, &v.pace, func() { wake(v.wakeHead) })
 	v.ahead = newPrefetcher(v.life, &o, limits, &v.state, v.loadWindow, v.store.logNoDirectIO)
+	v.reclaim = newReclaimer(v.life, &o, limits, &v.reader, &v.ahead, v.memory, v.checkpoints.startToShrinkIndex)
 	v.order = appendOrder{life: v.life}
 	return v, v.reader.init(v.life, &o, limits, &v.state)
 }

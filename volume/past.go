@@ -93,7 +93,7 @@ func (s *Snapshot) request(ctx context.Context) *request { return &request{Conte
 
 // Read fills p with the snapshot's content from an offset on.
 func (s *Snapshot) Read(ctx context.Context, p []byte, off uint64) error {
-	s.v.rest.notes(uint64(len(p)))
+	s.v.reclaim.noteBytes(uint64(len(p)))
 	return s.v.read(s.request(ctx), p, off)
 }
 

@@ -59,7 +59,7 @@ func (v *Volume) done(r *request, err error) error {
 		wake(v.left)
 	}
 	if r.about.Op == OpRead || r.about.Op == OpWrite {
-		v.rest.notes(r.about.Bytes)
+		v.reclaim.noteBytes(r.about.Bytes)
 	}
 	if v.opts.Observe != nil {
 		v.opts.Observe(&r.about)

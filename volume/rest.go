@@ -17,83 +17,105 @@ const (
 	restExtents = 128 << 10 // behind the checkpoint: for more, a volume that is nearly idle makes the next one
 )
 
-// resting notices what a volume does.
-type resting struct {
-	bytes atomic.Uint64 // that requests and objects had since the last look
-	read  atomic.Bool   // the store was read since then
-	wake  chan struct{} // capacity 1
+// reclaimer watches a volume's activity, and releases its memory when the volume is quiet.
+type reclaimer struct {
+	life        lifetime
+	log         Releaser // nil if the log can't release memory
+	reader      *reader
+	ahead       *prefetcher
+	memory      func() Memory
+	shrinkIndex func()
+	onRested    func() // see Options.Rested
+
+	keepBehind       uint64 // see limits.behind
+	logExceedsMemory bool
+
+	bytes  atomic.Uint64 // of requests and objects, since the last tick
+	read   atomic.Bool   // the store was read since the last tick
+	wakeup chan struct{} // capacity 1
 }
 
-// notes counts bytes that were read, written or stored.
-func (r *resting) notes(n uint64) {
-	if r.bytes.Add(n+1) == n+1 {
-		wake(r.wake)
+func newReclaimer(life lifetime, o *Options, l limits, rd *reader, ahead *prefetcher, memory func() Memory, shrinkIndex func()) reclaimer {
+	log, _ := o.Log.(Releaser)
+	return reclaimer{
+		life: life, log: log, reader: rd, ahead: ahead, memory: memory, shrinkIndex: shrinkIndex, onRested: o.Rested,
+		keepBehind: l.behind, logExceedsMemory: l.log < o.Ring, wakeup: make(chan struct{}, 1),
 	}
 }
 
-func (r *resting) notesRead() {
-	if !r.read.Load() {
-		r.read.Store(true)
-		r.notes(0)
+// noteBytes counts bytes that were read, written or stored.
+func (rc *reclaimer) noteBytes(n uint64) {
+	if rc.bytes.Add(n+1) == n+1 {
+		wake(rc.wakeup)
 	}
 }
 
-// rests gives memory back whenever the volume is calm, until it ends. It does not run while nothing happens.
-func (v *Volume) rests() {
+func (rc *reclaimer) noteStoreRead() {
+	if !rc.read.Load() {
+		rc.read.Store(true)
+		rc.noteBytes(0)
+	}
+}
+
+// run gives memory back whenever the volume is calm, until it ends. It does not run while nothing happens.
+func (rc *reclaimer) run() {
 	used, unread := uint64(calmBytes), 0 // bytes since buffers were last given back; times without a read
 	for {
 		select {
 		case <-time.After(calmTime):
-		case <-v.life.ctx.Done():
+		case <-rc.life.ctx.Done():
 			return
 		}
-		moved := v.rest.bytes.Swap(0)
-		if used, unread = used+moved, unread+1; v.rest.read.Swap(false) {
+		moved := rc.bytes.Swap(0)
+		if used, unread = used+moved, unread+1; rc.read.Swap(false) {
 			unread = 0
 		}
 		if moved >= calmBytes {
 			continue
 		}
 		if moved < calmBytes/16 {
-			v.checkpoints.startToShrinkIndex()
+			rc.shrinkIndex()
 		}
-		used += v.giveBack(unread)
+		used += rc.reclaim(unread)
 		if used >= calmBytes/4 {
 			used = 0
-			v.opts.Rested()
+			rc.onRested()
 		}
 		if moved > 0 || unread < coldTimes {
 			continue
 		}
 		select {
-		case <-v.rest.wake:
-		case <-v.life.ctx.Done():
+		case <-rc.wakeup:
+		case <-rc.life.ctx.Done():
 			return
 		}
 	}
 }
 
-// giveBack drops what a calm volume does not need, whose store was not read for some times. It returns how many bytes that leaves to the garbage collector.
-func (v *Volume) giveBack(unread int) uint64 {
-	v.release()
-	before := v.memory()
+// reclaim drops what a calm volume does not need, whose store was not read for some times. It returns how many bytes that leaves to the garbage collector.
+func (rc *reclaimer) reclaim(unread int) uint64 {
+	rc.releaseLog()
+	before := rc.memory()
 	if unread >= coldTimes {
-		v.ahead.sequences.forget()
-		v.reader.pageCache.Resize(restPages)
-		v.reader.pageCache.Resize(v.limits.pages)
-		v.reader.fronts.Resize(restFronts)
-		v.reader.fronts.Resize(v.limits.fronts)
-		v.reader.trees.Purge()
+		rc.ahead.sequences.forget()
+		rc.reader.shrinkCaches()
 	}
-	v.ahead.dropUnwanted()
-	after := v.memory()
+	rc.ahead.dropUnwanted()
+	after := rc.memory()
 	return max(before.Caches+before.Buffers, after.Caches+after.Buffers) - after.Caches - after.Buffers
 }
 
-// release gives back the memory of what the log no longer needs.
-func (v *Volume) release() {
-	if l, ok := v.log.(Releaser); ok {
-		l.Release(v.limits.behind)
+// releaseLog releases the memory of trimmed records.
+func (rc *reclaimer) releaseLog() {
+	if rc.log != nil {
+		rc.log.Release(rc.keepBehind)
+	}
+}
+
+// logTrimmed counts bytes that were trimmed from the log. If memory is short, it releases them now.
+func (rc *reclaimer) logTrimmed(n uint64) {
+	if rc.noteBytes(n); rc.logExceedsMemory {
+		rc.releaseLog()
 	}
 }
 

@@ -32,7 +32,7 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 	if len(runs) == 0 {
 		return nil
 	}
-	v.rest.notesRead()
+	v.reclaim.noteStoreRead()
 	if len(runs) == 1 {
 		return v.readRun(r, runs[0])
 	}

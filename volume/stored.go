@@ -57,6 +57,7 @@ func (st *state) isOld(r *request) bool {
 // verifies their checksums, and caches the metadata.
 type reader struct {
 	id          format.ID
+	limits      limits
 	absentAfter time.Duration
 	state       *state // locates the objects for requests that don't bring a checkpoint
 	store       storeClient
@@ -70,7 +71,7 @@ type reader struct {
 
 // init prepares a reader in place, because its prober points into it.
 func (rd *reader) init(life lifetime, o *Options, l limits, st *state) error {
-	rd.id, rd.absentAfter, rd.state = o.ID, o.AbsentAfter, st
+	rd.id, rd.limits, rd.absentAfter, rd.state = o.ID, l, o.AbsentAfter, st
 	rd.store = newStoreClient(life, o)
 	rd.prober = newProber(life, &rd.store)
 	var errs [3]error
@@ -95,6 +96,24 @@ func newOfflineReader(o Options) (*reader, error) {
 
 // close ends the retries of an offline reader.
 func (rd *reader) close() { rd.store.life.cancel() }
+
+// shrinkCaches evicts most of what the caches hold. They may grow again afterwards.
+func (rd *reader) shrinkCaches() {
+	rd.pageCache.Resize(restPages)
+	rd.pageCache.Resize(rd.limits.pages)
+	rd.fronts.Resize(restFronts)
+	rd.fronts.Resize(rd.limits.fronts)
+	rd.trees.Purge()
+}
+
+// memory estimates the size of the caches in bytes.
+func (rd *reader) memory() uint64 {
+	n := uint64(rd.pageCache.Len()*block + rd.fronts.Len()*frontMemory)
+	for _, t := range rd.trees.Values() {
+		n += t.Memory()
+	}
+	return n
+}
 
 // readStored fills p with consecutive blocks of an object.
 func (rd *reader) readStored(r *request, p []byte, ref format.Ref) error {

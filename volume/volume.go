@@ -135,7 +135,6 @@ type Volume struct {
 	maxWrite int // bytes of a record
 
 	ended context.Context // has ended before the volume was opened
-	rest  resting
 	pace  pace
 
 	slow  slowLog
@@ -158,6 +157,7 @@ type Volume struct {
 	checkpoints *checkpointer
 	packer      packer
 	ahead       prefetcher
+	reclaim     reclaimer
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.
