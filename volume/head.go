@@ -11,25 +11,51 @@ import (
 // restAfter is how long nothing new was stored when the guest rests.
 const restAfter = 10 * time.Second
 
-// heads commits all heads of this writer, in their order, so that none names an older checkpoint or segment than the
+// headWriter commits heads: the log records that say which objects are valid. After each head, it
+// trims the log and starts the next checkpoint if that is due.
+type headWriter struct {
+	life        lifetime
+	log         Log
+	copies      Copies // nil unless the store keeps several copies
+	order       *appendOrder
+	state       *state
+	pace        *pace
+	checkpoints *checkpointer
+	onTrimmed   func(bytes uint64)
+
+	wakeup chan struct{} // capacity 1
+}
+
+func newHeadWriter(life lifetime, o *Options, order *appendOrder, st *state, p *pace, c *checkpointer, onTrimmed func(bytes uint64)) headWriter {
+	copies, _ := o.Store.(Copies)
+	return headWriter{
+		life: life, log: o.Log, copies: copies, order: order, state: st, pace: p, checkpoints: c, onTrimmed: onTrimmed,
+		wakeup: make(chan struct{}, 1),
+	}
+}
+
+// notify tells the head writer that a head or a checkpoint may be due. It never blocks.
+func (hw *headWriter) notify() { wake(hw.wakeup) }
+
+// run commits all heads of this writer, in their order, so that none names an older checkpoint or segment than the
 // one before. While the guest rests, it has space freed.
-func (v *Volume) heads() {
+func (hw *headWriter) run() {
 	rest := time.NewTimer(restAfter)
 	defer rest.Stop()
 	for {
 		select {
-		case <-v.wakeHead:
+		case <-hw.wakeup:
 		case <-rest.C:
-			v.checkpoints.startForGarbage()
+			hw.checkpoints.startForGarbage()
 			continue
-		case <-v.life.ctx.Done():
+		case <-hw.life.ctx.Done():
 			return
 		}
 		rest.Reset(restAfter)
 		for {
-			more, err := v.commitHead()
+			more, err := hw.commitNext()
 			if err != nil {
-				v.life.fail(err)
+				hw.life.fail(err)
 				return
 			}
 			if !more {
@@ -39,81 +65,81 @@ func (v *Volume) heads() {
 	}
 }
 
-// commitHead makes one head of all that has been stored since the last one. It reports whether there was anything.
-func (v *Volume) commitHead() (bool, error) {
-	v.state.mu.Lock()
-	h, some := v.state.layout.NextHead()
-	before := v.state.layout.Head().Checkpoint
-	v.state.mu.Unlock()
+// commitNext makes one head of all that has been stored since the last one. It reports whether there was anything.
+func (hw *headWriter) commitNext() (bool, error) {
+	hw.state.mu.Lock()
+	h, some := hw.state.layout.NextHead()
+	before := hw.state.layout.Head().Checkpoint
+	hw.state.mu.Unlock()
 	if !some {
-		if hasHeadRoom(v.log) {
-			v.checkpoints.startIfDue()
+		if hasHeadRoom(hw.log) {
+			hw.checkpoints.startIfDue()
 		}
-		if !v.mustName() {
+		if !hw.mustName() {
 			return false, nil
 		}
 	}
-	if !v.passHeads(&h) && !some && !hasHeadRoom(v.log) {
+	if !hw.trimIdleHeads(&h) && !some && !hasHeadRoom(hw.log) {
 		return false, nil
 	}
-	return some, v.putHead(h, before)
+	return some, hw.commit(h, before)
 }
 
-// passHeads lets a head trim all records before it if these are only heads, and reports whether it does. Otherwise the heads of an idle volume, which name
+// trimIdleHeads lets a head trim all records before it if these are only heads, and reports whether it does. Otherwise the heads of an idle volume, which name
 // other copies or another checkpoint, would fill its log.
-func (v *Volume) passHeads(h *format.Head) bool {
-	v.order.mu.Lock() // the layout knows each change in the log
-	defer v.order.mu.Unlock()
-	v.state.mu.Lock()
-	defer v.state.mu.Unlock()
-	if !v.state.layout.IsAllStored() {
+func (hw *headWriter) trimIdleHeads(h *format.Head) bool {
+	hw.order.mu.Lock() // the layout knows each change in the log
+	defer hw.order.mu.Unlock()
+	hw.state.mu.Lock()
+	defer hw.state.mu.Unlock()
+	if !hw.state.layout.IsAllStored() {
 		return false
 	}
-	h.Upto = v.log.Tail()
+	h.Upto = hw.log.Tail()
 	return true
 }
 
-// putHead commits a head, and frees what the log has below it. before is the checkpoint of the last head.
-func (v *Volume) putHead(h format.Head, before format.Number) error {
-	if err := v.appendHead(v.life.ctx, &h); err != nil {
+// commit commits a head, and frees what the log has below it. before is the checkpoint of the last head.
+func (hw *headWriter) commit(h format.Head, before format.Number) error {
+	if err := hw.append(hw.life.ctx, &h); err != nil {
 		return err
 	}
-	freed := h.Upto - v.log.TrimLSN()
-	v.state.mu.Lock()
-	segments, dropped := v.state.layout.HeadCommitted(h), v.state.layout.Dropped()
+	freed := h.Upto - hw.log.TrimLSN()
+	hw.state.mu.Lock()
+	segments, dropped := hw.state.layout.HeadCommitted(h), hw.state.layout.Dropped()
 	if h.Checkpoint != before {
-		v.state.size.Store(h.Size)
-		v.checkpoints.committed(h.Checkpoint, dropped)
+		hw.state.size.Store(h.Size)
+		hw.checkpoints.committed(h.Checkpoint, dropped)
 	}
-	v.state.mu.Unlock()
-	if err := v.log.Trim(h.Upto); err != nil {
+	hw.state.mu.Unlock()
+	if err := hw.log.Trim(h.Upto); err != nil {
 		return err
 	}
-	v.reclaim.logTrimmed(freed)
+	hw.onTrimmed(freed)
 	if segments > 0 {
-		v.state.mu.Lock()
-		more := v.state.layout.Waiting() > 0
-		v.state.mu.Unlock()
-		v.pace.freed(freed, more)
+		hw.state.mu.Lock()
+		more := hw.state.layout.Waiting() > 0
+		hw.state.mu.Unlock()
+		hw.pace.freed(freed, more)
 	}
-	v.state.broadcast()
-	v.checkpoints.startIfDue()
+	hw.state.broadcast()
+	hw.checkpoints.startIfDue()
 	return nil
 }
 
-// appendHead commits a head.
-func (v *Volume) appendHead(ctx context.Context, h *format.Head) (err error) {
-	if v.store.copies != nil {
-		h.Stores = v.store.copies.ToName()
+// append commits a head.
+func (hw *headWriter) append(ctx context.Context, h *format.Head) (err error) {
+	if hw.copies != nil {
+		h.Stores = hw.copies.ToName()
 		defer func() {
 			if err == nil {
-				v.store.copies.Named(h.Stores)
+				hw.copies.Named(h.Stores)
 			}
 		}()
 	}
-	v.order.mu.Lock()
-	t, err := v.log.Submit(ctx, logformat.Record{Payload: h.Encode(), Meta: format.Change{Op: format.OpHead}.Encode()})
-	v.order.mu.Unlock()
+	hw.order.mu.Lock()
+	t, err := hw.log.Submit(ctx, logformat.Record{Payload: h.Encode(), Meta: format.Change{Op: format.OpHead}.Encode()})
+	hw.order.mu.Unlock()
 	if err != nil {
 		return err
 	}

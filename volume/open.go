@@ -27,7 +27,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	}
 	v.store.measureBy(v.state.neededObjects)
 	v.packer.start(v.limits.puts)
-	v.life.running.Go(v.heads)
+	v.life.running.Go(v.heads.run)
 	v.life.running.Go(v.reclaim.run)
 	v.life.running.Go(v.settleLeft)
 	v.life.running.Go(func() {
@@ -69,7 +69,7 @@ func newVolume(o Options) (*Volume, error) {
 	v := &Volume{
 		opts: o, limits: limits, log: o.Log, maxWrite: o.Log.MaxPayload() / block * block,
 		changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
-		wakeHead: make(chan struct{}, 1), left: make(chan struct{}, 1),
+		left: make(chan struct{}, 1),
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
@@ -85,10 +85,11 @@ func newVolume(o Options) (*Volume, error) {
 	v.deleter = newDeleter(v.life, v.store, o.Reports, v.upload.deleted)
 	v.sweeper = newSweeper(v.life, &v.state, v.store, &v.upload, v.deleter)
 	io := checkpointIO{state: &v.state, reader: &v.reader, upload: &v.upload}
-	v.checkpoints = newCheckpointer(v.life, &o, limits, io, v.deleter, func() { wake(v.wakeHead) })
-	v.packer = newPacker(v.life, &o, &v.state, &v.upload, &v.pace, func() { wake(v.wakeHead) })
+	v.checkpoints = newCheckpointer(v.life, &o, limits, io, v.deleter, v.heads.notify)
+	v.packer = newPacker(v.life, &o, &v.state, &v.upload, &v.pace, v.heads.notify)
 	v.ahead = newPrefetcher(v.life, &o, limits, &v.state, v.loadWindow, v.store.logNoDirectIO)
 	v.reclaim = newReclaimer(v.life, &o, limits, &v.reader, &v.ahead, v.memory, v.checkpoints.startToShrinkIndex)
+	v.heads = newHeadWriter(v.life, &o, &v.order, &v.state, &v.pace, v.checkpoints, v.reclaim.logTrimmed)
 	v.order = appendOrder{life: v.life}
 	return v, v.reader.init(v.life, &o, limits, &v.state)
 }
@@ -117,7 +118,7 @@ func (v *Volume) open(ctx context.Context) error {
 	}
 	v.setLayout(newest, top, segments, changes)
 	if head := v.state.layout.Head(); head.Version != newest.Version { // before anything is written that the older version lacks
-		return v.appendHead(ctx, &head)
+		return v.heads.append(ctx, &head)
 	}
 	return nil
 }
@@ -210,7 +211,7 @@ func (v *Volume) create(ctx context.Context) error {
 		return err
 	}
 	v.setLayout(head, top, nil, nil)
-	return v.appendHead(ctx, head)
+	return v.heads.append(ctx, head)
 }
 
 // first returns the first head, and the checkpoint that it names.

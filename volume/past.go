@@ -83,7 +83,7 @@ func (s *Snapshot) unpin() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.layout.EndReading(s.info.ID)
-	wake(s.v.wakeHead) // a checkpoint may now free its space
+	s.v.heads.notify() // a checkpoint may now free its space
 }
 
 // Size returns the size of the disk in bytes.

@@ -243,7 +243,7 @@ func (r *Recovery) Apply(ctx context.Context) error {
 			h.LastTerm = v.opts.Term
 		}
 	}
-	return v.appendHead(ctx, h)
+	return v.heads.append(ctx, h)
 }
 
 // copySegments stores the segments under names of this writer. The first comes last: only it leads to the others, so if this is cut off, the next

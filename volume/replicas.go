@@ -43,7 +43,7 @@ func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 		return nil
 	}
 	v.store.measureBy(needs.Unknown)
-	return v.store.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, func() { wake(v.wakeHead) }, v.sweeper.request)
+	return v.store.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, v.heads.notify, v.sweeper.request)
 }
 
 // measureBy tells the store from where it learns what the volume needs, if the store has a use for that.
@@ -62,7 +62,7 @@ func (st *state) neededObjects() *needs.Set {
 }
 
 // mustName reports whether another head is needed only to name other copies.
-func (v *Volume) mustName() bool { return v.store.copies != nil && v.store.copies.MustName() }
+func (hw *headWriter) mustName() bool { return hw.copies != nil && hw.copies.MustName() }
 
 // Lost says that the store has given up blocks of an object, so that [Stats] name it before a guest reads them.
 func (v *Volume) Lost(object string, why error) { v.store.noteDamage(object, why) }

@@ -209,7 +209,7 @@ func BenchmarkOpenAfterRandomWrites(b *testing.B) {
 	for b.Loop() {
 		v, err := newVolume(o)
 		if err == nil {
-			err = v.appendHead(b.Context(), head)
+			err = v.heads.append(b.Context(), head)
 		}
 		if err == nil {
 			err = v.open(b.Context())

@@ -144,7 +144,6 @@ type Volume struct {
 
 	refusing bool // a write has failed with ErrFull, and the log has had no space since
 
-	wakeHead    chan struct{} // capacity 1
 	left        chan struct{} // capacity 1: a request has failed, and may have left records that nobody waits for
 	life        lifetime
 	state       state
@@ -158,6 +157,7 @@ type Volume struct {
 	packer      packer
 	ahead       prefetcher
 	reclaim     reclaimer
+	heads       headWriter
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.

@@ -27,7 +27,7 @@ func mutations() []mutate.Mutation {
 		one("a part is written over what was appended before", "write.go", "	if err := v.settleAll(r); err != nil {\n		return nil, err", "	if err := error(nil); err != nil {\n		return nil, err"),
 		one("a head names stored segments only", "layout/head.go", "!s.stored || ", ""),
 		one("the index keeps what is newer than a segment", "layout/head.go", "return at.LSN < h.Upto", "return true"),
-		one("the log is trimmed to the head's LSN", "head.go", "v.log.Trim(h.Upto)", "v.log.Trim(v.log.Commit())"),
+		one("the log is trimmed to the head's LSN", "head.go", "hw.log.Trim(h.Upto)", "hw.log.Trim(hw.log.Commit())"),
 		one("what is being merged is still read", "layout/layer.go", "case len(older) == 0:", "case true:"),
 		one("no name is used twice", "pack.go", "Number: format.Number{Number: number, Term: u.term}}", "Number: format.Number{Number: number}}"),
 		one("an open reads the records that the store lacks", "layout/layout.go", "if c.At.LSN >= head.Upto {", "if false {"),
