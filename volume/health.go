@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -73,6 +75,16 @@ func (h *health) ended(number uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.failing, number)
+}
+
+// report returns the damaged objects, and the error of the request that has been failing longest.
+func (h *health) report() (damaged map[string]string, failing error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.failing) > 0 {
+		failing = h.failing[slices.Min(slices.Collect(maps.Keys(h.failing)))]
+	}
+	return maps.Clone(h.damaged), failing
 }
 
 // lostPart is a part of an object that was read in vain for a while.

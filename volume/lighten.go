@@ -14,8 +14,8 @@ const (
 
 // Lighten keeps what the next open has to read small, until ctx or the volume ends. The guest of a live migration waits for that open.
 func (v *Volume) Lighten(ctx context.Context) {
-	v.light.Store(true)
-	defer v.light.Store(false)
+	v.pace.light.Store(true)
+	defer v.pace.light.Store(false)
 	for {
 		if _, err := v.packer.requestFlush(ctx); err != nil {
 			return

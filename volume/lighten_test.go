@@ -50,7 +50,7 @@ func TestLightenSlowsWritesDown(t *testing.T) {
 		d.write(v, 1, 0, 1<<20)
 	}
 	before := v.fill()
-	if v.light.Store(true); before > calmFill || v.fill() <= calmFill {
+	if v.pace.light.Store(true); before > calmFill || v.fill() <= calmFill {
 		t.Errorf("the log counts as %.2f full, and then %.2f", before, v.fill())
 	}
 }

@@ -29,7 +29,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	v.packer.start(v.limits.puts)
 	v.life.running.Go(v.heads.run)
 	v.life.running.Go(v.reclaim.run)
-	v.life.running.Go(v.settleLeft)
+	v.life.running.Go(v.settler.run)
 	v.life.running.Go(func() {
 		select {
 		case <-v.log.Done():
@@ -59,39 +59,44 @@ func (v *Volume) whileLogIsOpen(parent context.Context) context.Context {
 	return ctx
 }
 
-// newVolume returns a volume that does nothing yet.
+// newVolume connects the parts of a volume. It starts no goroutine.
 func newVolume(o Options) (*Volume, error) {
 	o.setDefaults()
 	limits, err := limitsOf(&o)
 	if err != nil {
 		return nil, err
 	}
+	life := newLifetime(&o)
 	v := &Volume{
 		opts: o, limits: limits, log: o.Log, maxWrite: o.Log.MaxPayload() / block * block,
-		changing: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
-		left: make(chan struct{}, 1),
+		life: life, state: newState(life, &o), order: appendOrder{life: life},
 	}
 	if v.maxWrite < block || o.Ring < 8*headReserve {
 		return nil, fmt.Errorf("volume: its log has a capacity of %d bytes, at least %d are needed", o.Ring, 8*headReserve)
 	}
 	v.slow.Interval = slowEvery
 	var cancel context.CancelFunc
-	v.ended, cancel = context.WithCancel(context.Background())
+	v.canceled, cancel = context.WithCancel(context.Background())
 	cancel()
-	v.life = newLifetime(&o)
-	v.state = newState(v.life, &o)
+
+	st := &v.state
+	if err := v.reader.init(life, &o, limits, st); err != nil {
+		return nil, err
+	}
 	v.store = &v.reader.store
-	v.upload = uploader{life: v.life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.reclaim.noteBytes}
-	v.deleter = newDeleter(v.life, v.store, o.Reports, v.upload.deleted)
-	v.sweeper = newSweeper(v.life, &v.state, v.store, &v.upload, v.deleter)
-	io := checkpointIO{state: &v.state, reader: &v.reader, upload: &v.upload}
-	v.checkpoints = newCheckpointer(v.life, &o, limits, io, v.deleter, v.heads.notify)
-	v.packer = newPacker(v.life, &o, &v.state, &v.upload, &v.pace, v.heads.notify)
-	v.ahead = newPrefetcher(v.life, &o, limits, &v.state, v.loadWindow, v.store.logNoDirectIO)
-	v.reclaim = newReclaimer(v.life, &o, limits, &v.reader, &v.ahead, v.memory, v.checkpoints.startToShrinkIndex)
-	v.heads = newHeadWriter(v.life, &o, &v.order, &v.state, &v.pace, v.checkpoints, v.reclaim.logTrimmed)
-	v.order = appendOrder{life: v.life}
-	return v, v.reader.init(v.life, &o, limits, &v.state)
+	v.upload = uploader{life: life, id: o.ID, term: o.Term, store: v.store, onFull: v.storeIsFull, onStored: v.reclaim.noteBytes}
+
+	v.deleter = newDeleter(life, v.store, o.Reports, v.upload.deleted)
+	v.sweeper = newSweeper(life, st, v.store, &v.upload, v.deleter)
+	io := checkpointIO{state: st, reader: &v.reader, upload: &v.upload}
+	v.checkpoints = newCheckpointer(life, &o, limits, io, v.deleter, v.heads.notify)
+	v.packer = newPacker(life, &o, st, &v.upload, &v.pace, v.heads.notify)
+	v.heads = newHeadWriter(life, &o, &v.order, st, &v.pace, v.checkpoints, v.reclaim.logTrimmed)
+	v.snapshots = newSnapshotter(life, o.Log, st, v, v.checkpoints.startIfDue)
+	v.settler = newSettler(life, v.Settle)
+	v.ahead = newPrefetcher(life, &o, limits, st, v.loadWindow, v.store.logNoDirectIO)
+	v.reclaim = newReclaimer(life, &o, limits, &v.reader, &v.ahead, v.memory, v.checkpoints.startToShrinkIndex)
+	return v, nil
 }
 
 func (v *Volume) open(ctx context.Context) error {

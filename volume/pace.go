@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -10,6 +11,8 @@ import (
 // long. From half full on, each write waits for its turn on one clock; at three quarters, writes are as fast as the
 // store takes them.
 type pace struct {
+	light atomic.Bool // see Volume.Lighten
+
 	mu    sync.Mutex
 	next  time.Time     // when the next write may go on
 	rate  float64       // bytes a second by which packing frees the log, while it packs: bytes by took
@@ -29,7 +32,7 @@ const (
 // fill is how full the log is: of bytes, or of extents in the index, whichever is more.
 func (v *Volume) fill() float64 {
 	used := float64(v.log.Tail()-v.log.TrimLSN()) / float64(v.limits.log)
-	if v.light.Load() {
+	if v.pace.light.Load() {
 		used = min(1, used*max(1, float64(v.limits.log)/lightRing))
 	}
 	v.state.mu.Lock()
@@ -119,4 +122,11 @@ func (p *pace) freed(bytes uint64, more bool) {
 		close(p.reset)
 		p.reset = nil
 	}
+}
+
+// currentRate returns how fast packing frees the log, in bytes a second.
+func (p *pace) currentRate() float64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.rate
 }

@@ -33,7 +33,7 @@ func (v *Volume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 
 // Fetch is ReadNow. If the read is not done, begun says that its blocks are on their way from a disk on this host.
 func (v *Volume) Fetch(_ context.Context, p []byte, off uint64) (done, begun bool) {
-	r := v.begin(v.ended, OpRead, off, uint64(len(p))) // so that it does not wait for the log either
+	r := v.begin(v.canceled, OpRead, off, uint64(len(p))) // so that it does not wait for the log either
 	r.now = true
 	if err := v.read(r, p, off); err != nil {
 		return false, errors.Is(err, errBegun)

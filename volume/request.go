@@ -56,7 +56,7 @@ func (v *Volume) begin(ctx context.Context, op Op, off, n uint64) *request {
 func (v *Volume) done(r *request, err error) error {
 	r.about.Err, r.about.Took = err, time.Since(r.begun)
 	if err != nil {
-		wake(v.left)
+		v.settler.notify()
 	}
 	if r.about.Op == OpRead || r.about.Op == OpWrite {
 		v.reclaim.noteBytes(r.about.Bytes)

@@ -42,11 +42,42 @@ type SnapshotInfo struct {
 	Alone uint64
 }
 
+// snapshotter commits the creation and the deletion of snapshots, on its caller's goroutine. A
+// later checkpoint stores the snapshot's map, or frees its blocks: see merger.forgetDeleted.
+type snapshotter struct {
+	life            lifetime
+	log             logSpace
+	state           *state
+	writer          snapshotWriter
+	startCheckpoint func()
+
+	// These are semaphores, so that a caller can give up waiting. They are separate because a
+	// creation may wait for room that only a deletion frees.
+	creating chan struct{} // serializes snapshot creation
+	deleting chan struct{} // serializes snapshot deletion
+}
+
+// snapshotWriter is the part of the write path that snapshots use.
+type snapshotWriter interface {
+	settleAll(*request) error
+	changeSnapshot(*request, *format.SnapshotChange) error
+}
+
+func newSnapshotter(life lifetime, log logSpace, st *state, w snapshotWriter, startCheckpoint func()) *snapshotter {
+	return &snapshotter{
+		life: life, log: log, state: st, writer: w, startCheckpoint: startCheckpoint,
+		creating: make(chan struct{}, 1), deleting: make(chan struct{}, 1),
+	}
+}
+
 // Snapshots returns the snapshots, the oldest first.
-func (v *Volume) Snapshots() []SnapshotInfo {
-	v.state.mu.Lock()
-	all := v.state.layout.Snapshots()
-	v.state.mu.Unlock()
+func (v *Volume) Snapshots() []SnapshotInfo { return v.snapshots.list() }
+
+// list implements [Volume.Snapshots].
+func (sn *snapshotter) list() []SnapshotInfo {
+	sn.state.mu.Lock()
+	all := sn.state.layout.Snapshots()
+	sn.state.mu.Unlock()
 	out := make([]SnapshotInfo, len(all))
 	for i, s := range all {
 		out[i] = SnapshotInfo{ID: s.ID, Name: s.Name, Time: time.UnixMilli(s.Time), Size: s.Size, Alone: s.Alone * block}
@@ -63,12 +94,17 @@ func (v *Volume) TakeSnapshot(ctx context.Context, id format.ID, name string) (S
 	case v.state.version != format.Version2:
 		return SnapshotInfo{}, fmt.Errorf("%w: the volume has the format of release 0.2.0, and has to be upgraded", ErrSnapshots)
 	}
+	return v.snapshots.take(ctx, id, name)
+}
+
+// take implements [Volume.TakeSnapshot].
+func (sn *snapshotter) take(ctx context.Context, id format.ID, name string) (SnapshotInfo, error) {
 	r := background(ctx)
-	if err := v.beginChange(r, v.changing); err != nil {
+	if err := sn.beginChange(r, sn.creating); err != nil {
 		return SnapshotInfo{}, err
 	}
-	defer func() { <-v.changing }()
-	all := v.Snapshots()
+	defer func() { <-sn.creating }()
+	all := sn.list()
 	for _, s := range all {
 		if s.ID == id {
 			return s, nil
@@ -80,26 +116,31 @@ func (v *Volume) TakeSnapshot(ctx context.Context, id format.ID, name string) (S
 	case len(all) >= MaxSnapshots:
 		return SnapshotInfo{}, fmt.Errorf("%w: the volume has %d, which is the maximum", ErrSnapshots, len(all))
 	}
-	s := SnapshotInfo{ID: id, Name: name, Time: time.Now().Truncate(time.Millisecond), Size: v.Size()}
+	s := SnapshotInfo{ID: id, Name: name, Time: time.Now().Truncate(time.Millisecond), Size: sn.state.size.Load()}
 	c := &format.SnapshotChange{ID: id, Name: name, Time: s.Time.UnixMilli(), Size: s.Size}
-	err := v.changeSnapshot(r, c)
+	err := sn.writer.changeSnapshot(r, c)
 	s.Size = c.Size
 	return s, err
 }
 
 // DeleteSnapshot deletes a snapshot. One that does not exist is deleted already.
 func (v *Volume) DeleteSnapshot(ctx context.Context, id format.ID) error {
+	return v.snapshots.delete(ctx, id)
+}
+
+// delete implements [Volume.DeleteSnapshot].
+func (sn *snapshotter) delete(ctx context.Context, id format.ID) error {
 	r := background(ctx)
-	if err := v.beginChange(r, v.deleting); err != nil {
+	if err := sn.beginChange(r, sn.deleting); err != nil {
 		return err
 	}
-	defer func() { <-v.deleting }()
-	if _, err := v.state.findSnapshot(func(s *format.Snapshot) bool { return s.ID == id }); err != nil {
+	defer func() { <-sn.deleting }()
+	if _, err := sn.state.findSnapshot(func(s *format.Snapshot) bool { return s.ID == id }); err != nil {
 		return nil
 	}
-	err := v.changeSnapshot(r, &format.SnapshotChange{ID: id, Delete: true, Time: time.Now().UnixMilli()})
-	if err == nil && hasHeadRoom(v.log) { // in a full store, no head would begin a checkpoint
-		v.checkpoints.startIfDue()
+	err := sn.writer.changeSnapshot(r, &format.SnapshotChange{ID: id, Delete: true, Time: time.Now().UnixMilli()})
+	if err == nil && hasHeadRoom(sn.log) { // in a full store, no head would begin a checkpoint
+		sn.startCheckpoint()
 	}
 	return err
 }
@@ -117,20 +158,20 @@ func (st *state) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, e
 }
 
 // beginChange waits until all earlier changes of snapshots are known, and there is room for another. The caller then gives its turn back.
-func (v *Volume) beginChange(r *request, turn chan struct{}) error {
+func (sn *snapshotter) beginChange(r *request, turn chan struct{}) error {
 	select {
 	case turn <- struct{}{}:
 	case <-r.Done():
 		return context.Cause(r)
-	case <-v.life.ctx.Done():
-		return v.life.err()
+	case <-sn.life.ctx.Done():
+		return sn.life.err()
 	}
-	err := v.settleAll(r)
+	err := sn.writer.settleAll(r)
 	if err == nil {
-		err = v.state.await(r, func() bool {
-			all, taken := v.state.layout.Changes()
-			known := len(v.state.layout.Top().Snapshots) // with those that are deleted, and not yet forgotten
-			return all < maxChanges && (turn == v.deleting || taken < maxTaken && known < format.MaxSnapshots-2*maxTaken)
+		err = sn.state.await(r, func() bool {
+			all, taken := sn.state.layout.Changes()
+			known := len(sn.state.layout.Top().Snapshots) // with those that are deleted, and not yet forgotten
+			return all < maxChanges && (turn == sn.deleting || taken < maxTaken && known < format.MaxSnapshots-2*maxTaken)
 		})
 	}
 	if err != nil {
@@ -182,7 +223,7 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 			}
 			v.order.mu.Unlock()
 			if err = v.commit(r, t, err); err != nil {
-				wake(v.left)
+				v.settler.notify()
 			}
 			return err
 		}

@@ -1,10 +1,6 @@
 package volume
 
-import (
-	"maps"
-	"slices"
-	"time"
-)
+import "time"
 
 // Stats is what a volume is doing.
 type Stats struct {
@@ -57,16 +53,7 @@ func (v *Volume) Stats() Stats {
 		}
 	}
 	v.state.mu.Unlock()
-	v.pace.mu.Lock()
-	s.Rate = v.pace.rate
-	v.pace.mu.Unlock()
-	h := &v.store.health
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(h.failing)) {
-		s.StoreError = h.failing[id]
-		break
-	}
-	s.Damaged = maps.Clone(h.damaged)
+	s.Rate = v.pace.currentRate()
+	s.Damaged, s.StoreError = v.store.health.report()
 	return s
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
@@ -132,32 +131,31 @@ type Volume struct {
 	opts     Options
 	limits   limits
 	log      Log
-	maxWrite int // bytes of a record
+	maxWrite int // the largest payload of a record, in bytes
+	life     lifetime
+	state    state
 
-	ended context.Context // has ended before the volume was opened
-	pace  pace
+	// The paths of reads and writes. What a request touches is held by value, to save it a pointer.
+	order    appendOrder
+	pace     pace
+	refusing bool // a write has failed with ErrFull, and the log is still full; guarded by state.mu
+	reader   reader
+	canceled context.Context // for reads that must not wait
+	slow     slowLog
 
-	slow  slowLog
-	light atomic.Bool // see Lighten
+	store  *storeClient // the reader's
+	upload uploader
 
-	changing, deleting chan struct{} // capacity 1: held by who takes a snapshot, and by who deletes one
-
-	refusing bool // a write has failed with ErrFull, and the log has had no space since
-
-	left        chan struct{} // capacity 1: a request has failed, and may have left records that nobody waits for
-	life        lifetime
-	state       state
-	order       appendOrder
-	store       *storeClient
-	reader      reader
-	upload      uploader
+	// The jobs; see the package's documentation.
+	packer      packer
+	heads       headWriter
+	checkpoints *checkpointer
+	snapshots   *snapshotter
 	deleter     *deleter
 	sweeper     *sweeper
-	checkpoints *checkpointer
-	packer      packer
+	settler     settler
 	ahead       prefetcher
 	reclaim     reclaimer
-	heads       headWriter
 }
 
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.

@@ -154,13 +154,27 @@ func (v *Volume) settle() {
 // be committed later. One that is not in the log when its context ends does nothing more.
 func (v *Volume) Settle(ctx context.Context) error { return v.settleAll(background(ctx)) }
 
-// settleLeft puts into the index what is committed after its caller has gone.
-func (v *Volume) settleLeft() {
+// settler indexes the records of failed requests. Such a record may be committed after its caller
+// has gone, and must take effect without waiting for the next write.
+type settler struct {
+	life   lifetime
+	settle func(context.Context) error // see Volume.Settle
+	wakeup chan struct{}               // capacity 1
+}
+
+func newSettler(life lifetime, settle func(context.Context) error) settler {
+	return settler{life: life, settle: settle, wakeup: make(chan struct{}, 1)}
+}
+
+// notify tells the settler that a request has failed. It never blocks.
+func (s *settler) notify() { wake(s.wakeup) }
+
+func (s *settler) run() {
 	for {
 		select {
-		case <-v.left:
-			_ = v.settleAll(background(v.life.ctx)) // it fails only when the volume ends
-		case <-v.life.ctx.Done():
+		case <-s.wakeup:
+			_ = s.settle(s.life.ctx) // it fails only when the volume ends
+		case <-s.life.ctx.Done():
 			return
 		}
 	}
