@@ -175,12 +175,6 @@ func (a *prefetcher) fillWindow(w *window, stream bool) {
 	w.runs = runs
 }
 
-func (s *storeClient) logNoDirectIO(err error) {
-	s.noDirectIO.Do(func() {
-		s.logger.Info("the store's file system refuses direct I/O in blocks of 4 KiB; long sequential transfers use the page cache, and are slower", "err", err)
-	})
-}
-
 // take fills runs from windows, and returns what is left of them.
 func (a *prefetcher) take(r *request, runs []run) ([]run, error) {
 	if !a.hasWindows.Load() {

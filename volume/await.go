@@ -45,16 +45,3 @@ func (gc *collector) carryOver(m *merger, blocks, rate int) {
 		*b = backlog{b.checkpoints + 1, blocks, rate}
 	}
 }
-
-// expedite has checkpoints hurry until that of the snapshot of this name is made, or until end.
-func (c *checkpointer) expedite(snapshot string) (end func()) {
-	c.state.mu.Lock()
-	defer c.state.mu.Unlock()
-	c.state.layout.BeginAwaiting(snapshot)
-	return func() {
-		c.state.mu.Lock()
-		c.state.layout.EndAwaiting(snapshot)
-		c.state.mu.Unlock()
-		c.wakeHeads() // the next checkpoint may catch up
-	}
-}

@@ -129,13 +129,6 @@ func (gc *collector) pin(ctx context.Context, m *merger, groups []layout.Group) 
 	return nil
 }
 
-// checkpointDue reports whether another checkpoint has to be made soon.
-func (st *state) checkpointDue() bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.layout.Due()
-}
-
 // budget returns at which rate, in bytes a second, a checkpoint may move blocks, and how many.
 func (gc *collector) budget(m *merger) (*rate.Limiter, int) {
 	bytes := gc.rate
@@ -170,22 +163,6 @@ func (gc *collector) readDirectories(ctx context.Context, m *merger, groups []la
 		}
 	}
 	return g.Wait()
-}
-
-// firstTail is how much of an object's end is read first: most directories are short.
-const firstTail = 4 << 10
-
-// directory reads the directory of an object.
-func (s *storeClient) directory(ctx context.Context, o layout.Object) (*layout.Directory, error) {
-	d := &layout.Directory{}
-	decode := func(b []byte) (err error) {
-		d.Trailer, d.Extents, err = format.DecodeTail(b, o.Name)
-		return err
-	}
-	if s.tailOf(ctx, s.backend, o.Name, firstTail, decode) == nil {
-		return d, nil
-	}
-	return d, s.tail(ctx, o.Name, format.MaxTail, decode)
 }
 
 // move puts what is alive in a group into a new object, and that in the place of the group.

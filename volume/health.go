@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,15 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/internal/reserve"
-	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
-)
-
-const (
-	firstRetry   = 50 * time.Millisecond
-	slowestRetry = 5 * time.Second
-	fullRetry    = time.Second // between attempts at a full store: writes fail until it is found to have room
-	failingAfter = time.Second // after so long a request counts as failing
 )
 
 // health is what is wrong with the store.
@@ -144,22 +135,6 @@ func (e *DamagedError) Error() string {
 // Unwrap returns ErrDamaged and the reason.
 func (e *DamagedError) Unwrap() []error { return []error{ErrDamaged, e.Why} }
 
-// damaged records that an object is damaged, and returns the error for the reader.
-func (rd *reader) damaged(o layout.Object, why error) error {
-	name := o.String()
-	rd.store.noteDamage(name, why)
-	rd.forget(o)
-	return &DamagedError{name, why}
-}
-
-// forget drops what is kept of an object that is damaged: it may be put back.
-func (rd *reader) forget(o layout.Object) {
-	rd.fronts.Remove(o.Name)
-	if s, ok := rd.store.backend.(objects.Forgetful); ok {
-		s.Forget(o.String())
-	}
-}
-
 func (s *storeClient) noteDamage(name string, why error) {
 	h := &s.health
 	h.mu.Lock()
@@ -178,51 +153,3 @@ func (s *storeClient) noteDamage(name string, why error) {
 
 // maxDamaged is how many damaged objects are remembered by name.
 const maxDamaged = 100
-
-// retry calls f until it succeeds or says that the error is final.
-func (s *storeClient) retry(ctx context.Context, what string, f func(context.Context) (final bool, err error)) error {
-	pause, begun := firstRetry, time.Now()
-	var failing uint64
-	defer func() {
-		if s.life.ctx.Err() == nil { // else the last report would say that the store works
-			s.health.ended(failing)
-		}
-	}()
-	for {
-		final, err := f(ctx)
-		if err == nil || final {
-			return err
-		}
-		if time.Since(begun) > failingAfter {
-			failing = s.health.fail(failing, err)
-		}
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if s.life.ctx.Err() != nil {
-			return s.life.err()
-		}
-		if pause == firstRetry {
-			s.logger.Warn("the store does not work; retrying", "op", what, "err", err)
-		}
-		t := time.NewTimer(pause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-		case <-s.life.ctx.Done():
-		}
-		t.Stop()
-		pause = min(2*pause, slowestRetry)
-		if errors.Is(err, objects.ErrFull) || errors.Is(err, errOlderFirst) {
-			pause = min(pause, fullRetry)
-		}
-	}
-}
-
-// broadcast wakes the writes that wait for space.
-func (st *state) broadcast() {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	close(st.progress)
-	st.progress = make(chan struct{})
-}

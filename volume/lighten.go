@@ -28,14 +28,3 @@ func (v *Volume) Lighten(ctx context.Context) {
 		}
 	}
 }
-
-func (c *checkpointer) startEarly() {
-	if !hasHeadRoom(c.log) {
-		return
-	}
-	c.state.mu.Lock()
-	defer c.state.mu.Unlock()
-	if !c.state.closed { // Close waits for what has begun before
-		c.start(c.state.layout.EarlyMerge(lightSegments), 0)
-	}
-}

@@ -12,7 +12,6 @@ import (
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/layout"
-	"github.com/gravenio/graven/volume/objects"
 )
 
 // Open opens the disk that log and store hold, or creates it if both are new. It waits while the store can't be reached, unless another writer takes the log.
@@ -245,37 +244,6 @@ func (v *Volume) beginsWithCheckpoint() bool {
 	return v.opts.Origin != nil || layout.IsLarge(v.opts.Size) && (v.opts.Version == format.Version2 || v.opts.Upgrade)
 }
 
-func errWrongSize(is, want uint64) error {
-	return fmt.Errorf("%w: it is of a disk of %d bytes, not %d", format.ErrCorrupt, is, want)
-}
-
-// tail reads and decodes the end of an object. One that is missing or damaged ends the open with a [DamagedError]: without it, older
-// blocks would be read in the place of newer ones.
-func (s *storeClient) tail(ctx context.Context, name format.Name, most int64, decode func([]byte) error) error {
-	err := s.tailOf(ctx, s.backend, name, most, decode)
-	if errors.Is(err, format.ErrCorrupt) {
-		err = s.tryEachCopy(name.String(), err, func(one objects.Store) error { return s.tailOf(ctx, one, name, most, decode) })
-	}
-	return err
-}
-
-// tailOf is tail for one copy of the store.
-func (s *storeClient) tailOf(ctx context.Context, store objects.Store, name format.Name, most int64, decode func([]byte) error) error {
-	var b []byte
-	err := s.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
-		var err error
-		b, err = store.Tail(ctx, name.String(), most)
-		return isLost(err), err
-	})
-	if err == nil {
-		err = decode(b)
-	}
-	if isLost(err) || errors.Is(err, format.ErrCorrupt) {
-		return &DamagedError{name.String(), err}
-	}
-	return err
-}
-
 // loadSegments reads what the segments hold that are behind the checkpoint, whose last one is given.
 func (v *Volume) loadSegments(ctx context.Context, head *format.Head, last uint64) ([]layout.Directory, error) {
 	if head.LastSegment <= last {
@@ -310,4 +278,17 @@ func (v *Volume) loadSegments(ctx context.Context, head *format.Head, last uint6
 		}
 	}
 	return all, nil
+}
+
+// loadTop reads the checkpoint that a head names, or its second copy.
+func (v *Volume) loadTop(ctx context.Context, head *format.Head) (*format.Checkpoint, error) {
+	if head.Checkpoint.Number == 0 {
+		return layout.EmptyTop(head.Size), nil
+	}
+	top, first, err := v.store.readCheckpointOrCopy(ctx, v.opts.ID, head.Checkpoint, head.Size)
+	if first != nil && err == nil {
+		v.opts.Logger.Warn("the checkpoint is damaged or missing, and its second copy is used", "err", first)
+		v.sweeper.checkpointDamaged = true
+	}
+	return top, err
 }

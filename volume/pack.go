@@ -2,12 +2,9 @@ package volume
 
 import (
 	"context"
-	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
-	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -218,62 +215,6 @@ func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 		return false, err
 	})
 }
-
-// uploader names and stores new objects. It keeps the store's reserve free, and counts the space
-// that the volume uses.
-type uploader struct {
-	life     lifetime
-	id       format.ID
-	term     format.Term
-	store    *storeClient
-	onFull   func()             // called when the store has refused an object for lack of space
-	onStored func(bytes uint64) // called after each stored object
-
-	buffers     objectBuffers
-	storedBytes atomic.Int64 // the size of all of the volume's objects
-	noRoom      atomic.Bool  // the store was full for the last object of a checkpoint
-}
-
-func (u *uploader) name(kind format.Kind, number uint64) format.Name {
-	return format.Name{Volume: u.id, Kind: kind, Number: format.Number{Number: number, Term: u.term}}
-}
-
-// putObject stores an object of a checkpoint, however long that takes.
-func (u *uploader) putObject(ctx context.Context, name format.Name, b []byte) error {
-	return u.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
-		err := u.tryPut(ctx, name, b, room{})
-		u.noRoom.Store(errors.Is(err, objects.ErrFull))
-		return false, err
-	})
-}
-
-// tryPut stores an object, unless the store would have less room then than has to be left.
-func (u *uploader) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
-	return u.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return u.store.backend.Put(ctx, name.String(), b) })
-}
-
-// tryStore is tryPut for an object of n bytes, which put stores.
-func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(context.Context) error) error {
-	begun := time.Now()
-	err := u.keepRoom(n, leave)
-	if errors.Is(err, errOlderFirst) { // it says nothing about the store
-		return err
-	}
-	if err == nil {
-		err = put(reserve.Leaving(ctx, leave.halves))
-	}
-	if u.store.health.note(err, begun) {
-		u.onFull()
-	}
-	if err == nil {
-		u.storedBytes.Add(int64(n))
-		u.onStored(uint64(n))
-	}
-	return err
-}
-
-// deleted accounts for an object that was deleted.
-func (u *uploader) deleted(bytes int64) { u.storedBytes.Add(-bytes) }
 
 // build reads the segment's blocks from the log.
 func (pk *packer) build(s *layout.Segment, buf []byte) (*format.Builder, error) {

@@ -216,10 +216,3 @@ func (s *Snapshot) pages(ctx context.Context, refs []format.Ref) ([]*format.Page
 		}
 	}
 }
-
-// top returns the newest map.
-func (st *state) top() *format.Checkpoint {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.layout.Top()
-}

@@ -145,13 +145,6 @@ func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run
 	return runs, err
 }
 
-// moved reports whether a piece of the log is elsewhere by now.
-func (st *state) moved(p *layout.Piece) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.layout.Moved(p)
-}
-
 // locateMapped is locate for blocks that only the map knows.
 func (v *Volume) locateMapped(r *request, runs []run, p []byte, place uint64, top *format.Checkpoint) ([]run, error) {
 	for len(p) > 0 {
@@ -192,70 +185,4 @@ func (v *Volume) unmapped(place uint64) error {
 	const page = format.PageRefs * block
 	v.store.noteDamage(fmt.Sprintf("2 MiB of the disk at %d", place/format.PageRefs*page), errUnmapped)
 	return fmt.Errorf("%w: %w", ErrDamaged, errUnmapped)
-}
-
-// pages returns pages of the map. A page in the cache costs no request, and neighbours in an object cost one.
-func (rd *reader) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
-	out := make([]*format.Page, len(refs))
-	for i := 0; i < len(refs); {
-		if refs[i] == format.Hole {
-			out[i] = &format.Page{}
-			i++
-			continue
-		}
-		if p, ok := rd.pageCache.Get(refs[i]); ok {
-			out[i] = p
-			i++
-			continue
-		}
-		n := format.Run(refs[i:])
-		b := make([]byte, n*block)
-		if err := rd.readStored(r, b, refs[i]); err != nil {
-			return nil, err
-		}
-		for ; n > 0; n-- {
-			p := &format.Page{}
-			if err := p.Decode(b); err != nil {
-				if o, oerr := rd.state.objectOf(r, refs[i]); oerr == nil {
-					err = rd.damaged(o, err)
-				}
-				return nil, err
-			}
-			if !r.uncached {
-				rd.pageCache.Add(refs[i], p)
-			}
-			out[i], b = p, b[block:]
-			i++
-		}
-	}
-	return out, nil
-}
-
-// pagesOrLost returns pages of the map. In the place of one that can't be read, there is one that leads to nothing but damaged blocks.
-func (rd *reader) pagesOrLost(r *request, refs []format.Ref) ([]*format.Page, error) {
-	pages, err := rd.manyPages(r, refs)
-	if !errors.Is(err, ErrDamaged) {
-		return pages, err
-	}
-	pages = nil
-	for _, ref := range refs {
-		one, err := rd.pages(r, []format.Ref{ref})
-		if errors.Is(err, ErrDamaged) {
-			one, err = []*format.Page{damagedPage()}, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		pages = append(pages, one...)
-	}
-	return pages, nil
-}
-
-// damagedPage is a page of the map none of whose blocks can be read.
-func damagedPage() *format.Page {
-	p := &format.Page{}
-	for i := range p {
-		p[i] = format.Damaged
-	}
-	return p
 }

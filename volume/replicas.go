@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -46,46 +45,8 @@ func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 	return v.store.copies.Begin(ctx, named, newest == nil && v.log.Tail() == 0, v.heads.notify, v.sweeper.request)
 }
 
-// measureBy tells the store from where it learns what the volume needs, if the store has a use for that.
-func (s *storeClient) measureBy(source needs.Source) {
-	if m, ok := s.backend.(needs.Measured); ok {
-		m.Measure(source)
-	}
-}
-
-// neededObjects returns what the newest head needs.
-func (st *state) neededObjects() *needs.Set {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	head := st.layout.Head()
-	return needs.OfHead(st.id, st.term, &head, st.layout.Top(), st.layout.Named())
-}
-
 // mustName reports whether another head is needed only to name other copies.
 func (hw *headWriter) mustName() bool { return hw.copies != nil && hw.copies.MustName() }
 
 // Lost says that the store has given up blocks of an object, so that [Stats] name it before a guest reads them.
 func (v *Volume) Lost(object string, why error) { v.store.noteDamage(object, why) }
-
-// tryEachCopy has f read an object from one copy after the other, after any of them has given something damaged, until one is right. why is what was wrong.
-func (s *storeClient) tryEachCopy(name string, why error, f func(one objects.Store) error) error {
-	if s.copies == nil {
-		return why
-	}
-	s.copies.Suspect(name)
-	// Twice: one that was damaged may have been stored anew while the last one was asked.
-	for round, changed := 0, false; round < 2 || changed; round++ {
-		changed = false
-		for _, one := range s.copies.Each(name) {
-			err := f(one)
-			if !errors.Is(err, format.ErrCorrupt) && !isLost(err) {
-				return err
-			}
-			if errors.Is(err, format.ErrCorrupt) {
-				why = err
-			}
-			changed = changed || errors.Is(err, objects.ErrLeft) // and another one may have the object now
-		}
-	}
-	return why
-}

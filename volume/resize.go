@@ -62,21 +62,3 @@ func (v *Volume) Shorten(ctx context.Context) (short bool, err error) {
 	}
 	return v.state.top().Short, err
 }
-
-// runUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
-// is to be called later.
-func (c *checkpointer) runUntil(ctx context.Context, next func() *layout.Merge, isLast func(*layout.Merge) bool) error {
-	defer c.expedite(layout.AnySnapshot)()
-	for last := false; !last; {
-		var m *layout.Merge
-		if err := c.state.await(ctx, func() bool { m = next(); return m != nil }); err != nil {
-			return err
-		}
-		last = isLast(m)
-		c.start(m, restTurn)
-		if err := c.state.await(ctx, func() bool { return !c.state.layout.Merging() }); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -145,18 +145,6 @@ func (sn *snapshotter) delete(ctx context.Context, id format.ID) error {
 	return err
 }
 
-// findSnapshot returns the snapshot for which f is true.
-func (st *state) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, error) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	for _, s := range st.layout.Snapshots() {
-		if f(&s) {
-			return s, nil
-		}
-	}
-	return format.Snapshot{}, ErrNoSnapshot
-}
-
 // beginChange waits until all earlier changes of snapshots are known, and there is room for another. The caller then gives its turn back.
 func (sn *snapshotter) beginChange(r *request, turn chan struct{}) error {
 	select {
@@ -178,25 +166,6 @@ func (sn *snapshotter) beginChange(r *request, turn chan struct{}) error {
 		<-turn
 	}
 	return err
-}
-
-// await returns when f is true, which is asked under the lock, again after each head.
-func (st *state) await(ctx context.Context, f func() bool) error {
-	for {
-		st.mu.Lock()
-		done, freed := f(), st.progress
-		st.mu.Unlock()
-		if done {
-			return nil
-		}
-		select {
-		case <-freed:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-st.life.ctx.Done():
-			return st.life.err()
-		}
-	}
 }
 
 // changeSnapshot commits a change. In a full log, a deletion may use the room that is kept for heads: it frees space, too.

@@ -1,10 +1,13 @@
 package volume
 
 import (
+	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/layout"
 )
 
@@ -24,4 +27,109 @@ type state struct {
 
 func newState(life lifetime, o *Options) state {
 	return state{life: life, id: o.ID, term: o.Term, progress: make(chan struct{})}
+}
+
+// await returns when f is true, which is asked under the lock, again after each head.
+func (st *state) await(ctx context.Context, f func() bool) error {
+	for {
+		st.mu.Lock()
+		done, freed := f(), st.progress
+		st.mu.Unlock()
+		if done {
+			return nil
+		}
+		select {
+		case <-freed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-st.life.ctx.Done():
+			return st.life.err()
+		}
+	}
+}
+
+// broadcast wakes the writes that wait for space.
+func (st *state) broadcast() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	close(st.progress)
+	st.progress = make(chan struct{})
+}
+
+// top returns the newest map.
+func (st *state) top() *format.Checkpoint {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.Top()
+}
+
+// moved reports whether a piece of the log is elsewhere by now.
+func (st *state) moved(p *layout.Piece) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.Moved(p)
+}
+
+// objectOf returns the object that has a reference's block.
+func (st *state) objectOf(r *request, ref format.Ref) (layout.Object, error) {
+	var o layout.Object
+	if ref == format.Damaged {
+		return o, ErrDamaged
+	}
+	found, old := false, false
+	if r.tree != nil {
+		o, found = layout.Find(r.tree, ref)
+	} else {
+		st.mu.Lock()
+		o, found = st.layout.Find(ref)
+		old = st.layout.Top() != r.top
+		st.mu.Unlock()
+	}
+	switch {
+	case found:
+		return o, nil
+	case old:
+		return o, errMoved
+	}
+	return o, fmt.Errorf("%w: no object has block %v", ErrDamaged, ref)
+}
+
+// isOld reports whether a checkpoint was committed since the blocks of a request were located.
+func (st *state) isOld(r *request) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return r.tree == nil && st.layout.Top() != r.top
+}
+
+// findSnapshot returns the snapshot for which f is true.
+func (st *state) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, error) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for _, s := range st.layout.Snapshots() {
+		if f(&s) {
+			return s, nil
+		}
+	}
+	return format.Snapshot{}, ErrNoSnapshot
+}
+
+// neededObjects returns what the newest head needs.
+func (st *state) neededObjects() *needs.Set {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	head := st.layout.Head()
+	return needs.OfHead(st.id, st.term, &head, st.layout.Top(), st.layout.Named())
+}
+
+// checkpointDue reports whether another checkpoint has to be made soon.
+func (st *state) checkpointDue() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.Due()
+}
+
+func (st *state) canDelayCheckpoint() bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.layout.CanDelayMerge()
 }

@@ -1,9 +1,16 @@
 package volume
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
+	"time"
 
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
+	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -22,4 +29,171 @@ type storeClient struct {
 func newStoreClient(life lifetime, o *Options) storeClient {
 	copies, _ := o.Store.(Copies)
 	return storeClient{life: life, backend: o.Store, copies: copies, logger: o.Logger}
+}
+
+const (
+	firstRetry   = 50 * time.Millisecond
+	slowestRetry = 5 * time.Second
+	fullRetry    = time.Second // between attempts at a full store: writes fail until it is found to have room
+	failingAfter = time.Second // after so long a request counts as failing
+)
+
+// retry calls f until it succeeds or says that the error is final.
+func (s *storeClient) retry(ctx context.Context, what string, f func(context.Context) (final bool, err error)) error {
+	pause, begun := firstRetry, time.Now()
+	var failing uint64
+	defer func() {
+		if s.life.ctx.Err() == nil { // else the last report would say that the store works
+			s.health.ended(failing)
+		}
+	}()
+	for {
+		final, err := f(ctx)
+		if err == nil || final {
+			return err
+		}
+		if time.Since(begun) > failingAfter {
+			failing = s.health.fail(failing, err)
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if s.life.ctx.Err() != nil {
+			return s.life.err()
+		}
+		if pause == firstRetry {
+			s.logger.Warn("the store does not work; retrying", "op", what, "err", err)
+		}
+		t := time.NewTimer(pause)
+		select {
+		case <-t.C:
+		case <-ctx.Done():
+		case <-s.life.ctx.Done():
+		}
+		t.Stop()
+		pause = min(2*pause, slowestRetry)
+		if errors.Is(err, objects.ErrFull) || errors.Is(err, errOlderFirst) {
+			pause = min(pause, fullRetry)
+		}
+	}
+}
+
+// tail reads and decodes the end of an object. One that is missing or damaged ends the open with a [DamagedError]: without it, older
+// blocks would be read in the place of newer ones.
+func (s *storeClient) tail(ctx context.Context, name format.Name, most int64, decode func([]byte) error) error {
+	err := s.tailOf(ctx, s.backend, name, most, decode)
+	if errors.Is(err, format.ErrCorrupt) {
+		err = s.tryEachCopy(name.String(), err, func(one objects.Store) error { return s.tailOf(ctx, one, name, most, decode) })
+	}
+	return err
+}
+
+// tailOf is tail for one copy of the store.
+func (s *storeClient) tailOf(ctx context.Context, store objects.Store, name format.Name, most int64, decode func([]byte) error) error {
+	var b []byte
+	err := s.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
+		var err error
+		b, err = store.Tail(ctx, name.String(), most)
+		return isLost(err), err
+	})
+	if err == nil {
+		err = decode(b)
+	}
+	if isLost(err) || errors.Is(err, format.ErrCorrupt) {
+		return &DamagedError{name.String(), err}
+	}
+	return err
+}
+
+// tryEachCopy has f read an object from one copy after the other, after any of them has given something damaged, until one is right. why is what was wrong.
+func (s *storeClient) tryEachCopy(name string, why error, f func(one objects.Store) error) error {
+	if s.copies == nil {
+		return why
+	}
+	s.copies.Suspect(name)
+	// Twice: one that was damaged may have been stored anew while the last one was asked.
+	for round, changed := 0, false; round < 2 || changed; round++ {
+		changed = false
+		for _, one := range s.copies.Each(name) {
+			err := f(one)
+			if !errors.Is(err, format.ErrCorrupt) && !isLost(err) {
+				return err
+			}
+			if errors.Is(err, format.ErrCorrupt) {
+				why = err
+			}
+			changed = changed || errors.Is(err, objects.ErrLeft) // and another one may have the object now
+		}
+	}
+	return why
+}
+
+// firstTail is how much of an object's end is read first: most directories are short.
+const firstTail = 4 << 10
+
+// directory reads the directory of an object.
+func (s *storeClient) directory(ctx context.Context, o layout.Object) (*layout.Directory, error) {
+	d := &layout.Directory{}
+	decode := func(b []byte) (err error) {
+		d.Trailer, d.Extents, err = format.DecodeTail(b, o.Name)
+		return err
+	}
+	if s.tailOf(ctx, s.backend, o.Name, firstTail, decode) == nil {
+		return d, nil
+	}
+	return d, s.tail(ctx, o.Name, format.MaxTail, decode)
+}
+
+// A disk can't be opened without its checkpoint, and what an older one needs is deleted. So each has a second copy, which is stored when a
+// head names the checkpoint: a copy that is there was committed.
+
+// checkpointKinds are those of the two copies; read-only.
+var checkpointKinds = [...]format.Kind{format.KindCheckpoint, format.KindCopy}
+
+// readCheckpointOrCopy reads a checkpoint, or its second copy if the first is damaged or missing, which first says then.
+func (s *storeClient) readCheckpointOrCopy(ctx context.Context, volume format.ID, number format.Number, size uint64) (top *format.Checkpoint, first, err error) {
+	top, _, err = s.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCheckpoint, Number: number}, size)
+	if errors.Is(err, ErrDamaged) {
+		first = err
+		if second, _, cerr := s.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCopy, Number: number}, size); cerr == nil {
+			return second, first, nil
+		}
+	}
+	return top, first, err
+}
+
+// readCheckpoint reads a copy of a checkpoint of a disk with this size; 0 for any.
+func (s *storeClient) readCheckpoint(ctx context.Context, name format.Name, size uint64) (top *format.Checkpoint, object []byte, err error) {
+	err = s.tail(ctx, name, 1<<40, func(b []byte) (err error) {
+		object, name.Kind = b, format.KindCheckpoint
+		if top, err = format.DecodeCheckpoint(b, name); err == nil && size > 0 && top.Size != size {
+			err = errWrongSize(top.Size, size)
+		}
+		return err
+	})
+	return top, object, err
+}
+
+func errWrongSize(is, want uint64) error {
+	return fmt.Errorf("%w: it is of a disk of %d bytes, not %d", format.ErrCorrupt, is, want)
+}
+
+// isLost reports whether the store works, and does not give what was to be read.
+func isLost(err error) bool {
+	return isMissing(err) || errors.Is(err, objects.ErrLeft) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused)
+}
+
+func isMissing(err error) bool { return errors.Is(err, objects.ErrNotExist) }
+
+// measureBy tells the store from where it learns what the volume needs, if the store has a use for that.
+func (s *storeClient) measureBy(source needs.Source) {
+	if m, ok := s.backend.(needs.Measured); ok {
+		m.Measure(source)
+	}
+}
+
+func (s *storeClient) logNoDirectIO(err error) {
+	s.noDirectIO.Do(func() {
+		s.logger.Info("the store's file system refuses direct I/O in blocks of 4 KiB; long sequential transfers use the page cache, and are slower", "err", err)
+	})
 }

@@ -3,7 +3,6 @@ package volume
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	logformat "github.com/gravenio/graven/pmemlog/format"
@@ -141,68 +140,6 @@ func (v *Volume) stopped(err error) error {
 	return err
 }
 
-// settle puts what is committed into the index.
-func (v *Volume) settle() {
-	v.state.mu.Lock()
-	defer v.state.mu.Unlock()
-	if v.state.layout.Committed(v.log.Commit()) {
-		v.packer.notify()
-	}
-}
-
-// Settle returns when each earlier request has taken effect, or never will: a write whose context has ended may be in the log, and
-// be committed later. One that is not in the log when its context ends does nothing more.
-func (v *Volume) Settle(ctx context.Context) error { return v.settleAll(background(ctx)) }
-
-// settler indexes the records of failed requests. Such a record may be committed after its caller
-// has gone, and must take effect without waiting for the next write.
-type settler struct {
-	life   lifetime
-	settle func(context.Context) error // see Volume.Settle
-	wakeup chan struct{}               // capacity 1
-}
-
-func newSettler(life lifetime, settle func(context.Context) error) settler {
-	return settler{life: life, settle: settle, wakeup: make(chan struct{}, 1)}
-}
-
-// notify tells the settler that a request has failed. It never blocks.
-func (s *settler) notify() { wake(s.wakeup) }
-
-func (s *settler) run() {
-	for {
-		select {
-		case <-s.wakeup:
-			_ = s.settle(s.life.ctx) // it fails only when the volume ends
-		case <-s.life.ctx.Done():
-			return
-		}
-	}
-}
-
-// settleAll returns when everything that was appended before is in the index. An append that has failed because too few replicas
-// work keeps its place in the log, and is committed when they are back.
-func (v *Volume) settleAll(r *request) error {
-	for {
-		v.order.mu.Lock()
-		last := v.order.last
-		v.order.mu.Unlock()
-		err := v.commit(r, last, nil)
-		if err == nil || r.Err() != nil || v.life.ctx.Err() != nil || v.log.Err() != nil {
-			return err
-		}
-		if _, end := last.Span(); v.log.Commit() >= end {
-			v.settle()
-			return nil
-		}
-		select {
-		case <-time.After(cutEvery):
-		case <-r.Done():
-		case <-v.life.ctx.Done():
-		}
-	}
-}
-
 // appendWrites appends p in as many records as it takes, and returns the last one's ticket.
 func (v *Volume) appendWrites(r *request, p []byte, off uint64, own *lockedRange) (last Ticket, err error) {
 	for len(p) > 0 {
@@ -325,67 +262,6 @@ func (v *Volume) hasSpace(size uint64) bool {
 // leaves reports whether a record of this size can be appended, and leaves so many bytes of the log. The caller holds state.mu.
 func (v *Volume) leaves(size, kept uint64) bool {
 	return v.state.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+kept+(v.opts.Ring-v.limits.log)
-}
-
-// appendOrder serializes appends to the log, so that the layout learns of changes in LSN order. It
-// also has the range locks of read-modify-write cycles.
-type appendOrder struct {
-	life lifetime
-
-	mu     sync.Mutex // guards the fields below; locked before state.mu
-	locked []*lockedRange
-	last   Ticket // of the newest change; nil before the first
-}
-
-// lockedRange is a range of blocks that only one writer may write to.
-type lockedRange struct {
-	first, end uint64
-	released   chan struct{}
-}
-
-// lockOn returns a lock that overlaps the range, or nil. The order lock is held.
-func (o *appendOrder) lockOn(first, end uint64) *lockedRange {
-	for _, l := range o.locked {
-		if first < l.end && l.first < end {
-			return l
-		}
-	}
-	return nil
-}
-
-func (o *appendOrder) lock(r *request, first, end uint64) (*lockedRange, error) {
-	for {
-		o.mu.Lock()
-		other := o.lockOn(first, end)
-		if other == nil {
-			l := &lockedRange{first, end, make(chan struct{})}
-			o.locked = append(o.locked, l)
-			o.mu.Unlock()
-			return l, nil
-		}
-		o.mu.Unlock()
-		begun := time.Now()
-		select {
-		case <-other.released:
-		case <-r.Done():
-			return nil, context.Cause(r)
-		case <-o.life.ctx.Done():
-			return nil, o.life.err()
-		}
-		r.measure(waited, begun)
-	}
-}
-
-func (o *appendOrder) unlock(l *lockedRange) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for i := range o.locked {
-		if o.locked[i] == l {
-			o.locked = append(o.locked[:i], o.locked[i+1:]...)
-			break
-		}
-	}
-	close(l.released)
 }
 
 // writePart writes a range that begins or ends within a block. The log has whole blocks only, so it reads the

@@ -18,6 +18,6 @@ func copiesMutations() []mutate.Mutation {
 		one("a copy is measured against what the volume needs", "mirror/compare.go", "s.addNeeded(wanted, has, needed)", "_ = has"),
 		// of package volume
 		one("heads name the complete copies", "move/move.go", "append([]format.ID{p.ID}, p.copies.ToName()...)", "[]format.ID{p.ID}"),
-		one("what is damaged in one copy is read from another", "replicas.go", "range s.copies.Each(name) {", "range s.copies.Each(name)[:0] {"),
+		one("what is damaged in one copy is read from another", "store.go", "range s.copies.Each(name) {", "range s.copies.Each(name)[:0] {"),
 	}
 }

@@ -22,37 +22,6 @@ const maxFronts = 4 << 10
 // errMoved means that a checkpoint was committed since a block was located, which names another object for it, or none.
 var errMoved = errors.New("the block is elsewhere by now")
 
-// objectOf returns the object that has a reference's block.
-func (st *state) objectOf(r *request, ref format.Ref) (layout.Object, error) {
-	var o layout.Object
-	if ref == format.Damaged {
-		return o, ErrDamaged
-	}
-	found, old := false, false
-	if r.tree != nil {
-		o, found = layout.Find(r.tree, ref)
-	} else {
-		st.mu.Lock()
-		o, found = st.layout.Find(ref)
-		old = st.layout.Top() != r.top
-		st.mu.Unlock()
-	}
-	switch {
-	case found:
-		return o, nil
-	case old:
-		return o, errMoved
-	}
-	return o, fmt.Errorf("%w: no object has block %v", ErrDamaged, ref)
-}
-
-// isOld reports whether a checkpoint was committed since the blocks of a request were located.
-func (st *state) isOld(r *request) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return r.tree == nil && st.layout.Top() != r.top
-}
-
 // reader reads blocks, pages of the map and the maps of snapshots from the object store. It
 // verifies their checksums, and caches the metadata.
 type reader struct {
@@ -297,13 +266,6 @@ func (rd *reader) endOf(ctx context.Context, o layout.Object, end int64) int64 {
 	return o.Offset(lacks)
 }
 
-// isLost reports whether the store works, and does not give what was to be read.
-func isLost(err error) bool {
-	return isMissing(err) || errors.Is(err, objects.ErrLeft) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused)
-}
-
-func isMissing(err error) bool { return errors.Is(err, objects.ErrNotExist) }
-
 // buffer returns a buffer for stored blocks, which the caller puts back.
 func (rd *reader) buffer(n int) *[]byte {
 	b, _ := rd.buffers.Get().(*[]byte)
@@ -313,4 +275,38 @@ func (rd *reader) buffer(n int) *[]byte {
 	}
 	*b = (*b)[:n]
 	return b
+}
+
+// retryRead is retry for a read of an object. A reader that gives up does not make the store work: see askAgain.
+func (rd *reader) retryRead(ctx context.Context, object string, f func(context.Context) (final bool, err error)) error {
+	var failed error // the store's last own error
+	begun := time.Now()
+	err := rd.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
+		final, err := f(ctx)
+		if ctx.Err() == nil {
+			failed = err
+		}
+		return final, err
+	})
+	if err == nil || ctx.Err() == nil || failed == nil || isLost(failed) || time.Since(begun) <= failingAfter {
+		return err
+	}
+	rd.prober.adopt(object, failed)
+	return err
+}
+
+// damaged records that an object is damaged, and returns the error for the reader.
+func (rd *reader) damaged(o layout.Object, why error) error {
+	name := o.String()
+	rd.store.noteDamage(name, why)
+	rd.forget(o)
+	return &DamagedError{name, why}
+}
+
+// forget drops what is kept of an object that is damaged: it may be put back.
+func (rd *reader) forget(o layout.Object) {
+	rd.fronts.Remove(o.Name)
+	if s, ok := rd.store.backend.(objects.Forgetful); ok {
+		s.Forget(o.String())
+	}
 }

@@ -1,9 +1,6 @@
 package volume
 
-import (
-	"context"
-	"time"
-)
+import "context"
 
 // prober keeps the store's health accurate after a client has given up on a failing read. It
 // repeats the read until the store answers, and the store counts as failing until then.
@@ -31,24 +28,6 @@ func (p *prober) adopt(object string, err error) {
 	default: // the queued read already marks the store as failing
 		p.store.health.ended(u.failing)
 	}
-}
-
-// retryRead is retry for a read of an object. A reader that gives up does not make the store work: see askAgain.
-func (rd *reader) retryRead(ctx context.Context, object string, f func(context.Context) (final bool, err error)) error {
-	var failed error // the store's last own error
-	begun := time.Now()
-	err := rd.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
-		final, err := f(ctx)
-		if ctx.Err() == nil {
-			failed = err
-		}
-		return final, err
-	})
-	if err == nil || ctx.Err() == nil || failed == nil || isLost(failed) || time.Since(begun) <= failingAfter {
-		return err
-	}
-	rd.prober.adopt(object, failed)
-	return err
 }
 
 // run repeats the reads that their readers have given up, until the store answers. The store counts as failing until then.

@@ -118,15 +118,3 @@ func (rc *reclaimer) logTrimmed(n uint64) {
 		rc.releaseLog()
 	}
 }
-
-// startToShrinkIndex begins a checkpoint if that frees much of the index.
-func (c *checkpointer) startToShrinkIndex() {
-	if !hasHeadRoom(c.log) {
-		return
-	}
-	c.state.mu.Lock()
-	defer c.state.mu.Unlock()
-	if !c.state.closed && c.state.layout.Unmerged() >= restExtents { // Close waits for what has begun before
-		c.start(c.state.layout.EarlyMerge(1), 0)
-	}
-}

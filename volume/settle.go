@@ -1,0 +1,68 @@
+package volume
+
+import (
+	"context"
+	"time"
+)
+
+// Settle returns when each earlier request has taken effect, or never will: a write whose context has ended may be in the log, and
+// be committed later. One that is not in the log when its context ends does nothing more.
+func (v *Volume) Settle(ctx context.Context) error { return v.settleAll(background(ctx)) }
+
+// settle puts what is committed into the index.
+func (v *Volume) settle() {
+	v.state.mu.Lock()
+	defer v.state.mu.Unlock()
+	if v.state.layout.Committed(v.log.Commit()) {
+		v.packer.notify()
+	}
+}
+
+// settleAll returns when everything that was appended before is in the index. An append that has failed because too few replicas
+// work keeps its place in the log, and is committed when they are back.
+func (v *Volume) settleAll(r *request) error {
+	for {
+		v.order.mu.Lock()
+		last := v.order.last
+		v.order.mu.Unlock()
+		err := v.commit(r, last, nil)
+		if err == nil || r.Err() != nil || v.life.ctx.Err() != nil || v.log.Err() != nil {
+			return err
+		}
+		if _, end := last.Span(); v.log.Commit() >= end {
+			v.settle()
+			return nil
+		}
+		select {
+		case <-time.After(cutEvery):
+		case <-r.Done():
+		case <-v.life.ctx.Done():
+		}
+	}
+}
+
+// settler indexes the records of failed requests. Such a record may be committed after its caller
+// has gone, and must take effect without waiting for the next write.
+type settler struct {
+	life   lifetime
+	settle func(context.Context) error // see Volume.Settle
+	wakeup chan struct{}               // capacity 1
+}
+
+func newSettler(life lifetime, settle func(context.Context) error) settler {
+	return settler{life: life, settle: settle, wakeup: make(chan struct{}, 1)}
+}
+
+// notify tells the settler that a request has failed. It never blocks.
+func (s *settler) notify() { wake(s.wakeup) }
+
+func (s *settler) run() {
+	for {
+		select {
+		case <-s.wakeup:
+			_ = s.settle(s.life.ctx) // it fails only when the volume ends
+		case <-s.life.ctx.Done():
+			return
+		}
+	}
+}

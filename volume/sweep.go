@@ -1,0 +1,145 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
+	"github.com/gravenio/graven/volume/layout"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// sweeper lists the store to find orphans: objects that crashes and earlier gateways have left, and
+// that nothing references. It hands them to the deleter, and restores lost copies of checkpoints.
+type sweeper struct {
+	life    lifetime
+	id      format.ID
+	term    format.Term
+	state   *state
+	store   *storeClient
+	upload  *uploader
+	deleter *deleter
+
+	requested         chan struct{} // capacity 1
+	checkpointDamaged bool          // the open had to use the second copy; set before start
+}
+
+func newSweeper(life lifetime, st *state, store *storeClient, upload *uploader, d *deleter) *sweeper {
+	return &sweeper{
+		life: life, id: st.id, term: st.term, state: st, store: store, upload: upload, deleter: d,
+		requested: make(chan struct{}, 1),
+	}
+}
+
+// start runs the first sweep in the background, and afterwards the requested sweeps.
+func (sw *sweeper) start() {
+	sw.deleter.produce(func() {
+		sw.upload.storedBytes.Add(sw.sweep(false))
+		sw.life.running.Go(sw.run)
+	})
+}
+
+// request has sweepLater sweep, and returns at once.
+func (sw *sweeper) request() {
+	sw.deleter.addProducers(1)
+	select {
+	case sw.requested <- struct{}{}:
+	default:
+		sw.deleter.addProducers(-1)
+	}
+}
+
+// run sweeps again when a copy of the store has returned, which may have what nothing needs.
+func (sw *sweeper) run() {
+	for {
+		select {
+		case <-sw.requested:
+			sw.sweep(true)
+			sw.deleter.addProducers(-1)
+		case <-sw.life.ctx.Done():
+			return
+		}
+	}
+}
+
+// sweep finds what crashes and earlier gateways have left in the store: objects of other writers that nothing names. Their late requests may
+// still bring some; the next gateway finds these. again is for a copy that has missed deletions, also of this gateway's objects. sweepOnce returns
+// how many bytes the store has of the volume.
+func (sw *sweeper) sweep(again bool) (sum int64) {
+	isOld := func(n format.Name, ok bool) bool {
+		return ok && n.Volume == sw.id && n.Epoch < sw.term.Epoch
+	}
+	sw.state.mu.Lock()
+	head, top := sw.state.layout.Head(), sw.state.layout.Top()
+	keeps, checkpoint := needs.OfHead(sw.id, sw.term, &head, top, sw.state.layout.Named()).Keeps, head.Checkpoint
+	sw.state.mu.Unlock()
+	known := sw.deleter.pendingNames()
+	copies := map[format.Number]int{} // of checkpoints
+	var left []layout.Dropped
+	err := sw.store.retry(sw.life.ctx, "list the store", func(ctx context.Context) (bool, error) {
+		sum, left = 0, nil
+		clear(copies)
+		return false, sw.store.backend.List(ctx, sw.id.String()+"/", func(name string, size int64) error {
+			n, ok := format.ParseName(name)
+			if ok {
+				sum += size
+			}
+			if isOwn := again && ok && n.Volume == sw.id && n.Term == sw.term; (isOld(n, ok) || isOwn) && !keeps(n) && !known[n] {
+				left = append(left, layout.Dropped{Name: n, Size: size})
+			}
+			if ok && slices.Contains(checkpointKinds[:], n.Kind) && (n.Number != checkpoint || size == top.Bytes()) {
+				copies[n.Number]++
+			}
+			return nil
+		})
+	})
+	if err == nil {
+		if sw.checkpointDamaged || copies[checkpoint] < len(checkpointKinds) {
+			sw.repairCheckpoint(checkpoint)
+		}
+		for _, s := range top.Snapshots {
+			if copies[s.Checkpoint] < len(checkpointKinds) {
+				sw.repairCheckpoint(s.Checkpoint)
+			}
+		}
+		for _, o := range left {
+			if again { // it does not count so far
+				sw.upload.storedBytes.Add(o.Size)
+			}
+		}
+		sw.deleter.enqueue(checkpoint, left)
+		err = objects.RemoveUnfinished(sw.life.ctx, sw.store.backend, sw.id.String()+"/", func(name string) bool { return isOld(format.ParseName(name)) })
+	}
+	if err != nil && sw.life.ctx.Err() == nil {
+		sw.store.logger.Warn("what crashes have left in the store is not all removed; the next gateway tries again", "err", err)
+	}
+	return sum
+}
+
+// repairCheckpoint stores a copy of a checkpoint again that is damaged or missing.
+func (sw *sweeper) repairCheckpoint(checkpoint format.Number) {
+	if checkpoint.Number == 0 {
+		return
+	}
+	var whole []byte
+	var lost []format.Kind
+	for _, kind := range checkpointKinds {
+		_, object, err := sw.store.readCheckpoint(sw.life.ctx, format.Name{Volume: sw.id, Kind: kind, Number: checkpoint}, 0)
+		switch {
+		case err == nil:
+			whole = object
+		case errors.Is(err, ErrDamaged) && !errors.Is(err, objects.ErrRefused):
+			lost = append(lost, kind)
+		}
+	}
+	for _, kind := range lost {
+		sw.state.mu.Lock()
+		needs := sw.state.layout.Named()
+		sw.state.mu.Unlock()
+		if whole != nil && needs(format.Name{Volume: sw.id, Kind: kind, Number: checkpoint}) {
+			sw.upload.putCopy(kind, checkpoint, whole)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package volume
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/reserve"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// uploader names and stores new objects. It keeps the store's reserve free, and counts the space
+// that the volume uses.
+type uploader struct {
+	life     lifetime
+	id       format.ID
+	term     format.Term
+	store    *storeClient
+	onFull   func()             // called when the store has refused an object for lack of space
+	onStored func(bytes uint64) // called after each stored object
+
+	buffers     objectBuffers
+	storedBytes atomic.Int64 // the size of all of the volume's objects
+	noRoom      atomic.Bool  // the store was full for the last object of a checkpoint
+}
+
+func (u *uploader) name(kind format.Kind, number uint64) format.Name {
+	return format.Name{Volume: u.id, Kind: kind, Number: format.Number{Number: number, Term: u.term}}
+}
+
+// putObject stores an object of a checkpoint, however long that takes.
+func (u *uploader) putObject(ctx context.Context, name format.Name, b []byte) error {
+	return u.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
+		err := u.tryPut(ctx, name, b, room{})
+		u.noRoom.Store(errors.Is(err, objects.ErrFull))
+		return false, err
+	})
+}
+
+// putCopy stores a copy of a checkpoint. In a full store there is none: what frees space comes first.
+func (u *uploader) putCopy(kind format.Kind, checkpoint format.Number, object []byte) {
+	name := format.Name{Volume: u.id, Kind: kind, Number: checkpoint}
+	err := u.store.retry(u.life.ctx, "write to the store", func(ctx context.Context) (bool, error) {
+		err := u.tryPut(ctx, name, object, room{})
+		return errors.Is(err, objects.ErrFull), err
+	})
+	if err != nil && u.life.ctx.Err() == nil {
+		u.store.logger.Warn("there is no second copy of the checkpoint: the store is full", "checkpoint", checkpoint, "err", err)
+	}
+}
+
+// tryPut stores an object, unless the store would have less room then than has to be left.
+func (u *uploader) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
+	return u.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return u.store.backend.Put(ctx, name.String(), b) })
+}
+
+// tryStore is tryPut for an object of n bytes, which put stores.
+func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(context.Context) error) error {
+	begun := time.Now()
+	err := u.keepRoom(n, leave)
+	if errors.Is(err, errOlderFirst) { // it says nothing about the store
+		return err
+	}
+	if err == nil {
+		err = put(reserve.Leaving(ctx, leave.halves))
+	}
+	if u.store.health.note(err, begun) {
+		u.onFull()
+	}
+	if err == nil {
+		u.storedBytes.Add(int64(n))
+		u.onStored(uint64(n))
+	}
+	return err
+}
+
+// deleted accounts for an object that was deleted.
+func (u *uploader) deleted(bytes int64) { u.storedBytes.Add(-bytes) }
+
+// room is what an object has to leave in the store: some halves of the reserve, and bytes that are needed before it.
+type room struct{ halves, more int }
+
+var errOlderFirst = errors.New("the store is nearly full, and older segments get its room first")
+
+// keepRoom returns an ErrFull if an object of n bytes would leave less. A store that can move to other disks decides itself, unless older objects wait.
+func (u *uploader) keepRoom(n int, leave room) error {
+	store, ok := u.store.backend.(objects.Roomy)
+	itself := reserve.IsKeptBy(u.store.backend)
+	if !ok || leave == (room{}) || n < reserve.Small || itself && leave.more == 0 {
+		return nil
+	}
+	left, size, err := store.Room()
+	switch {
+	case err != nil, left == 0: // some file systems don't know: the store says itself when it is full
+		return nil
+	case left >= uint64(n+leave.more)+reserve.Bytes(size, leave.halves):
+		return nil
+	case itself:
+		return errOlderFirst
+	}
+	return reserve.ErrReached
+}
