@@ -11,28 +11,30 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// A client that reads in sequence would wait for the store at each request. So the gateway reads ahead, in windows. A window keeps blocks with their
-// references, and a read takes only those to which the map leads it, too. References never change their meaning, so no write has to know of windows.
+// Without read-ahead, a sequential reader would wait for the store at each request. The gateway
+// therefore reads ahead, in windows. A window keeps each block with its reference, and a read uses
+// the block only if the map still has that reference. A reference always names the same bytes, so
+// writes need not invalidate windows.
 
 const (
-	segmentWindows = 8   // a segment has so many windows: 1 MiB each
-	streamWindows  = 8   // that are read ahead of one sequence, at most
-	cachedWindows  = 128 // a longer sequence is read past the system's cache
+	segmentWindows = 8   // windows in a segment, so each has 1 MiB
+	streamWindows  = 8   // the most windows ahead of one sequence
+	cachedWindows  = 128 // a longer sequence bypasses the page cache
 
-	leastStreamed = 128 << 10       // bytes of the shortest run that is
-	windowTime    = 5 * time.Second // after which a window is given up: it may wait for blocks that no read needs
-	aheadPause    = time.Minute     // for which nothing is read ahead then
+	minStreamed = 128 << 10       // bytes; shorter runs always use the page cache
+	windowTime  = 5 * time.Second // a window's timeout: no read may need its blocks
+	aheadPause  = time.Minute     // read-ahead pauses this long after a timeout
 )
 
-// window is a part of the disk that is read ahead.
+// window is a range of the disk that is read ahead.
 type window struct {
-	past          *Snapshot // nil for the disk
+	snapshot      *Snapshot // nil for the live disk
 	place, blocks uint64
 	begun         time.Time
 	filled        chan struct{} // closed when runs is set
-	runs          []run         // in their order; none if the store has failed
+	runs          []run         // in disk order; nil if the read has failed
 	buf           *[]byte
-	unread        atomic.Int64 // bytes of the runs
+	unread        atomic.Int64 // bytes of runs that no read has used yet
 }
 
 func (w *window) isFilled() bool {
@@ -64,7 +66,8 @@ type prefetcher struct {
 	failed  time.Time // when a window last timed out
 }
 
-// windowLoader fills p with the blocks from place on, and returns the runs that came from the store.
+// windowLoader fills p with the blocks from place on, and returns the runs that came from the
+// store.
 type windowLoader func(r *request, p []byte, place uint64) ([]run, error)
 
 func newPrefetcher(life lifetime, o *Options, l limits, st *state, load windowLoader, onNoDirectIO func(error)) prefetcher {
@@ -75,12 +78,13 @@ func newPrefetcher(life lifetime, o *Options, l limits, st *state, load windowLo
 	}
 }
 
-// noteRead notes a read of a disk with the given size, and begins to fill the windows that its sequence will need.
+// noteRead records a read of a disk with the given size, and starts to fill the windows that the
+// read's sequence will need.
 func (a *prefetcher) noteRead(r *request, off, n, size uint64) {
 	width := a.windowBlocks * block
-	from, to, length := a.sequences.note(r.past, off, n, width, uint64(a.maxWindows))
+	from, to, length := a.sequences.note(r.snapshot, off, n, width, uint64(a.maxWindows))
 	for ; from < to && from < size; from += width {
-		w := &window{past: r.past, place: from / block, blocks: min(width, size-from) / block, begun: time.Now(), filled: make(chan struct{})}
+		w := &window{snapshot: r.snapshot, place: from / block, blocks: min(width, size-from) / block, begun: time.Now(), filled: make(chan struct{})}
 		if !a.addWindow(w) {
 			return
 		}
@@ -88,13 +92,13 @@ func (a *prefetcher) noteRead(r *request, off, n, size uint64) {
 	}
 }
 
-// addWindow takes a window, unless others have all the memory, or the store is too slow for it.
+// addWindow adds a window, unless the limit of windows is reached or read-ahead is paused.
 func (a *prefetcher) addWindow(w *window) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.dropWindows(func(old *window) bool { return old.unread.Load() <= 0 })
 	if len(a.windows) >= a.maxWindows {
-		a.dropWindows(func(old *window) bool { return !a.sequences.comesTo(old) })
+		a.dropWindows(func(old *window) bool { return !a.sequences.willRead(old) })
 	}
 	if len(a.windows) >= a.maxWindows || !a.failed.IsZero() && time.Since(a.failed) < aheadPause {
 		return false
@@ -104,7 +108,7 @@ func (a *prefetcher) addWindow(w *window) bool {
 	return true
 }
 
-// dropWindows forgets some of the windows that are filled. The lock is held.
+// dropWindows drops the filled windows that match. The caller holds a.mu.
 func (a *prefetcher) dropWindows(which func(*window) bool) {
 	a.windows = slices.DeleteFunc(a.windows, func(w *window) bool {
 		drop := w.isFilled() && which(w)
@@ -120,7 +124,7 @@ func (a *prefetcher) dropWindows(which func(*window) bool) {
 func (a *prefetcher) dropUnwanted() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.dropWindows(func(w *window) bool { return !a.sequences.comesTo(w) })
+	a.dropWindows(func(w *window) bool { return !a.sequences.willRead(w) })
 }
 
 // memory returns the size of all windows in bytes.
@@ -134,17 +138,17 @@ func (a *prefetcher) memory() uint64 {
 func (a *prefetcher) startWindow(w *window, stream bool) {
 	a.state.mu.Lock()
 	defer a.state.mu.Unlock()
-	if a.state.closed { // Close waits for what has begun before
+	if a.state.closed { // Close waits only for earlier goroutines
 		close(w.filled)
 		return
 	}
-	if w.past != nil { // it may be closed meanwhile, and deleted
-		a.state.layout.BeginReading(w.past.info.ID)
+	if w.snapshot != nil { // the snapshot may be closed and deleted meanwhile
+		a.state.layout.BeginReading(w.snapshot.info.ID)
 	}
 	a.life.running.Go(func() {
 		defer close(w.filled)
-		if w.past != nil {
-			defer w.past.unpin()
+		if w.snapshot != nil {
+			defer w.snapshot.unpin()
 		}
 		a.fillWindow(w, stream)
 	})
@@ -157,9 +161,10 @@ func (a *prefetcher) fillWindow(w *window, stream bool) {
 		ctx = objects.InStream(ctx, a.onNoDirectIO)
 	}
 	if w.buf, _ = a.buffers.Get().(*[]byte); w.buf == nil {
-		w.buf = new(make([]byte, a.windowBlocks*block)) // what is this large begins at a page
+		// An allocation of this size is page-aligned.
+		w.buf = new(make([]byte, a.windowBlocks*block))
 	}
-	r := &request{Context: ctx, past: w.past, stream: stream}
+	r := &request{Context: ctx, snapshot: w.snapshot, stream: stream}
 	runs, err := a.load(r, (*w.buf)[:w.blocks*block], w.place)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -167,7 +172,7 @@ func (a *prefetcher) fillWindow(w *window, stream bool) {
 			a.failed = time.Now()
 			a.mu.Unlock()
 		}
-		return // the client's read finds out why
+		return // the client's own read reports the error
 	}
 	for _, c := range runs {
 		w.unread.Add(int64(len(c.p)))
@@ -175,7 +180,7 @@ func (a *prefetcher) fillWindow(w *window, stream bool) {
 	w.runs = runs
 }
 
-// take fills runs from windows, and returns what is left of them.
+// take fills runs from windows, and returns the parts that no window has.
 func (a *prefetcher) take(r *request, runs []run) ([]run, error) {
 	if !a.hasWindows.Load() {
 		return runs, nil
@@ -197,13 +202,14 @@ func (a *prefetcher) take(r *request, runs []run) ([]run, error) {
 	return left, nil
 }
 
-// takeWindow fills the first blocks of a run from a window, and returns how many. It waits for one that is being filled.
+// takeWindow fills the first blocks of a run from a window, and returns their number. It waits for
+// a window that is being filled.
 func (a *prefetcher) takeWindow(r *request, c run) (uint64, error) {
 	n, filling := a.copyTo(c)
 	if filling == nil || time.Since(filling.begun) > windowTime {
 		return n, nil
 	}
-	if r.now {
+	if r.noWait {
 		return 0, errWait
 	}
 	defer r.measure(stored, time.Now())
@@ -219,7 +225,8 @@ func (a *prefetcher) takeWindow(r *request, c run) (uint64, error) {
 	return n, nil
 }
 
-// copyTo fills the first blocks of a run, and returns how many. If no window has them, it returns one that may get them, or nil.
+// copyTo fills the first blocks of a run, and returns their number. If no filled window has them,
+// it returns a window that is loading their range, or nil.
 func (a *prefetcher) copyTo(c run) (blocks uint64, filling *window) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()

@@ -9,21 +9,22 @@ import (
 )
 
 const (
-	allocationFirst = format.PageRefs      // blocks that are looked up first, since many clients want to know only the first part
-	allocationStep  = 32 * format.PageRefs // later, and at most: the lock is held meanwhile
-	allocationPages = 512                  // pages of the map, for 1 GiB, after which an answer ends
+	allocationFirst = format.PageRefs      // blocks of the first lookup; many clients need no more
+	allocationStep  = 32 * format.PageRefs // the most blocks in one lookup under state.mu
+	allocationPages = 512                  // the most map pages (1 GiB) in one answer
 )
 
-// Allocation tells which parts of a range hold data: it calls f for one after another, until f returns false. It may end before the range
-// does. Holes read as zeroes. What is damaged counts as data.
+// Allocation reports which parts of a range hold data. It calls f for each extent in order, until f
+// returns false, and may stop before the end of the range. Holes read as zeroes. Damaged blocks
+// count as data.
 func (v *Volume) Allocation(ctx context.Context, off, n uint64, f func(n uint64, hole bool) bool) error {
 	return v.allocation(background(ctx), off, n, f)
 }
 
 func (v *Volume) allocation(r *request, off, n uint64, f func(n uint64, hole bool) bool) error {
 	size := v.Size()
-	if r.past != nil {
-		size = r.past.Size()
+	if r.snapshot != nil {
+		size = r.snapshot.Size()
 	}
 	if err := checkRange(size, off, n); err != nil || n == 0 {
 		return err
@@ -46,22 +47,22 @@ func (v *Volume) allocation(r *request, off, n uint64, f func(n uint64, hole boo
 	return nil
 }
 
-// allocation looks blocks up.
+// allocation is the state of one allocation query.
 type allocation struct {
 	v     *Volume
 	visit func(place, blocks uint64, hole bool) bool
-	pages int // that were looked at
+	pages int // map pages visited so far
 }
 
 func (a *allocation) look(r *request, place, blocks uint64) (goOn bool, err error) {
 	pieces, tree := []layout.Piece{{Place: place, Blocks: blocks}}, (*format.Checkpoint)(nil)
-	if r.past == nil {
+	if r.snapshot == nil {
 		a.v.state.mu.Lock()
 		pieces, tree = a.v.state.layout.Locate(nil, place, blocks)
 		a.v.state.mu.Unlock()
 		r.top = tree
 	} else {
-		r.top, tree = a.v.state.top(), r.past.tree
+		r.top, tree = a.v.state.top(), r.snapshot.tree
 	}
 	top := r.top
 	for _, p := range pieces {

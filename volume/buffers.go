@@ -7,20 +7,22 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// objectBuffers are those in which objects are built. The garbage collector takes what is not used for a while.
+// objectBuffers pools the buffers in which objects are built. Go's garbage collector frees the
+// buffers that stay unused.
 type objectBuffers struct {
 	large sync.Pool
-	lent  atomic.Int64 // bytes
+	lent  atomic.Int64 // bytes in use
 }
 
-// objectBytes returns how large the buffer for an object has to be.
+// objectBytes returns the buffer size for an object with this number of blocks.
 func objectBytes(blocks int) int {
 	return format.FrontSize(format.Version2, format.KindMerged, format.MaxBlocks) + blocks*format.StoredBlock + format.MaxTail
 }
 
-// get returns an empty buffer for an object with up to so many blocks, and a function that takes it back.
+// get returns an empty buffer for an object with at most this number of blocks, and a function that
+// releases the buffer.
 func (o *objectBuffers) get(blocks int) (buf []byte, done func()) {
-	isLarge := blocks > format.MaxBlocks/8 // a guest that writes little keeps no large one
+	isLarge := blocks > format.MaxBlocks/8 // a light writer retains no large buffer
 	var b *[]byte
 	if isLarge {
 		b, _ = o.large.Get().(*[]byte)

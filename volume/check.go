@@ -16,15 +16,16 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// Checked is what [Check] has found.
+// Checked is the result of [Check].
 type Checked struct {
 	Objects int
 	Bytes   int64
-	Damaged []Damage // in the order of names
-	// Gaps are segments that are missing before a later one of the same gateway. They are damage only if the log no longer has them: segments are
-	// stored several at a time.
+	Damaged []Damage // sorted by name
+	// Gaps are missing segments that precede a stored segment of the same gateway. The gateway
+	// stores segments concurrently, so a gap is damage only if the log no longer has its records.
 	Gaps []Damage
-	// Copies has the objects that are damaged or missing in one copy of the store and intact in another, in the order of names. Their daemons have been told.
+	// Copies has the objects that are damaged or missing in one copy of the store and intact in
+	// another copy, sorted by name. Their daemons have been notified.
 	Copies []CopyDamage
 	// Unread has the complete copies that could not be read.
 	Unread []UnreadCopy
@@ -33,12 +34,14 @@ type Checked struct {
 // Damage is an object that is damaged or missing.
 type Damage struct {
 	Object string
-	Blocks int // how many can't be read, as far as is known
+	Blocks int // the number of unreadable blocks, as far as it is known
 	Why    error
 }
 
-// Check reads everything that the store has of a volume, and what a clone needs of other volumes, also while a gateway serves it. Of a store with several
-// copies, it reads each complete one. It changes nothing itself. recorded is the name of the registered checkpoint, or "". progress may be nil.
+// Check reads and verifies all of a volume's objects, and the objects that a clone shares with
+// other volumes. A gateway may serve the volume meanwhile. If the store has several copies, Check
+// reads each complete copy. It changes nothing itself. recorded is the name of the registered
+// checkpoint, or "". progress may be nil.
 func Check(ctx context.Context, store objects.Store, id format.ID, recorded string, progress func(done, of int64)) (*Checked, error) {
 	c := &checker{store: store, id: id, recorded: recorded, out: &Checked{}, suspects: map[format.Name]Damage{}, newer: map[uint64]segmentBefore{}}
 	c.copies = newCopyCheck(store)
@@ -69,12 +72,12 @@ func Check(ctx context.Context, store objects.Store, id format.ID, recorded stri
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	return c.out, c.judge(ctx)
+	return c.out, c.classify(ctx)
 }
 
 const (
-	checks   = 4 // objects that are read at a time
-	attempts = 5 // at a store that does not answer
+	checks   = 4 // objects that are read concurrently
+	attempts = 5 // for each request, while the store is unavailable
 )
 
 type checker struct {
@@ -83,21 +86,22 @@ type checker struct {
 	recorded string
 	stored   map[format.Name]int64 // sizes
 	copies   *copyCheck
-	top      format.Number // of the checkpoint that newest has returned last
+	top      format.Number // the checkpoint that newest has last returned
 
 	mu       sync.Mutex
 	out      *Checked
 	suspects map[format.Name]Damage
-	newer    map[uint64]segmentBefore // by number: the newest segment that has it
+	newer    map[uint64]segmentBefore // by number, the segment of the latest epoch
 }
 
-// segmentBefore is a segment's term, and the segment that it follows.
+// segmentBefore is a segment's term, and its predecessor.
 type segmentBefore struct {
 	format.Term
 	before format.Number
 }
 
-// follow notes which segment a segment follows. Of two with one number, the later writer's counts.
+// follow records a segment's predecessor. If two segments have the same number, the segment of the
+// later epoch counts.
 func (c *checker) follow(b []byte, n format.Name) {
 	t, _, err := format.DecodeTail(b, n)
 	c.mu.Lock()
@@ -107,7 +111,7 @@ func (c *checker) follow(b []byte, n format.Name) {
 	}
 }
 
-// try repeats f while the store does not answer.
+// try retries f while the store is unavailable.
 func (c *checker) try(ctx context.Context, f func() error) error {
 	for i := 1; ; i++ {
 		err := f()
@@ -127,7 +131,8 @@ func (c *checker) list(ctx context.Context) error {
 	return c.listInto(ctx, c.stored, "")
 }
 
-// addShared adds the objects that a clone shares to those that are read. Its gateway may delete pages of the map meanwhile: then there is a newer one.
+// addShared adds a clone's shared objects to the objects to be read. If the clone's gateway deletes
+// map pages meanwhile, addShared repeats the search with the newer checkpoint.
 func (c *checker) addShared(ctx context.Context) error {
 	var last *format.Checkpoint
 	for range attempts {
@@ -148,7 +153,8 @@ func (c *checker) addShared(ctx context.Context) error {
 	return nil
 }
 
-// listInto adds the sizes of objects to a map. An attempt that fails may leave some there: they were there a moment ago.
+// listInto adds the sizes of objects to a map. A failed attempt may leave entries behind, which is
+// harmless: those objects existed a moment ago.
 func (c *checker) listInto(ctx context.Context, sizes map[format.Name]int64, prefix string) error {
 	return c.try(ctx, func() error {
 		return c.store.List(ctx, c.id.String()+"/"+prefix, func(name string, size int64) error {
@@ -160,7 +166,7 @@ func (c *checker) listInto(ctx context.Context, sizes map[format.Name]int64, pre
 	})
 }
 
-// object reads an object, and notes it if it is damaged.
+// object verifies an object, and records it as a suspect if it is damaged.
 func (c *checker) object(ctx context.Context, n format.Name) error {
 	if b := c.copies.read(ctx, n); b != nil {
 		if n.Kind == format.KindSegment && n.Volume == c.id {
@@ -200,9 +206,10 @@ func (c *checker) verify(ctx context.Context, store objects.Store, n format.Name
 	return blocks, err
 }
 
-// judge finds out which objects are missing, and which damaged ones are needed: others were deleted meanwhile, or will be. To list a store takes
-// minutes, in which a gateway goes on. What one checkpoint needs before and another one after that was there all the time.
-func (c *checker) judge(ctx context.Context) error {
+// classify determines which objects are missing, and which damaged objects the volume needs.
+// Listing a store can take minutes, during which a gateway keeps deleting objects. An object counts
+// as missing only if the checkpoints from before and after the listing both need it.
+func (c *checker) classify(ctx context.Context) error {
 	_, before, err := c.needed(ctx)
 	if err == nil {
 		err = c.list(ctx)
@@ -236,7 +243,7 @@ func (c *checker) judge(ctx context.Context) error {
 		}
 	}
 	slices.SortFunc(c.out.Damaged, func(a, b Damage) int { return cmp.Compare(a.Object, b.Object) })
-	c.out.Copies, c.out.Unread = c.copies.judge(ctx, func(n format.Name) (isNeeded, isRecent bool) {
+	c.out.Copies, c.out.Unread = c.copies.classify(ctx, func(n format.Name) (isNeeded, isRecent bool) {
 		if n.Kind == format.KindCopy {
 			n.Kind = format.KindCheckpoint
 		}
@@ -247,18 +254,19 @@ func (c *checker) judge(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// isCheckpointOf reports whether an object is the newest checkpoint, which is top, or that of a snapshot.
+// isCheckpointOf reports whether an object is the newest checkpoint (top), or the checkpoint of a
+// snapshot.
 func (c *checker) isCheckpointOf(top *format.Checkpoint, n format.Name) bool {
 	return n.Volume == c.id && n.Kind == format.KindCheckpoint &&
 		(n.Number == c.top || slices.ContainsFunc(top.Snapshots, func(s format.Snapshot) bool { return s.Checkpoint == n.Number }))
 }
 
-// findGaps finds the segments that are missing behind the checkpoint, whose last one is given.
+// findGaps finds missing segments after last, which is the checkpoint's last segment.
 func (c *checker) findGaps(last uint64) {
 	epoch := uint64(0)
 	for _, number := range slices.Sorted(maps.Keys(c.newer)) {
 		s := c.newer[number]
-		if s.Epoch < epoch { // a later gateway has begun before it, so no head names it
+		if s.Epoch < epoch { // a fenced gateway stored it, and no head names it
 			continue
 		}
 		epoch = s.Epoch
@@ -274,7 +282,8 @@ func (c *checker) findGaps(last uint64) {
 	}
 }
 
-// hasCheckpointSince reports whether the store has a copy of the checkpoint of this name, or a newer one.
+// hasCheckpointSince reports whether the store has a copy of this checkpoint or of a newer
+// checkpoint.
 func (c *checker) hasCheckpointSince(at format.Number) bool {
 	for n := range c.stored {
 		if (n.Kind == format.KindCheckpoint || n.Kind == format.KindCopy) && cmp.Or(cmp.Compare(n.Epoch, at.Epoch), cmp.Compare(n.Number.Number, at.Number)) >= 0 {
@@ -284,7 +293,8 @@ func (c *checker) hasCheckpointSince(at format.Number) bool {
 	return false
 }
 
-// needed returns the newest checkpoint, or nil, and how many blocks each object has that it needs.
+// needed returns the newest checkpoint, or nil, and the block count of each object that the
+// checkpoint needs.
 func (c *checker) needed(ctx context.Context) (top *format.Checkpoint, all map[format.Name]int, err error) {
 	stored := map[format.Name]int64{} // checkpoints
 	for i := 1; ; i++ {
@@ -311,15 +321,16 @@ func (c *checker) needed(ctx context.Context) (top *format.Checkpoint, all map[f
 		first := format.Name{Volume: c.id, Kind: format.KindCheckpoint, Number: s.Checkpoint}
 		second := first
 		second.Kind = format.KindCopy
-		if _, ok := stored[second]; !ok { // a full store has one copy; the next open makes the other one
+		if _, ok := stored[second]; !ok { // a full store has only one copy, until the next open
 			all[first] = 0
 		}
 	}
 	return top, all, nil
 }
 
-// newest reads the newest checkpoint that a head has named, or returns nil if there is none. It returns true if one has gone since they were
-// listed: then there is a newer one, and the next in the list may be that of an old snapshot.
+// newest reads the newest checkpoint that a head has named, or returns nil if there is none. gone
+// means that a checkpoint was deleted after the listing. A newer checkpoint then exists, and the
+// result may be the checkpoint of an old snapshot.
 func (c *checker) newest(ctx context.Context, stored map[format.Name]int64) (top *format.Checkpoint, gone bool, err error) {
 	var all []format.Name
 	var lost format.Number

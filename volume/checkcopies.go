@@ -14,19 +14,20 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// onItsWay is how much later than one copy another may begin to get an object.
-const onItsWay = time.Second
+// maxCopyLag is the longest delay between the starts of an object's uploads to two copies.
+const maxCopyLag = time.Second
 
 // CopyDamage is an object that is damaged or missing in one copy of the store.
 type CopyDamage struct {
 	Damage
 	Copy   format.ID
 	Daemon string
-	// Recent says that the object is a segment that no checkpoint includes. After a crash, no head may name it, and then nothing needs it.
+	// Recent means that the object is a segment that no checkpoint includes. After a crash, it is
+	// possible that no head names the segment, and then the volume does not need it.
 	Recent bool
 }
 
-// UnreadCopy is a copy of the store that does not answer.
+// UnreadCopy is a copy of the store that is unavailable.
 type UnreadCopy struct {
 	Copy   format.ID
 	Daemon string
@@ -39,11 +40,11 @@ type copyCheck struct {
 
 	mu     sync.Mutex
 	bad    []badObject
-	last   time.Time // when the last of them was found
+	last   time.Time // when the last bad object was found
 	unread map[format.ID]UnreadCopy
 }
 
-// badObject is an object that one copy has intact and another has not.
+// badObject is an object that is intact in one copy, and damaged or missing in another copy.
 type badObject struct {
 	name   format.Name
 	in     needs.Copy
@@ -54,7 +55,7 @@ func newCopyCheck(store objects.Store) *copyCheck {
 	return &copyCheck{store: store, unread: map[format.ID]UnreadCopy{}}
 }
 
-// read returns an object if some complete copy has it intact, and notes the copies that don't.
+// read returns an object if a complete copy has it intact, and records the copies that don't.
 func (c *copyCheck) read(ctx context.Context, n format.Name) (intact []byte) {
 	var good needs.Copy
 	var bad []needs.Copy
@@ -77,7 +78,8 @@ func (c *copyCheck) read(ctx context.Context, n format.Name) (intact []byte) {
 	return intact
 }
 
-// from reads an object from one copy, and returns how many of its blocks are damaged. A copy that does not answer is not asked again.
+// from reads an object from one copy, and returns the number of its damaged blocks. It skips a copy
+// that was unavailable before.
 func (c *copyCheck) from(ctx context.Context, one needs.Copy, n format.Name) (b []byte, blocks int, err error) {
 	c.mu.Lock()
 	err = c.unread[one.ID].Why
@@ -85,7 +87,8 @@ func (c *copyCheck) from(ctx context.Context, one needs.Copy, n format.Name) (b 
 	if err != nil {
 		return nil, 0, err
 	}
-	if b, err = one.Read(ctx, n.String()); err != nil && !isLost(err) { // such as on a connection that was idle
+	// An idle connection may have been closed.
+	if b, err = one.Read(ctx, n.String()); err != nil && !isLost(err) {
 		b, err = one.Read(ctx, n.String())
 	}
 	if err == nil {
@@ -99,24 +102,25 @@ func (c *copyCheck) from(ctx context.Context, one needs.Copy, n format.Name) (b 
 	return b, blocks, err
 }
 
-// isBad reports whether a store works, and does not have an object intact.
+// isBad reports whether the store is available, but the object is damaged or missing.
 func isBad(err error) bool {
 	return isLost(err) || errors.Is(err, format.ErrCorrupt) || errors.Is(err, format.ErrVersion)
 }
 
-// judge reads the bad objects again that the volume needs: a gateway may have been storing or deleting them. Those that are still bad get repaired.
-func (c *copyCheck) judge(ctx context.Context, isNeeded func(format.Name) (needed, recent bool)) (found []CopyDamage, unread []UnreadCopy) {
+// classify reads the needed bad objects again, because a gateway may have been storing or deleting
+// them. The objects that are still bad get repaired.
+func (c *copyCheck) classify(ctx context.Context, isNeeded func(format.Name) (needed, recent bool)) (found []CopyDamage, unread []UnreadCopy) {
 	for _, o := range c.bad {
 		needed, recent := isNeeded(o.name)
 		if !needed {
 			continue
 		}
 		select {
-		case <-time.After(time.Until(c.last.Add(onItsWay))):
+		case <-time.After(time.Until(c.last.Add(maxCopyLag))):
 		case <-ctx.Done():
 			return nil, nil
 		}
-		if o.in.Verify(ctx, o.name.String()) == nil { // it waits for an object that is being stored
+		if o.in.Verify(ctx, o.name.String()) == nil { // Verify waits for an upload in progress
 			continue
 		}
 		_, blocks, why := c.from(ctx, o.in, o.name)

@@ -28,7 +28,7 @@ type checkpointer struct {
 
 	gc          collector    // used only by the checkpoint in progress
 	uncommitted []byte       // the stored checkpoint that no head names yet; guarded by state.mu
-	lastForRoom atomic.Int64 // when startForRoom last started one, in nanoseconds since the open
+	lastForRoom atomic.Int64 // startForRoom's last start, in ns since the open
 }
 
 func newCheckpointer(life lifetime, o *Options, l limits, io checkpointIO, d *deleter, wakeHeads func()) *checkpointer {
@@ -38,7 +38,7 @@ func newCheckpointer(life lifetime, o *Options, l limits, io checkpointIO, d *de
 	}
 }
 
-// startIfDue begins a checkpoint if it is time for one, and none is being made.
+// startIfDue starts a checkpoint if one is due and none is in progress.
 func (c *checkpointer) startIfDue() {
 	c.state.mu.Lock()
 	next := c.state.layout.NextMerge()
@@ -54,16 +54,17 @@ func (c *checkpointer) startForGarbage() {
 	c.state.mu.Lock()
 	next := c.state.layout.RestMerge()
 	c.state.mu.Unlock()
-	c.start(next, restTurn)
+	c.start(next, idleCollectTime)
 }
 
-// start makes a checkpoint in the background. Nil stands for none. rest is for how long it may move blocks while the guest rests, and 0 if that writes.
-func (c *checkpointer) start(next *layout.Merge, rest time.Duration) {
+// start builds a checkpoint in the background, unless next is nil. collectTime sets the budget of
+// its garbage collection on an idle volume. If it is 0, the budget follows the guest's writes.
+func (c *checkpointer) start(next *layout.Merge, collectTime time.Duration) {
 	if next == nil {
 		return
 	}
 	c.life.running.Go(func() {
-		m := &merger{Merge: next, checkpointIO: c.checkpointIO, gc: &c.gc, limits: c.limits, rest: rest}
+		m := &merger{Merge: next, checkpointIO: c.checkpointIO, gc: &c.gc, limits: c.limits, collectTime: collectTime}
 		name, object, err := m.run(c.life.ctx)
 		if err != nil {
 			return // the volume has ended
@@ -76,39 +77,40 @@ func (c *checkpointer) start(next *layout.Merge, rest time.Duration) {
 	})
 }
 
+// startEarly starts a checkpoint after few segments, so that the next open is quick.
 func (c *checkpointer) startEarly() {
 	if !hasHeadRoom(c.log) {
 		return
 	}
 	c.state.mu.Lock()
 	defer c.state.mu.Unlock()
-	if !c.state.closed { // Close waits for what has begun before
+	if !c.state.closed { // Close waits only for earlier goroutines
 		c.start(c.state.layout.EarlyMerge(lightSegments), 0)
 	}
 }
 
-// startToShrinkIndex begins a checkpoint if that frees much of the index.
+// startToShrinkIndex starts a checkpoint if that frees a large part of the in-memory index.
 func (c *checkpointer) startToShrinkIndex() {
 	if !hasHeadRoom(c.log) {
 		return
 	}
 	c.state.mu.Lock()
 	defer c.state.mu.Unlock()
-	if !c.state.closed && c.state.layout.Unmerged() >= restExtents { // Close waits for what has begun before
+	if !c.state.closed && c.state.layout.Unmerged() >= idleExtents { // see startEarly
 		c.start(c.state.layout.EarlyMerge(1), 0)
 	}
 }
 
-// urgentEvery is the least time between checkpoints that are made to free space.
-const urgentEvery = 2 * time.Second
+// forRoomEvery is the minimum interval between checkpoints that free space in a full store.
+const forRoomEvery = 2 * time.Second
 
-// startForRoom begins a checkpoint if that may free space.
+// startForRoom starts a checkpoint if that may free space in a full store.
 func (c *checkpointer) startForRoom() {
 	if !hasHeadRoom(c.log) {
 		return
 	}
 	now := int64(time.Since(c.life.opened))
-	if last := c.lastForRoom.Load(); last > 0 && now-last < int64(urgentEvery) || !c.lastForRoom.CompareAndSwap(c.lastForRoom.Load(), now) {
+	if last := c.lastForRoom.Load(); last > 0 && now-last < int64(forRoomEvery) || !c.lastForRoom.CompareAndSwap(c.lastForRoom.Load(), now) {
 		return
 	}
 	c.state.mu.Lock()
@@ -120,11 +122,11 @@ func (c *checkpointer) startForRoom() {
 	if next == nil {
 		c.lastForRoom.Store(0)
 	}
-	c.start(next, restTurn)
+	c.start(next, idleCollectTime)
 }
 
-// runUntil makes checkpoints, and returns when a head names the one that is the last. next is called under the lock, and returns nil if it
-// is to be called later.
+// runUntil builds checkpoints, and returns when a committed head names the checkpoint for which
+// isLast is true. It calls next with state.mu held, and again later if next returns nil.
 func (c *checkpointer) runUntil(ctx context.Context, next func() *layout.Merge, isLast func(*layout.Merge) bool) error {
 	defer c.expedite(layout.AnySnapshot)()
 	for last := false; !last; {
@@ -133,7 +135,7 @@ func (c *checkpointer) runUntil(ctx context.Context, next func() *layout.Merge, 
 			return err
 		}
 		last = isLast(m)
-		c.start(m, restTurn)
+		c.start(m, idleCollectTime)
 		if err := c.state.await(ctx, func() bool { return !c.state.layout.Merging() }); err != nil {
 			return err
 		}
@@ -141,7 +143,8 @@ func (c *checkpointer) runUntil(ctx context.Context, next func() *layout.Merge, 
 	return nil
 }
 
-// expedite has checkpoints hurry until that of the snapshot of this name is made, or until end.
+// expedite makes checkpoints defer garbage collection, until the named snapshot has its checkpoint
+// or the caller calls end.
 func (c *checkpointer) expedite(snapshot string) (end func()) {
 	c.state.mu.Lock()
 	defer c.state.mu.Unlock()

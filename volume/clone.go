@@ -10,21 +10,22 @@ import (
 	"github.com/gravenio/graven/volume/layout"
 )
 
-// Origin is the snapshot with which the disk of a new volume begins. It is one of another volume in the same store.
+// Origin is the snapshot from which a clone starts. It belongs to another volume in the same store.
 type Origin struct {
 	Volume, Snapshot format.ID
-	// Checkpoint names the newest one of that volume that is on record; see [Stats].
+	// Checkpoint names the newest registered checkpoint of that volume; see [Stats].
 	Checkpoint string
 }
 
-// ErrNotHeld means that the checkpoint does not say that the clone needs the snapshot.
+// ErrNotHeld means that the origin's checkpoint has no hold on the snapshot for the clone.
 var ErrNotHeld = errors.New("volume: the snapshot is not kept for the clone")
 
 // ErrClones means that a snapshot can't have another clone.
 var ErrClones = fmt.Errorf("volume: the snapshot has %d clones, which is the maximum", format.MaxHolders)
 
-// HoldSnapshot keeps what a snapshot needs for a clone of it, or no longer. It returns when a checkpoint says so. The clone can be opened when that
-// checkpoint, or a newer one, is on record.
+// HoldSnapshot places a hold on a snapshot for a clone, or releases the hold if needs is false. It
+// returns when a committed checkpoint has the change. The clone can be opened once that checkpoint,
+// or a newer checkpoint, is registered.
 func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, needs bool) error {
 	if err := v.settleAll(background(ctx)); err != nil {
 		return err
@@ -47,7 +48,7 @@ func (v *Volume) HoldSnapshot(ctx context.Context, snapshot, clone format.ID, ne
 	return err
 }
 
-// clone stores the first checkpoint of a disk that begins as a snapshot, and returns it with the head that names it.
+// clone stores a clone's first checkpoint, and returns it with the head that names it.
 func (v *Volume) clone(ctx context.Context, o *Origin) (*format.Head, *format.Checkpoint, error) {
 	at, ok := format.ParseNumber(o.Checkpoint)
 	if !ok {

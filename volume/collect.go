@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	restTurn = 8 * time.Second // for how long a checkpoint moves blocks, at most, while the guest rests
-	giveUp   = time.Minute     // how long the store is asked for an object: the checkpoint does not need this
-	spanGap  = 16              // dead blocks that are read along, so that an object takes few requests
+	idleCollectTime = 8 * time.Second // the budget of a collection on an idle volume
+	storeTimeout    = time.Minute     // for requests that a checkpoint can do without
+	spanGap         = 16              // dead blocks that a read may span, to save requests
 )
 
 // collector is the garbage collector. It runs as the last step of each checkpoint, and copies the
-// live blocks of sparse objects into new objects. Between checkpoints it keeps its pace and backlog.
+// live blocks of sparse objects into new objects. Between checkpoints it keeps its pace and
+// backlog.
 type collector struct {
 	checkpointIO
 	rate    int       // see Options.CollectRate
@@ -29,8 +30,9 @@ type collector struct {
 	backlog backlog
 }
 
-// collect merges objects of which the disk needs little, by the new map. While the guest writes, it moves at most as many blocks as have come
-// since the last checkpoint, and at their pace, so that the guest keeps most of the store's rate.
+// collect compacts the objects that have few live blocks according to the new map. While the guest
+// writes, it moves at most as many blocks as were written since the last checkpoint, at a matching
+// rate, so that the guest keeps most of the store's bandwidth.
 func (gc *collector) collect(ctx context.Context, m *merger) error {
 	pace, budget := gc.budget(m)
 	defer func() { gc.carryOver(m, budget, int(pace.Limit())) }()
@@ -56,7 +58,8 @@ func (gc *collector) collect(ctx context.Context, m *merger) error {
 	return nil
 }
 
-// collectSome merges some groups. It returns how many blocks it has moved, and whether there is time and room for more.
+// collectSome compacts some groups. It returns the number of moved blocks, and whether there is
+// time and space for more.
 func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout.Group, pace *rate.Limiter) (moved int, goOn bool, err error) {
 	if err := gc.readDirectories(ctx, m, groups); err != nil || gc.yields(m) {
 		return 0, false, err
@@ -84,7 +87,7 @@ func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout
 		}
 		if !g.Movable() {
 			m.Spare(g)
-			moved += len(g.Living) // so that a checkpoint does not look at all that clones pin
+			moved += len(g.Living) // limits the work on objects that clones pin
 			continue
 		}
 		if m.moving.IsZero() {
@@ -93,23 +96,24 @@ func (gc *collector) collectSome(ctx context.Context, m *merger, groups []layout
 		if err := pace.WaitN(ctx, len(g.Living)*block); err != nil {
 			return moved, false, err
 		}
-		one, cancel := context.WithTimeout(ctx, giveUp)
+		one, cancel := context.WithTimeout(ctx, storeTimeout)
 		err := gc.move(one, m, g)
 		cancel()
 		switch {
 		case ctx.Err() != nil:
 			return moved, false, context.Cause(ctx)
 		case errors.Is(err, objects.ErrFull):
-			return moved, false, nil // the checkpoint frees what needs no room
+			return moved, false, nil // the checkpoint still frees dead objects
 		case err != nil:
 			m.Spare(g)
 		}
 		moved += len(g.Living)
 	}
-	return moved, !gc.state.checkpointDue(), nil // segments must not wait for this
+	return moved, !gc.state.checkpointDue(), nil // the next checkpoint must not wait
 }
 
-// pin finds out which objects of groups a clone needs. Without the map of its snapshot, all may be needed.
+// pin determines which objects of the groups a clone needs. If the map of a held snapshot is lost,
+// all objects stay pinned.
 func (gc *collector) pin(ctx context.Context, m *merger, groups []layout.Group) error {
 	for _, snapshot := range m.Pinning(&groups[0]) {
 		if !layout.MayMove(groups) {
@@ -129,11 +133,11 @@ func (gc *collector) pin(ctx context.Context, m *merger, groups []layout.Group) 
 	return nil
 }
 
-// budget returns at which rate, in bytes a second, a checkpoint may move blocks, and how many.
+// budget returns a limiter for the bytes that a checkpoint moves, and the most blocks to move.
 func (gc *collector) budget(m *merger) (*rate.Limiter, int) {
 	bytes := gc.rate
-	budget := int(float64(bytes) * m.rest.Seconds() / block)
-	if m.rest == 0 {
+	budget := int(float64(bytes) * m.collectTime.Seconds() / block)
+	if m.collectTime == 0 {
 		budget = m.NewBlocks()
 		bytes = max(bytes, gc.backlog.rate, 2*budget*block/int(max(1, time.Since(gc.lastRun).Seconds())))
 		budget += gc.backlog.blocks
@@ -142,7 +146,8 @@ func (gc *collector) budget(m *merger) (*rate.Limiter, int) {
 	return rate.NewLimiter(rate.Limit(bytes), max(bytes, format.MaxBlocks*block)), budget
 }
 
-// readDirectories reads what the objects of groups hold. One that can't be read stays as it is.
+// readDirectories reads the directories of the groups' objects. An object whose directory is
+// unreadable is not compacted.
 func (gc *collector) readDirectories(ctx context.Context, m *merger, groups []layout.Group) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(gets)
@@ -153,7 +158,7 @@ func (gc *collector) readDirectories(ctx context.Context, m *merger, groups []la
 			}
 			victim := &groups[i].Victims[j]
 			g.Go(func() error {
-				one, cancel := context.WithTimeout(gctx, giveUp)
+				one, cancel := context.WithTimeout(gctx, storeTimeout)
 				defer cancel()
 				if d, err := gc.reader.store.directory(one, victim.Object); err == nil {
 					victim.Directory = d
@@ -165,7 +170,7 @@ func (gc *collector) readDirectories(ctx context.Context, m *merger, groups []la
 	return g.Wait()
 }
 
-// move puts what is alive in a group into a new object, and that in the place of the group.
+// move copies a group's live blocks into a new object, which replaces the group.
 func (gc *collector) move(ctx context.Context, m *merger, g *layout.Group) error {
 	if len(g.Living) == 0 {
 		m.Replace(g, 0)
@@ -185,11 +190,11 @@ func (gc *collector) move(ctx context.Context, m *merger, g *layout.Group) error
 	object, _ := b.Finish()
 	err := gc.reader.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		err := gc.upload.tryPut(ctx, name, object, room{halves: 1})
-		return errors.Is(err, objects.ErrFull), err // the checkpoint frees space without it
+		return errors.Is(err, objects.ErrFull), err // a full store ends the collection
 	})
 	if err != nil {
 		if !errors.Is(err, objects.ErrFull) {
-			m.Drop(layout.Object{Name: name}, int64(len(object))) // it may have been stored all the same
+			m.Drop(layout.Object{Name: name}, int64(len(object))) // the PUT may have succeeded
 		}
 		return err
 	}
@@ -197,7 +202,7 @@ func (gc *collector) move(ctx context.Context, m *merger, g *layout.Group) error
 	return nil
 }
 
-// span returns how many blocks are read in one request.
+// span returns how many of the first blocks one request reads.
 func span(left []layout.Living) int {
 	n := 1
 	for n < len(left) && left[n].Victim == left[0].Victim && left[n].Index <= left[n-1].Index+spanGap {
@@ -206,7 +211,7 @@ func span(left []layout.Living) int {
 	return n
 }
 
-// moveSpan adds blocks of one object to another one.
+// moveSpan verifies blocks of one object, and copies them into the new object.
 func (gc *collector) moveSpan(ctx context.Context, m *merger, b *format.Builder, from layout.Victim, some []layout.Living) error {
 	first := some[0].Index
 	size := int(format.BlockBytes(from.Version))
@@ -231,7 +236,7 @@ func (gc *collector) moveSpan(ctx context.Context, m *merger, b *format.Builder,
 		} else {
 			want = format.StoredSum(stored)
 		}
-		if sum != want && gc.reader.store.copies != nil { // another copy may have it
+		if sum != want && gc.reader.store.copies != nil { // another copy may be intact
 			gc.reader.store.copies.Suspect(from.String())
 			if err := gc.reader.readStored(r, stored, l.Ref); err != nil {
 				return err

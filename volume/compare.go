@@ -9,15 +9,16 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// Comparison tells in which blocks two snapshots differ, from the store alone. So it works on any host, beside the volume's gateway.
+// Comparison finds the blocks in which two snapshots differ. It reads only the store, so it works
+// on any host, also while a gateway serves the volume.
 type Comparison struct {
 	reader       *reader
 	top          *format.Checkpoint
 	older, newer *format.Checkpoint
 }
 
-// Compare prepares the comparison of the snapshot newer with older, or with an empty disk if that is "". It returns ErrNoSnapshot if the checkpoint
-// does not have them yet.
+// Compare prepares the comparison of the snapshot newer with older, or with an empty disk if older
+// is "". It returns ErrNoSnapshot if the checkpoint does not include the snapshots yet.
 func Compare(ctx context.Context, store objects.Store, id format.ID, checkpoint, older, newer string) (*Comparison, error) {
 	at, ok := format.ParseNumber(checkpoint)
 	if !ok {
@@ -52,10 +53,11 @@ func (c *Comparison) tree(ctx context.Context, name string) (*format.Checkpoint,
 // Close ends the comparison.
 func (c *Comparison) Close() { c.reader.close() }
 
-// Ranges calls f for the ranges of the newer snapshot that may differ, in their order, from the block at an offset on. It fails with ErrDamaged if the
-// gateway has moved a page of the map since the checkpoint: then compare again with the newest one.
+// Ranges calls f, in order, for the ranges of the newer snapshot that may differ, starting with the
+// block at the offset from. It fails with ErrDamaged if the gateway has moved a map page since the
+// checkpoint. In that case, compare again with the newest checkpoint.
 func (c *Comparison) Ranges(ctx context.Context, from uint64, f func(off, n uint64) error) error {
-	var begin, end uint64 // blocks of the range that f has not got yet
+	var begin, end uint64 // the pending range, in blocks
 	flush := func() error {
 		if begin == end {
 			return nil

@@ -7,8 +7,8 @@ import (
 	"github.com/gravenio/graven/volume/layout"
 )
 
-// IsCurrent reports whether the disk is still what it was when the snapshot was taken. It returns false also when blocks were only written again
-// with the same data. Nothing may use the disk meanwhile.
+// IsCurrent reports whether the disk is unchanged since the snapshot was taken. A block that was
+// rewritten with the same data counts as changed. Nothing may use the disk meanwhile.
 func (s *Snapshot) IsCurrent(ctx context.Context) (bool, error) {
 	if err := s.v.settleAll(background(ctx)); err != nil || s.v.Size() != s.Size() {
 		return false, err
@@ -18,10 +18,10 @@ func (s *Snapshot) IsCurrent(ctx context.Context) (bool, error) {
 		pieces, top := s.v.state.layout.Locate(nil, 0, s.Size()/block)
 		s.v.state.mu.Unlock()
 		if slices.ContainsFunc(pieces, func(p layout.Piece) bool { return p.From != layout.FromMap }) {
-			return false, nil // the snapshot has a checkpoint, so this is newer
+			return false, nil // this piece is newer than the snapshot's checkpoint
 		}
 		same, err := s.isSame(ctx, &Snapshot{v: s.v, tree: top})
-		if s.v.state.top() == top { // else pages that were read may have been deleted
+		if s.v.state.top() == top { // otherwise the pages may have been deleted meanwhile
 			return same, err
 		}
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	deletes   = 8           // concurrent
-	freeAgain = time.Minute // after the store has refused to delete something
+	deletes     = 8           // concurrent
+	deleteRetry = time.Minute // the backoff after a refused deletion
 )
 
 // deleter deletes the objects that checkpoints have dropped. It holds each object back until the
@@ -49,14 +49,16 @@ func newDeleter(life lifetime, store *storeClient, awaitsReports bool, onDeleted
 	}
 }
 
-// waiting is objects that may go once a checkpoint is reported.
+// garbage is the objects that may be deleted once a checkpoint is registered.
 type garbage struct {
 	checkpoint format.Number
 	objects    []layout.Dropped
 }
 
-// Reported says that a checkpoint, of which [Stats] has given the name, is on record elsewhere. If the log is lost, the disk can be recovered
-// from the newest one on record, so what that needs is kept until the next one is. It matters only with [Options.Reports].
+// Reported tells the volume that a checkpoint, as named by [Stats], is registered with the control
+// plane. If the log is lost, the disk is recovered from the newest registered checkpoint, so the
+// volume keeps that checkpoint's objects until the next checkpoint is registered. Reported has an
+// effect only with [Options.Reports].
 func (v *Volume) Reported(checkpoint string) { v.deleter.report(checkpoint) }
 
 // report implements [Volume.Reported].
@@ -80,22 +82,24 @@ func (d *deleter) markRegistered(checkpoint format.Number) {
 	wake(d.wakeup)
 }
 
-// enqueue has objects deleted that the checkpoint does not name, and all after it.
+// enqueue schedules the deletion of objects that neither this checkpoint nor any later checkpoint
+// references.
 func (d *deleter) enqueue(checkpoint format.Number, objects []layout.Dropped) {
 	d.mu.Lock()
-	d.queue = append(d.queue, garbage{checkpoint, objects}) // also without objects: Reported looks for it
+	// Even if it is empty: report looks for it.
+	d.queue = append(d.queue, garbage{checkpoint, objects})
 	for _, o := range objects {
 		d.bytes += uint64(o.Size)
 	}
 	reported := d.reported == checkpoint.String()
 	d.mu.Unlock()
-	wake(d.wakeup) // a newer one may be on record
+	wake(d.wakeup) // a newer checkpoint may be registered already
 	if reported || !d.awaitsReports {
 		d.markRegistered(checkpoint)
 	}
 }
 
-// names returns the objects that wait.
+// pendingNames returns the objects that wait to be deleted.
 func (d *deleter) pendingNames() map[format.Name]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,7 +122,8 @@ func (d *deleter) pendingBytes() uint64 {
 	return d.bytes
 }
 
-// isIdle reports whether all is deleted that can be for now, given that the newest checkpoint is on record.
+// isIdle reports whether the deleter has done all that it can. It assumes that the newest
+// checkpoint is registered.
 func (d *deleter) isIdle() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -139,7 +144,7 @@ func (d *deleter) awaitIdle(ctx context.Context) error {
 	return nil
 }
 
-// produce runs a function in the background that may have objects deleted.
+// produce runs f in the background. The deleter is not idle meanwhile, because f may call enqueue.
 func (d *deleter) produce(f func()) {
 	d.addProducers(1)
 	d.life.running.Go(func() {
@@ -155,7 +160,7 @@ func (d *deleter) addProducers(by int) {
 	wake(d.changed)
 }
 
-// next returns some objects that may go now.
+// next dequeues a batch of objects that may be deleted now.
 func (d *deleter) next() []layout.Dropped {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -169,7 +174,7 @@ func (d *deleter) next() []layout.Dropped {
 	return nil
 }
 
-// run deletes what may go, until the volume ends. What is left then, the next gateway finds.
+// run deletes objects until the volume ends. The next gateway's sweep finds the remainder.
 func (d *deleter) run() {
 	again := time.NewTimer(0)
 	defer again.Stop()
@@ -189,14 +194,14 @@ func (d *deleter) run() {
 			d.mu.Unlock()
 			wake(d.changed)
 			if len(left) > 0 {
-				again.Reset(freeAgain)
+				again.Reset(deleteRetry)
 				break
 			}
 		}
 	}
 }
 
-// deleteSome deletes objects, and returns those that are left because the store does not work, or refuses it.
+// deleteSome deletes objects, and returns the objects whose deletion has failed.
 func (d *deleter) deleteSome(some []layout.Dropped) (left []layout.Dropped) {
 	var mu sync.Mutex
 	var first error

@@ -2,16 +2,17 @@ package volume
 
 import logformat "github.com/gravenio/graven/pmemlog/format"
 
-// Flow is what an observer needs in order to see, by looking twice, whether writes go on.
+// Flow is a sample of the write path. Two samples show whether writes make progress.
 type Flow struct {
-	// Commit is the log's commit LSN, and Pending says that it has records which are not committed.
+	// Commit is the log's commit LSN. Pending means that the log has uncommitted records.
 	Commit  uint64
 	Pending bool
-	// Full says that the log has no space for a large write, and Refusing that writes have failed with [ErrFull] since it had.
+	// Full means that the log has no space for a large write. Refusing means that writes have
+	// failed with [ErrFull] since the log became full.
 	Full, Refusing bool
 }
 
-// Flow returns that of now.
+// Flow returns the current sample.
 func (v *Volume) Flow() Flow {
 	f := Flow{Commit: v.log.Commit()}
 	f.Pending = v.log.Tail() > f.Commit

@@ -9,11 +9,14 @@ import (
 
 var errDue = errors.New("the next checkpoint has to be made")
 
-// forgetDeleted takes deleted snapshots out of the checkpoint, so that what only they had is freed. While the store does not answer, it tries again.
-// Another checkpoint does what this one has no time for.
+// forgetDeleted removes deleted snapshots from the checkpoint, which frees the blocks that only
+// they referenced. It retries while the store is unavailable. When the next checkpoint is due, it
+// leaves the remaining snapshots to that checkpoint.
 func (m *merger) forgetDeleted(ctx context.Context) error {
 	read := m.pages(ctx)
-	isLate := func() bool { return !m.state.canDelayCheckpoint() } // for the first one: else the table would grow while snapshots come and go
+	// The first snapshot gets more time. Otherwise the table would grow while snapshots come and
+	// go.
+	isLate := func() bool { return !m.state.canDelayCheckpoint() }
 	for ; ; isLate = m.state.checkpointDue {
 		i, some := m.Deleted()
 		if !some || isLate() || m.gc.yields(m) {
@@ -32,7 +35,7 @@ func (m *merger) forgetDeleted(ctx context.Context) error {
 			return read(refs)
 		})
 		switch {
-		case errors.Is(err, ErrDamaged): // the next one's map is lost
+		case errors.Is(err, ErrDamaged): // the next snapshot's map is lost
 			m.Keep(i)
 		case err != nil && (ctx.Err() != nil || m.state.checkpointDue()):
 			return context.Cause(ctx)

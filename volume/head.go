@@ -8,8 +8,8 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// restAfter is how long nothing new was stored when the guest rests.
-const restAfter = 10 * time.Second
+// idleAfter is the time without new segments after which a volume counts as idle.
+const idleAfter = 10 * time.Second
 
 // headWriter commits heads: the log records that say which objects are valid. After each head, it
 // trims the log and starts the next checkpoint if that is due.
@@ -19,17 +19,17 @@ type headWriter struct {
 	copies      Copies // nil unless the store keeps several copies
 	order       *appendOrder
 	state       *state
-	pace        *pace
+	throttle    *throttle
 	checkpoints *checkpointer
 	onTrimmed   func(bytes uint64)
 
 	wakeup chan struct{} // capacity 1
 }
 
-func newHeadWriter(life lifetime, o *Options, order *appendOrder, st *state, p *pace, c *checkpointer, onTrimmed func(bytes uint64)) headWriter {
+func newHeadWriter(life lifetime, o *Options, order *appendOrder, st *state, p *throttle, c *checkpointer, onTrimmed func(bytes uint64)) headWriter {
 	copies, _ := o.Store.(Copies)
 	return headWriter{
-		life: life, log: o.Log, copies: copies, order: order, state: st, pace: p, checkpoints: c, onTrimmed: onTrimmed,
+		life: life, log: o.Log, copies: copies, order: order, state: st, throttle: p, checkpoints: c, onTrimmed: onTrimmed,
 		wakeup: make(chan struct{}, 1),
 	}
 }
@@ -37,21 +37,21 @@ func newHeadWriter(life lifetime, o *Options, order *appendOrder, st *state, p *
 // notify tells the head writer that a head or a checkpoint may be due. It never blocks.
 func (hw *headWriter) notify() { wake(hw.wakeup) }
 
-// run commits all heads of this writer, in their order, so that none names an older checkpoint or segment than the
-// one before. While the guest rests, it has space freed.
+// run commits all heads of this writer in order, so that no head names an older checkpoint or
+// segment than its predecessor. When the volume becomes idle, run starts garbage collection.
 func (hw *headWriter) run() {
-	rest := time.NewTimer(restAfter)
-	defer rest.Stop()
+	idle := time.NewTimer(idleAfter)
+	defer idle.Stop()
 	for {
 		select {
 		case <-hw.wakeup:
-		case <-rest.C:
+		case <-idle.C:
 			hw.checkpoints.startForGarbage()
 			continue
 		case <-hw.life.ctx.Done():
 			return
 		}
-		rest.Reset(restAfter)
+		idle.Reset(idleAfter)
 		for {
 			more, err := hw.commitNext()
 			if err != nil {
@@ -65,7 +65,8 @@ func (hw *headWriter) run() {
 	}
 }
 
-// commitNext makes one head of all that has been stored since the last one. It reports whether there was anything.
+// commitNext commits one head for everything that was stored since the last head. It reports
+// whether anything was stored.
 func (hw *headWriter) commitNext() (bool, error) {
 	hw.state.mu.Lock()
 	h, some := hw.state.layout.NextHead()
@@ -85,10 +86,11 @@ func (hw *headWriter) commitNext() (bool, error) {
 	return some, hw.commit(h, before)
 }
 
-// trimIdleHeads lets a head trim all records before it if these are only heads, and reports whether it does. Otherwise the heads of an idle volume, which name
-// other copies or another checkpoint, would fill its log.
+// trimIdleHeads makes a head trim all earlier records if they are only heads, and reports whether
+// it did. Otherwise the heads of an idle volume, which name new copies or checkpoints, would fill
+// the log.
 func (hw *headWriter) trimIdleHeads(h *format.Head) bool {
-	hw.order.mu.Lock() // the layout knows each change in the log
+	hw.order.mu.Lock() // so the layout knows every change in the log
 	defer hw.order.mu.Unlock()
 	hw.state.mu.Lock()
 	defer hw.state.mu.Unlock()
@@ -99,7 +101,8 @@ func (hw *headWriter) trimIdleHeads(h *format.Head) bool {
 	return true
 }
 
-// commit commits a head, and frees what the log has below it. before is the checkpoint of the last head.
+// commit appends a head, publishes it to readers, and trims the log. before is the checkpoint that
+// the previous head named.
 func (hw *headWriter) commit(h format.Head, before format.Number) error {
 	if err := hw.append(hw.life.ctx, &h); err != nil {
 		return err
@@ -120,14 +123,14 @@ func (hw *headWriter) commit(h format.Head, before format.Number) error {
 		hw.state.mu.Lock()
 		more := hw.state.layout.Waiting() > 0
 		hw.state.mu.Unlock()
-		hw.pace.freed(freed, more)
+		hw.throttle.freed(freed, more)
 	}
 	hw.state.broadcast()
 	hw.checkpoints.startIfDue()
 	return nil
 }
 
-// append commits a head.
+// append appends a head to the log, and returns when the head is committed.
 func (hw *headWriter) append(ctx context.Context, h *format.Head) (err error) {
 	if hw.copies != nil {
 		h.Stores = hw.copies.ToName()

@@ -12,17 +12,17 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// health is what is wrong with the store.
+// health tracks the failures of the store.
 type health struct {
 	mu      sync.Mutex
-	refused time.Time           // when the last write began, if the store was full; else zero
+	refused time.Time           // the start of the last PUT, if the store was full
 	damaged map[string]string   // see Stats.Damaged
-	lost    map[string]lostPart // of objects, by name
-	failing map[uint64]error    // requests that have been failing for a while, by their number
-	number  uint64              // of the last one
+	lost    map[string]lostPart // by object name
+	failing map[uint64]error    // by request number; see failingAfter
+	number  uint64              // the last request number
 }
 
-// note records the outcome of a write that began at a time. It reports whether the store was full.
+// note records the result of a PUT that started at begun. It reports whether the store was full.
 func (h *health) note(err error, begun time.Time) (full bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -33,21 +33,22 @@ func (h *health) note(err error, begun time.Time) (full bool) {
 	return full
 }
 
-// hasRoom records that something was deleted: whether the store is full, only the next write shows.
+// hasRoom records a deletion. Only the next PUT shows whether the store is still full.
 func (h *health) hasRoom() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.refused = time.Time{}
 }
 
-// fullSince reports whether the store was full when it was last asked, after a moment.
+// fullSince reports whether the last PUT started after moment and found the store full.
 func (h *health) fullSince(moment time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.refused.After(moment)
 }
 
-// fail records that a request, given by the number that this method has returned for it or 0, is still failing.
+// fail records that a request is still failing, and returns its number. The first call for a
+// request passes 0.
 func (h *health) fail(number uint64, err error) uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -78,16 +79,17 @@ func (h *health) report() (damaged map[string]string, failing error) {
 	return maps.Clone(h.damaged), failing
 }
 
-// lostPart is a part of an object that was read in vain for a while.
+// lostPart is a byte range of an object that has stayed unreadable despite retries.
 type lostPart struct {
 	why      error // objects.ErrNotExist, ErrShort, ErrUnreadable or ErrRefused
 	from, to int64
 }
 
-// maxLost is how many objects are remembered that have lost parts. Reads of others look for them again for a while.
+// maxLost bounds health.lost. Reads of further lost objects go through all retries again.
 const maxLost = 10 << 10
 
-// isKnown reports whether a read fails for the same reason as one of the same part before, which has waited long enough.
+// isKnown reports whether an earlier read of the same range has failed for the same reason, and has
+// used up its retries.
 func (h *health) isKnown(name string, off, n int64, err error) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -95,7 +97,7 @@ func (h *health) isKnown(name string, off, n int64, err error) bool {
 	return known && errors.Is(err, l.why) && off < l.to && l.from < off+n
 }
 
-// found records that a part of an object was read. Other parts may be lost all the same.
+// found records that a range of an object was read. Other ranges may still be lost.
 func (h *health) found(name string, off, n int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,7 +106,7 @@ func (h *health) found(name string, off, n int64) {
 	}
 }
 
-// lose records that a part of an object was read in vain.
+// lose records that a range of an object is lost.
 func (h *health) lose(name string, part lostPart) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -121,7 +123,8 @@ func (h *health) lose(name string, part lostPart) {
 	h.lost[name] = part
 }
 
-// DamagedError names an object in the store that is damaged or missing. errors.Is(err, ErrDamaged) is true for it.
+// DamagedError names an object in the store that is damaged or missing. errors.Is(err, ErrDamaged)
+// is true for it.
 type DamagedError struct {
 	Object string // its name in the store
 	Why    error
@@ -151,5 +154,5 @@ func (s *storeClient) noteDamage(name string, why error) {
 	}
 }
 
-// maxDamaged is how many damaged objects are remembered by name.
+// maxDamaged bounds health.damaged.
 const maxDamaged = 100

@@ -5,17 +5,18 @@ import (
 	"time"
 )
 
-// What the next open has to read while a volume is lightened.
+// These limit the work of the next open while [Volume.Lighten] runs.
 const (
-	lightRing     = 64 << 20    // writes are slowed down as in a log of this size: from half of it on
-	lightEvery    = time.Second // how long a change waits at most before it is stored
-	lightSegments = 64          // since the last checkpoint
+	lightRing     = 64 << 20    // writes are throttled as in a log of this size
+	lightEvery    = time.Second // the longest time before a change is packed
+	lightSegments = 64          // segments after the last checkpoint
 )
 
-// Lighten keeps what the next open has to read small, until ctx or the volume ends. The guest of a live migration waits for that open.
+// Lighten keeps the next open short, until ctx or the volume ends: it packs and checkpoints early,
+// and throttles writes earlier. The guest of a live migration waits for that open.
 func (v *Volume) Lighten(ctx context.Context) {
-	v.pace.light.Store(true)
-	defer v.pace.light.Store(false)
+	v.throttle.light.Store(true)
+	defer v.throttle.light.Store(false)
 	for {
 		if _, err := v.packer.requestFlush(ctx); err != nil {
 			return

@@ -50,7 +50,7 @@ func TestLightenSlowsWritesDown(t *testing.T) {
 		d.write(v, 1, 0, 1<<20)
 	}
 	before := v.fill()
-	if v.pace.light.Store(true); before > calmFill || v.fill() <= calmFill {
+	if v.throttle.light.Store(true); before > throttleFill || v.fill() <= throttleFill {
 		t.Errorf("the log counts as %.2f full, and then %.2f", before, v.fill())
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// Log is what a volume uses of its log's writer; see replog.Writer.
+// Log is the part of a log's writer that a volume uses; see replog.Writer.
 type Log interface {
 	Submit(ctx context.Context, rec logformat.Record) (Ticket, error)
 	ReadAt(p []byte, lsn uint64, off int) error
@@ -23,7 +23,7 @@ type Log interface {
 	Err() error
 }
 
-// Releaser is a Log that can give back the memory of trimmed records; see replog.Writer.
+// Releaser is a Log that can release the memory of trimmed records; see replog.Writer.
 type Releaser interface {
 	Release(most uint64)
 	Held() uint64
@@ -31,7 +31,7 @@ type Releaser interface {
 
 // Ticket is an append whose outcome is not known yet.
 type Ticket interface {
-	// Span returns the LSN of the record, and the one after it.
+	// Span returns the LSNs of the record and of the next record.
 	Span() (lsn, end uint64)
 	// Wait returns nil once the record is committed.
 	Wait(ctx context.Context) error

@@ -6,24 +6,24 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// What a gateway needs besides its log, in bytes.
+// The memory that a gateway needs besides its log, in bytes.
 const (
-	usualMemory = 192 << 20 // with the usual limits, while its guest reads and writes as fast as it can
-	tightMemory = 128 << 20 // with small ones
-	leastMemory = 96 << 20  // for everything
+	usualMemory = 192 << 20 // with the default limits, under full load
+	tightMemory = 128 << 20 // with the reduced limits
+	minMemory   = 96 << 20  // the minimum, including the log
 )
 
 // Plan says how a gateway uses limited memory, in bytes.
 type Plan struct {
 	Wanted uint64 // for full speed
-	Log    uint64 // how much of its log it keeps in memory, at most
+	Log    uint64 // the most bytes of the log that stay in memory
 }
 
 // PlanMemory returns the plan for a gateway with a limit, whose log has a ring of that size.
 func PlanMemory(limit, ring uint64) (Plan, error) {
 	p := Plan{Wanted: ring + usualMemory, Log: ring}
-	if limit > 0 && limit < leastMemory {
-		return p, fmt.Errorf("volume: its gateway may use %d MiB of memory, and needs at least %d, or %d for full speed", limit>>20, leastMemory>>20, p.Wanted>>20)
+	if limit > 0 && limit < minMemory {
+		return p, fmt.Errorf("volume: its gateway may use %d MiB of memory, and needs at least %d, or %d for full speed", limit>>20, minMemory>>20, p.Wanted>>20)
 	}
 	if limit > 0 {
 		p.Log = min(ring, max(limit/4, limit-min(limit, tightMemory)))
@@ -31,14 +31,14 @@ func PlanMemory(limit, ring uint64) (Plan, error) {
 	return p, nil
 }
 
-// limits bound what a volume keeps in memory.
+// limits bound a volume's memory.
 type limits struct {
-	log, behind   uint64 // bytes of the ring that are used, and that stay below the trim LSN for slow replicas
+	log, behind   uint64 // usable bytes of the ring; bytes kept below the trim LSN for slow replicas
 	puts, windows int
-	pages, fronts int // in the caches
+	pages, fronts int // cache sizes
 }
 
-// limitsOf returns the limits for a volume's options, and lowers these if memory is short.
+// limitsOf returns the limits for a volume's options. If memory is short, it also lowers options.
 func limitsOf(o *Options) (limits, error) {
 	l := limits{log: o.Ring, behind: o.Ring, puts: puts, windows: 2 * streamWindows, pages: cachedPages, fronts: maxFronts}
 	plan, err := PlanMemory(o.Memory, o.Ring)
@@ -53,10 +53,10 @@ func limitsOf(o *Options) (limits, error) {
 	return l, nil
 }
 
-// Memory is what a volume keeps in memory, in bytes. Index and Caches are estimates.
+// Memory is a volume's memory use, in bytes. Index and Caches are estimates.
 type Memory struct {
 	Log     uint64 // records of the log
-	Index   uint64 // where the blocks are that the checkpoint does not name, and the top of the map
+	Index   uint64 // extents that are newer than the checkpoint, and the top level of the map
 	Caches  uint64 // pages of the map, checksums of objects, and maps of snapshots
 	Buffers uint64 // objects that are being stored, and blocks that are read ahead
 }

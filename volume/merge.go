@@ -15,21 +15,23 @@ import (
 // mergeStep is how many pages of the map are read at a time.
 const mergeStep = 256
 
-// merger makes a checkpoint: it reads the pages of the map that change, and stores the new ones. Then it merges objects that hold little.
+// merger builds one checkpoint. It rewrites the map pages that change, removes deleted snapshots,
+// and runs the garbage collector.
 type merger struct {
 	*layout.Merge
 	checkpointIO
-	gc     *collector
-	limits limits
-	rest   time.Duration // see merge
-	// uncached says that more pages change than the cache holds. They would only displace those that reads need.
+	gc          *collector
+	limits      limits
+	collectTime time.Duration // see checkpointer.start
+	// uncached means that more pages change than the cache holds. Caching them would only evict the
+	// pages that reads need.
 	uncached bool
-	moving   time.Time // since when it moves blocks; zero before
+	moving   time.Time // when the collector began to move blocks; zero before
 
-	name    format.Name // of the object of pages that is being made
+	name    format.Name // of the page object that is being built
 	builder *format.Builder
-	built   func() // takes its buffer back
-	many    bool   // an object of pages has been full
+	built   func() // releases the builder's buffer
+	many    bool   // an earlier page object was full
 	puts    errgroup.Group
 }
 
@@ -40,7 +42,7 @@ func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	m.puts.SetLimit(m.limits.puts / 2)
 	err := m.Changes(mergeStep, func(some []layout.PageChange) error { return m.mergeSome(ctx, some) })
 	if err = m.stored(ctx, err); err == nil {
-		err = m.stored(ctx, m.writeAgain(ctx))
+		err = m.stored(ctx, m.compactPages(ctx))
 	}
 	if err == nil {
 		err = m.forgetDeleted(ctx)
@@ -57,13 +59,13 @@ func (m *merger) run(ctx context.Context) (format.Number, []byte, error) {
 	return name.Number, object, m.upload.putObject(ctx, name, object)
 }
 
-// stored waits until all pages are stored that were written. It returns err if that is not nil.
+// stored waits until all written pages are stored. It returns err joined with their errors.
 func (m *merger) stored(ctx context.Context, err error) error {
 	m.putPages(ctx)
 	return errors.Join(err, m.puts.Wait())
 }
 
-// request returns one that reads pages for the checkpoint.
+// request returns a request that reads pages through the new checkpoint.
 func (m *merger) request(ctx context.Context) *request {
 	r := inTree(ctx, m.Top)
 	r.uncached = m.uncached
@@ -91,8 +93,8 @@ func (m *merger) mergeSome(ctx context.Context, some []layout.PageChange) error 
 	return nil
 }
 
-// writeAgain moves pages out of objects that have few of them left.
-func (m *merger) writeAgain(ctx context.Context) error {
+// compactPages rewrites the live pages of sparse page objects.
+func (m *merger) compactPages(ctx context.Context) error {
 	for numbers := m.SparsePages(format.MaxBlocks); len(numbers) > 0; {
 		some := numbers[:min(len(numbers), mergeStep)]
 		numbers = numbers[len(some):]
@@ -100,11 +102,11 @@ func (m *merger) writeAgain(ctx context.Context) error {
 		for i, n := range some {
 			refs[i] = m.Top.Pages[n]
 		}
-		one, cancel := context.WithTimeout(ctx, 2*giveUp)
+		one, cancel := context.WithTimeout(ctx, 2*storeTimeout)
 		pages, err := m.reader.manyPages(m.request(one), refs)
 		cancel()
 		if err != nil {
-			return context.Cause(ctx) // they stay where they are
+			return context.Cause(ctx) // the pages stay where they are
 		}
 		for i, n := range some {
 			if err := m.write(ctx, n, pages[i]); err != nil {
@@ -115,9 +117,10 @@ func (m *merger) writeAgain(ctx context.Context) error {
 	return nil
 }
 
-// oldPages reads pages. It waits for a page that is lost, since somebody may put its object back, until writes would have to stop for
-// that. Then what the page mapped is damaged for good. An object that is there, and that the gateway may not read, is waited for without
-// an end: nothing is lost.
+// oldPages reads the pages that are about to change. It waits for a lost page, because an operator
+// may restore its object, until further waiting would stop writes. The page's blocks are then
+// permanently damaged. If the store only denies access to the object, nothing is lost, and oldPages
+// waits without a limit.
 func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error) {
 	pages, err := m.reader.manyPages(r, refs)
 	if !errors.Is(err, ErrDamaged) {
@@ -146,7 +149,7 @@ func (m *merger) oldPages(r *request, refs []format.Ref) ([]*format.Page, error)
 	return pages, nil
 }
 
-// write adds a page to the object that is being made.
+// write adds a page to the page object that is being built.
 func (m *merger) write(ctx context.Context, number uint64, page *format.Page) error {
 	if m.builder == nil {
 		m.name = m.upload.name(format.KindPages, m.NewObject())
@@ -174,7 +177,7 @@ func (m *merger) write(ctx context.Context, number uint64, page *format.Page) er
 	return nil
 }
 
-// putPages stores the object that is being made, in the background.
+// putPages finishes the current page object, and stores it in the background.
 func (m *merger) putPages(ctx context.Context) {
 	if m.builder == nil {
 		return
@@ -189,12 +192,13 @@ func (m *merger) putPages(ctx context.Context) {
 	})
 }
 
-// tree returns the references of a snapshot's map, by its index in the new checkpoint, or those of the new map.
+// tree returns the page references of the new checkpoint's snapshot i. The index after the last
+// snapshot stands for the new map.
 func (m *merger) tree(ctx context.Context, i int) ([]format.Ref, error) {
 	if i == len(m.Top.Snapshots) {
 		return m.Top.Pages, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
+	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout)
 	defer cancel()
 	t, err := m.reader.treeOf(ctx, &m.Top.Snapshots[i])
 	if err != nil {
@@ -203,13 +207,13 @@ func (m *merger) tree(ctx context.Context, i int) ([]format.Ref, error) {
 	return t.Pages, nil
 }
 
-// pages returns a function that reads pages of any map while there is time.
+// pages returns a function that reads pages of any map, and fails once the checkpoint must finish.
 func (m *merger) pages(ctx context.Context) layout.Pages {
 	return func(refs []format.Ref) ([]*format.Page, error) {
 		if m.gc.yields(m) {
-			return nil, errPutOff
+			return nil, errDeferred
 		}
-		ctx, cancel := context.WithTimeout(ctx, 2*giveUp)
+		ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout)
 		defer cancel()
 		return m.reader.pagesOrLost(m.request(ctx), refs)
 	}

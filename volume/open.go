@@ -14,7 +14,8 @@ import (
 	"github.com/gravenio/graven/volume/layout"
 )
 
-// Open opens the disk that log and store hold, or creates it if both are new. It waits while the store can't be reached, unless another writer takes the log.
+// Open opens the disk that the log and the store hold, or creates it if both are new. It waits
+// while the store is unavailable, unless another writer takes the log.
 func Open(ctx context.Context, o Options) (*Volume, error) {
 	v, err := newVolume(o)
 	if err != nil {
@@ -89,8 +90,8 @@ func newVolume(o Options) (*Volume, error) {
 	v.sweeper = newSweeper(life, st, v.store, &v.upload, v.deleter)
 	io := checkpointIO{state: st, reader: &v.reader, upload: &v.upload}
 	v.checkpoints = newCheckpointer(life, &o, limits, io, v.deleter, v.heads.notify)
-	v.packer = newPacker(life, &o, st, &v.upload, &v.pace, v.heads.notify)
-	v.heads = newHeadWriter(life, &o, &v.order, st, &v.pace, v.checkpoints, v.reclaim.logTrimmed)
+	v.packer = newPacker(life, &o, st, &v.upload, &v.throttle, v.heads.notify)
+	v.heads = newHeadWriter(life, &o, &v.order, st, &v.throttle, v.checkpoints, v.reclaim.logTrimmed)
 	v.snapshots = newSnapshotter(life, o.Log, st, v, v.checkpoints.startIfDue)
 	v.settler = newSettler(life, v.Settle)
 	v.ahead = newPrefetcher(life, &o, limits, st, v.loadWindow, v.store.logNoDirectIO)
@@ -121,7 +122,8 @@ func (v *Volume) open(ctx context.Context) error {
 		return err
 	}
 	v.setLayout(newest, top, segments, changes)
-	if head := v.state.layout.Head(); head.Version != newest.Version { // before anything is written that the older version lacks
+	// Commit an upgrade before anything is written in the new format.
+	if head := v.state.layout.Head(); head.Version != newest.Version {
 		return v.heads.append(ctx, &head)
 	}
 	return nil
@@ -144,7 +146,7 @@ func (v *Volume) setLayout(head *format.Head, top *format.Checkpoint, segments [
 func (v *Volume) readLog() (*format.Head, []layout.Change, error) {
 	var newest *logformat.Header
 	var changes []layout.Change
-	snapshots := map[int]uint32{} // by change: how long the record is
+	snapshots := map[int]uint32{} // record lengths, by index in changes
 	_, err := v.log.Headers(v.log.TrimLSN(), func(h logformat.Header) error {
 		c, err := format.DecodeChange(h.Meta, h.Length)
 		switch {
@@ -189,7 +191,8 @@ func (v *Volume) readRecord(lsn uint64, n uint32) ([]byte, error) {
 	return b, v.log.ReadAt(b, lsn, 0)
 }
 
-// create makes a new disk. Its first record is a head, so a log without one is new, or has lost everything.
+// create initializes a new disk. A disk's first record is a head, so a log without a head either is
+// new or has lost all records.
 func (v *Volume) create(ctx context.Context) error {
 	if v.log.Tail() != 0 {
 		return fmt.Errorf("%w: it has records up to LSN %d, and none says what the store holds", ErrLogBehind, v.log.Tail())
@@ -198,7 +201,7 @@ func (v *Volume) create(ctx context.Context) error {
 	err := v.store.retry(ctx, "list the store", func(ctx context.Context) (bool, error) {
 		err := v.store.backend.List(ctx, v.opts.ID.String()+"/", func(name string, _ int64) error {
 			if n, _ := format.ParseName(name); n.Kind == format.KindCheckpoint && n.Number.Number == 1 && v.beginsWithCheckpoint() {
-				return nil // the last attempt ended there
+				return nil // left by an interrupted create
 			}
 			return stored
 		})
@@ -239,12 +242,14 @@ func (v *Volume) first(ctx context.Context) (*format.Head, *format.Checkpoint, e
 	return head, top, v.upload.putObject(ctx, name, top.Encode(format.Trailer{Name: name}))
 }
 
-// beginsWithCheckpoint reports whether a new disk has one: it is a clone, or so large that its checkpoints are short, which the first one says.
+// beginsWithCheckpoint reports whether a new disk starts with a checkpoint. A clone does, and so
+// does a large disk, whose first checkpoint selects the short encoding.
 func (v *Volume) beginsWithCheckpoint() bool {
 	return v.opts.Origin != nil || layout.IsLarge(v.opts.Size) && (v.opts.Version == format.Version2 || v.opts.Upgrade)
 }
 
-// loadSegments reads what the segments hold that are behind the checkpoint, whose last one is given.
+// loadSegments reads the directories of the segments after last, which is the checkpoint's last
+// segment.
 func (v *Volume) loadSegments(ctx context.Context, head *format.Head, last uint64) ([]layout.Directory, error) {
 	if head.LastSegment <= last {
 		return nil, nil

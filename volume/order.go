@@ -16,13 +16,13 @@ type appendOrder struct {
 	last   Ticket // of the newest change; nil before the first
 }
 
-// lockedRange is a range of blocks that only one writer may write to.
+// lockedRange is a range of blocks that is locked for one read-modify-write cycle.
 type lockedRange struct {
 	first, end uint64
 	released   chan struct{}
 }
 
-// lockOn returns a lock that overlaps the range, or nil. The order lock is held.
+// lockOn returns a lock that overlaps the range, or nil. The caller holds o.mu.
 func (o *appendOrder) lockOn(first, end uint64) *lockedRange {
 	for _, l := range o.locked {
 		if first < l.end && l.first < end {

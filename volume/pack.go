@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// cutEvery is the least time between two looks at what has been committed, so that not every write wakes another goroutine.
+// cutEvery is the minimum interval between two cuts, so that not every write wakes a goroutine.
 const cutEvery = 5 * time.Millisecond
 
 // packer copies committed changes from the log into segments. One goroutine cuts the segments, and
@@ -19,7 +19,7 @@ type packer struct {
 	log       logReader
 	state     *state
 	upload    *uploader
-	pace      *pace
+	throttle  *throttle
 	wakeHeads func()
 
 	packAfter                 time.Duration // see Options
@@ -35,9 +35,9 @@ type logReader interface {
 	ReadAt(p []byte, lsn uint64, off int) error
 }
 
-func newPacker(life lifetime, o *Options, st *state, upload *uploader, p *pace, wakeHeads func()) packer {
+func newPacker(life lifetime, o *Options, st *state, upload *uploader, p *throttle, wakeHeads func()) packer {
 	return packer{
-		life: life, log: o.Log, state: st, upload: upload, pace: p, wakeHeads: wakeHeads,
+		life: life, log: o.Log, state: st, upload: upload, throttle: p, wakeHeads: wakeHeads,
 		packAfter: o.PackAfter, maxIndexed: o.MaxIndexed, segmentBlocks: o.SegmentBlocks,
 		wakeup: make(chan struct{}, 1), flushes: make(chan chan struct{}), segments: make(chan *layout.Segment),
 	}
@@ -98,7 +98,8 @@ func (pk *packer) flush(ctx context.Context) error {
 	}
 }
 
-// cut packs committed changes into segments, until the volume ends. A segment is complete when the layout says so, or after a while.
+// cut packs committed changes into segments, until the volume ends. A segment is complete when the
+// layout says so, after packAfter, or at a flush.
 func (pk *packer) cut() {
 	defer close(pk.segments)
 	timer := time.NewTimer(pk.packAfter)
@@ -133,8 +134,8 @@ func (pk *packer) cut() {
 	}
 }
 
-// cutAll packs everything that is committed, and hands complete segments on. It returns since when the one waits that is not complete, or
-// 0 if there is none.
+// cutAll packs all committed changes, and hands complete segments to the workers. It returns when
+// the incomplete segment got its first change, or 0 if there is no such segment.
 func (pk *packer) cutAll(all bool) int64 {
 	for {
 		pk.state.mu.Lock()
@@ -149,7 +150,7 @@ func (pk *packer) cutAll(all bool) int64 {
 		if s != nil && s.IsStored() {
 			pk.wakeHeads()
 		} else if s != nil {
-			pk.pace.packing()
+			pk.throttle.packing()
 			select {
 			case pk.segments <- s:
 			case <-pk.life.ctx.Done():
@@ -161,7 +162,7 @@ func (pk *packer) cutAll(all bool) int64 {
 	}
 }
 
-// storeSegments stores segments until there are no more.
+// storeSegments is a worker. It stores segments until the cutter ends.
 func (pk *packer) storeSegments() {
 	for s := range pk.segments {
 		_ = pk.storeOne(s) // it fails only when the volume ends, or is rolled back
@@ -186,8 +187,8 @@ func (pk *packer) storeOne(s *layout.Segment) error {
 	return nil
 }
 
-// putSegment stores a segment. While the store refuses an older one, it waits: newer ones would take the last room, and the
-// log can't be trimmed without the oldest.
+// putSegment stores a segment. It waits while the store refuses an older segment: newer segments
+// would use up the last space, and the log can't be trimmed without the oldest segment.
 func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 	ctx := pk.life.ctx
 	if s.Sequence > cachedWindows/segmentWindows {
@@ -196,7 +197,8 @@ func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 	return pk.upload.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		pk.state.mu.Lock()
 		abandoned, err := pk.state.layout.IsAbandoned(), pk.state.layout.RefusedBefore(s)
-		pk.state.layout.Refused(s, err) // those after it wait for this one, too, also when the older one is stored
+		// Later segments wait for this segment too, even after the older segment is stored.
+		pk.state.layout.Refused(s, err)
 		pk.state.mu.Unlock()
 		if abandoned {
 			return true, ErrClosed
@@ -205,7 +207,7 @@ func (pk *packer) putSegment(s *layout.Segment, object []byte) error {
 			return false, err
 		}
 		pk.state.mu.Lock()
-		older := pk.state.layout.UnstoredBefore(s) // they need room first
+		older := pk.state.layout.UnstoredBefore(s) // older segments get space first
 		pk.state.mu.Unlock()
 		leave := room{halves: 2, more: older * pk.segmentBlocks * block}
 		err = pk.upload.tryStore(ctx, len(object), leave, func(ctx context.Context) error { return pk.sendSegment(ctx, s, object) })

@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// pages returns pages of the map. A page in the cache costs no request, and neighbours in an object cost one.
+// pages returns map pages. It reads adjacent uncached pages of an object in one request.
 func (rd *reader) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 	out := make([]*format.Page, len(refs))
 	for i := 0; i < len(refs); {
@@ -46,7 +46,7 @@ func (rd *reader) pages(r *request, refs []format.Ref) ([]*format.Page, error) {
 	return out, nil
 }
 
-// manyPages is pages with several requests at a time.
+// manyPages is pages with concurrent requests.
 func (rd *reader) manyPages(r *request, refs []format.Ref) ([]*format.Page, error) {
 	out := make([]*format.Page, len(refs))
 	var g errgroup.Group
@@ -55,7 +55,7 @@ func (rd *reader) manyPages(r *request, refs []format.Ref) ([]*format.Page, erro
 		n := format.Run(refs[from:])
 		some, to := refs[from:from+n], out[from:]
 		g.Go(func() error {
-			own := *r // the times of a request are measured by one goroutine
+			own := *r // a request belongs to one goroutine
 			pages, err := rd.pages(&own, some)
 			copy(to, pages)
 			return err
@@ -65,7 +65,7 @@ func (rd *reader) manyPages(r *request, refs []format.Ref) ([]*format.Page, erro
 	return out, g.Wait()
 }
 
-// pagesOrLost returns pages of the map. In the place of one that can't be read, there is one that leads to nothing but damaged blocks.
+// pagesOrLost returns map pages. It replaces an unreadable page with damagedPage.
 func (rd *reader) pagesOrLost(r *request, refs []format.Ref) ([]*format.Page, error) {
 	pages, err := rd.manyPages(r, refs)
 	if !errors.Is(err, ErrDamaged) {
@@ -85,7 +85,7 @@ func (rd *reader) pagesOrLost(r *request, refs []format.Ref) ([]*format.Page, er
 	return pages, nil
 }
 
-// damagedPage is a page of the map none of whose blocks can be read.
+// damagedPage returns a map page that marks all its blocks as damaged.
 func damagedPage() *format.Page {
 	p := &format.Page{}
 	for i := range p {
@@ -94,7 +94,8 @@ func damagedPage() *format.Page {
 	return p
 }
 
-// treeOf returns the checkpoint of a snapshot, whose pages are its map. Its objects are in the newest checkpoint.
+// treeOf returns a snapshot's checkpoint, which has the snapshot's map. The newest checkpoint has
+// the table of its objects.
 func (rd *reader) treeOf(ctx context.Context, s *format.Snapshot) (*format.Checkpoint, error) {
 	if t, ok := rd.trees.Get(s.Checkpoint); ok {
 		return t, nil
@@ -109,7 +110,8 @@ func (rd *reader) treeOf(ctx context.Context, s *format.Snapshot) (*format.Check
 	if err != nil {
 		return nil, err
 	}
-	if pages := format.PagesOf(s.Size); pages < uint64(len(t.Pages)) { // the disk has grown before the checkpoint was made
+	// The disk grew between the snapshot and its checkpoint.
+	if pages := format.PagesOf(s.Size); pages < uint64(len(t.Pages)) {
 		t.Pages = t.Pages[:pages:pages]
 	}
 	t.Size, t.Objects, t.Authors = s.Size, nil, nil // the newest table has them

@@ -30,7 +30,7 @@ func (p *prober) adopt(object string, err error) {
 	}
 }
 
-// run repeats the reads that their readers have given up, until the store answers. The store counts as failing until then.
+// run repeats each abandoned read until the store answers.
 func (p *prober) run() {
 	for {
 		select {

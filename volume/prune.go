@@ -14,18 +14,20 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// pruneTime is how long the maps of snapshots are read to find out which objects a clone needs. After that, older ones count as needed.
+// pruneTime limits the search of snapshots' maps for objects that clones need. After a timeout, all
+// objects up to the newest held snapshot count as needed.
 const pruneTime = time.Minute
 
 // Retired is a volume that was deleted before its clones. No gateway can open it any more.
 type Retired struct {
 	Volume     format.ID
-	Checkpoint string      // names the last one on record
-	Clones     []format.ID // those that are left
-	Gone       format.ID   // the one that is being deleted; zero if that is the volume itself
+	Checkpoint string      // names the last registered checkpoint
+	Clones     []format.ID // the remaining clones
+	Gone       format.ID   // the clone that is being deleted; zero if it is the volume itself
 }
 
-// Prune removes the objects that none of the clones needs. removed is called after each removal, from any goroutine.
+// Prune removes the objects that none of the clones needs. removed is called after each removal,
+// from any goroutine.
 func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()) error {
 	at, ok := format.ParseNumber(r.Checkpoint)
 	if !ok {
@@ -46,7 +48,7 @@ func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()
 	}
 	if r.Gone != (format.ID{}) {
 		if before, err := heldFor(top, append([]format.ID{r.Gone}, r.Clones...)); err == nil && len(before) == len(held) {
-			return nil // others need the same snapshot
+			return nil // other clones hold the same snapshot
 		}
 	}
 	p := &pruner{reader: rd, top: top, needed: map[format.Name]bool{}}
@@ -63,7 +65,7 @@ func (r *Retired) Prune(ctx context.Context, store objects.Store, removed func()
 	return p.remove(ctx, removed)
 }
 
-// heldFor returns the snapshots that are kept for clones, the oldest first.
+// heldFor returns the snapshots that the clones hold, the oldest first.
 func heldFor(top *format.Checkpoint, clones []format.ID) (held []format.Snapshot, err error) {
 	left := slices.Clone(clones)
 	for _, s := range top.Snapshots {
@@ -91,7 +93,7 @@ func (p *pruner) keep(checkpoint format.Number) {
 	}
 }
 
-// mark finds the objects to which the maps of snapshots lead.
+// mark marks the objects that the snapshots' maps reference.
 func (p *pruner) mark(ctx context.Context, held []format.Snapshot) error {
 	var before []format.Ref
 	for i := range held {
@@ -111,7 +113,8 @@ func (p *pruner) mark(ctx context.Context, held []format.Snapshot) error {
 	return nil
 }
 
-// markTree finds the objects to which a map leads, by the pages in which it differs from one that was marked before.
+// markTree marks the objects that a map references. It skips the pages that the map shares with
+// before, which is marked already.
 func (p *pruner) markTree(tree, before []format.Ref, read layout.Pages) error {
 	var refs []format.Ref
 	for at, ref := range tree {
@@ -155,7 +158,7 @@ func (p *pruner) markAll(s *format.Snapshot) {
 	}
 }
 
-// remove removes all other objects of the volume.
+// remove removes the volume's unmarked objects.
 func (p *pruner) remove(ctx context.Context, removed func()) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(deletes)

@@ -10,8 +10,9 @@ import (
 	"github.com/gravenio/graven/volume/layout"
 )
 
-// Read fills p with the disk's content from an offset on. It sees every write that was committed before. It waits while the
-// log has no ack quorum, because another gateway may have taken the volume over then.
+// Read fills p with the disk's content at an offset. It sees every write that was committed before
+// the call. It waits while the log has no ack quorum, because another gateway may have taken the
+// volume over.
 func (v *Volume) Read(ctx context.Context, p []byte, off uint64) error {
 	r := v.begin(ctx, OpRead, off, uint64(len(p)))
 	return v.done(r, v.read(r, p, off))
@@ -20,21 +21,22 @@ func (v *Volume) Read(ctx context.Context, p []byte, off uint64) error {
 var (
 	// errWait means that a read would have to wait.
 	errWait = errors.New("the store has to be waited for")
-	// errBegun is an errWait of a read for which a disk on this host has been asked, and nothing else is needed.
+	// errBegun is an errWait of a read that waits only for I/O that a local disk has started.
 	errBegun = fmt.Errorf("%w: its disk has been asked", errWait)
 )
 
-// ReadNow is Read if that needs no waiting: if the blocks are in memory, or the store has them at hand. Else it returns false, and p may
-// have any content.
+// ReadNow is a non-blocking Read: it succeeds if the blocks are in memory or in the store's cache.
+// Otherwise it returns false, and p may have any content.
 func (v *Volume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 	done, _ := v.Fetch(ctx, p, off)
 	return done
 }
 
-// Fetch is ReadNow. If the read is not done, begun says that its blocks are on their way from a disk on this host.
+// Fetch is like ReadNow. If the read is not done, begun reports whether a local disk has started to
+// read its blocks.
 func (v *Volume) Fetch(_ context.Context, p []byte, off uint64) (done, begun bool) {
-	r := v.begin(v.canceled, OpRead, off, uint64(len(p))) // so that it does not wait for the log either
-	r.now = true
+	r := v.begin(v.canceled, OpRead, off, uint64(len(p))) // it must not wait for the log either
+	r.noWait = true
 	if err := v.read(r, p, off); err != nil {
 		return false, errors.Is(err, errBegun)
 	}
@@ -43,8 +45,8 @@ func (v *Volume) Fetch(_ context.Context, p []byte, off uint64) (done, begun boo
 
 func (v *Volume) read(r *request, p []byte, off uint64) error {
 	size := v.Size()
-	if r.past != nil {
-		size = r.past.Size()
+	if r.snapshot != nil {
+		size = r.snapshot.Size()
 	}
 	if err := checkRange(size, off, uint64(len(p))); err != nil {
 		return err
@@ -54,11 +56,11 @@ func (v *Volume) read(r *request, p []byte, off uint64) error {
 		return v.stopped(err)
 	}
 	r.measure(logged, begun)
-	if !r.now {
+	if !r.noWait {
 		v.ahead.noteRead(r, off, uint64(len(p)), size)
 	}
 	err := v.readBytes(r, p, off)
-	if r.now && err == nil { // else it is repeated
+	if r.noWait && err == nil { // a failed attempt is repeated, and counts then
 		v.ahead.noteRead(r, off, uint64(len(p)), size)
 	}
 	return err
@@ -114,11 +116,12 @@ func (v *Volume) loadWindow(r *request, p []byte, place uint64) ([]run, error) {
 	return runs, v.readRuns(r, runs)
 }
 
-// locate fills the parts of p that are in the log, or zeroes. It adds the others to runs, in their order.
+// locate fills the parts of p that are in the log or are holes. It appends the other parts to runs,
+// in disk order.
 func (v *Volume) locate(r *request, runs []run, p []byte, place uint64) (_ []run, err error) {
-	if r.past != nil {
+	if r.snapshot != nil {
 		r.top = v.state.top()
-		return v.locateMapped(r, runs, p, place, r.past.tree)
+		return v.locateMapped(r, runs, p, place, r.snapshot.tree)
 	}
 	var few [8]layout.Piece
 	v.state.mu.Lock()
@@ -170,7 +173,7 @@ func (v *Volume) locateMapped(r *request, runs []run, p []byte, place uint64, to
 	return runs, nil
 }
 
-// notBegun returns the error of a read after which another one is needed.
+// notBegun turns errBegun into errWait, for a read that needs further I/O afterwards.
 func notBegun(err error) error {
 	if errors.Is(err, errBegun) {
 		return errWait
@@ -180,7 +183,7 @@ func notBegun(err error) error {
 
 var errUnmapped = errors.New("the part of the map that named its objects was lost; write the blocks again")
 
-// unmapped returns the error for a block that was damaged when its page of the map was lost.
+// unmapped returns the error for a block whose map page was permanently lost.
 func (v *Volume) unmapped(place uint64) error {
 	const page = format.PageRefs * block
 	v.store.noteDamage(fmt.Sprintf("2 MiB of the disk at %d", place/format.PageRefs*page), errUnmapped)

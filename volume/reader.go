@@ -16,10 +16,11 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// maxFronts is of how many objects the checksums are kept in memory: 8 KiB for each, or 24 KiB if it is of kind m.
+// maxFronts is the number of objects whose checksums are cached: 8 KiB each, or 24 KiB for a merged
+// object.
 const maxFronts = 4 << 10
 
-// errMoved means that a checkpoint was committed since a block was located, which names another object for it, or none.
+// errMoved means that a checkpoint has moved or dropped a block since the block was located.
 var errMoved = errors.New("the block is elsewhere by now")
 
 // reader reads blocks, pages of the map and the maps of snapshots from the object store. It
@@ -68,9 +69,9 @@ func (rd *reader) close() { rd.store.life.cancel() }
 
 // shrinkCaches evicts most of what the caches hold. They may grow again afterwards.
 func (rd *reader) shrinkCaches() {
-	rd.pageCache.Resize(restPages)
+	rd.pageCache.Resize(idlePages)
 	rd.pageCache.Resize(rd.limits.pages)
-	rd.fronts.Resize(restFronts)
+	rd.fronts.Resize(idleFronts)
 	rd.fronts.Resize(rd.limits.fronts)
 	rd.trees.Purge()
 }
@@ -103,13 +104,14 @@ func (rd *reader) readObject(r *request, p []byte, o layout.Object, ref format.R
 		return rd.readVersion1(r, p, o, ref)
 	}
 	err := rd.readVersion2(r, p, o, ref)
-	if errors.Is(err, format.ErrCorrupt) && r.now {
-		if rd.store.copies != nil { // the next read may be from another one
+	if errors.Is(err, format.ErrCorrupt) && r.noWait {
+		if rd.store.copies != nil { // the retry may read another copy
 			rd.store.copies.Suspect(o.String())
 		}
 		return errWait
 	}
-	if errors.Is(err, format.ErrCorrupt) && rd.store.copies == nil { // the checksums in memory may be what is damaged, or the object may have been put back since
+	// The cached checksums may be damaged, or an operator may have restored the object.
+	if errors.Is(err, format.ErrCorrupt) && rd.store.copies == nil {
 		rd.forget(o)
 		err = rd.readVersion2(r, p, o, ref)
 	}
@@ -154,7 +156,7 @@ func (rd *reader) readVersion2(r *request, p []byte, o layout.Object, ref format
 	return nil
 }
 
-// readVersion1 fills p with consecutive blocks of an object that has their checksums between them.
+// readVersion1 fills p with consecutive blocks of an object that has a checksum after each block.
 func (rd *reader) readVersion1(r *request, p []byte, o layout.Object, ref format.Ref) error {
 	stored := rd.buffer(len(p) / block * format.StoredBlock)
 	defer rd.buffers.Put(stored)
@@ -171,7 +173,8 @@ func (rd *reader) readVersion1(r *request, p []byte, o layout.Object, ref format
 	return nil
 }
 
-// frontOf returns the checksums of an object's blocks. Those in memory may be damaged ones of another copy than the request is for.
+// frontOf returns the checksums of an object's blocks. A request for a specific copy bypasses the
+// cache, which may have the damaged checksums of another copy.
 func (rd *reader) frontOf(r *request, o layout.Object, ref format.Ref) (*format.Front, error) {
 	if f, ok := rd.fronts.Get(o.Name); ok && r.from == nil {
 		return f, nil
@@ -187,14 +190,14 @@ func (rd *reader) frontOf(r *request, o layout.Object, ref format.Ref) (*format.
 	return f, nil
 }
 
-// fetch reads consecutive blocks into p as the object has them.
+// fetch reads consecutive blocks into p in their stored form, without verifying them.
 func (rd *reader) fetch(r *request, p []byte, o layout.Object, ref format.Ref, index int) error {
 	return rd.get(r, p, o, ref, o.Offset(index))
 }
 
 // get reads a part of an object.
 func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off int64) error {
-	if r.now {
+	if r.noWait {
 		return [...]error{objects.NotBegun: errWait, objects.Begun: errBegun, objects.Done: nil}[objects.Fetch(rd.store.backend, o.String(), off, p)]
 	}
 	name := o.String()
@@ -207,12 +210,13 @@ func (rd *reader) get(r *request, p []byte, o layout.Object, ref format.Ref, off
 	return rd.readUntilLost(r, o, ref, off, int64(len(p)), func(ctx context.Context) error { return rd.store.backend.Get(ctx, name, off, p) })
 }
 
-// readUntilLost calls f, which reads a part of an object, until it succeeds. While the store can't be reached, it waits. What is missing for a while,
-// or can't be read though the store works, is damaged. The next reads of that object don't wait again: a merge reads each of its pages.
+// readUntilLost retries f, which reads a range of an object, while the store is unavailable. A
+// range that stays missing or unreadable for absentAfter is damaged. Later reads of that range fail
+// at once, because a checkpoint may read each page of the object.
 func (rd *reader) readUntilLost(r *request, o layout.Object, ref format.Ref, off, n int64, f func(context.Context) error) error {
 	begun, name := time.Now(), o.String()
 	defer func() { r.measure(stored, begun) }()
-	var since time.Time // when it was found to be missing; an outage before that says nothing
+	var since time.Time // when the range was first found lost; an earlier outage does not count
 	err := rd.retryRead(r, name, func(ctx context.Context) (bool, error) {
 		err := f(ctx)
 		if !isLost(err) {
@@ -237,7 +241,7 @@ func (rd *reader) readUntilLost(r *request, o layout.Object, ref format.Ref, off
 	return err
 }
 
-// noteLost remembers what is lost of an object, so that no other read of it has to wait.
+// noteLost records which range of an object is lost, so that later reads of it fail at once.
 func (rd *reader) noteLost(ctx context.Context, o layout.Object, off, n int64, err error) {
 	object, part := o.String(), lostPart{objects.ErrUnreadable, off, off + n}
 	switch {
@@ -253,12 +257,13 @@ func (rd *reader) noteLost(ctx context.Context, o layout.Object, off, n int64, e
 	rd.store.health.lose(object, part)
 }
 
-// endOf returns the place of the first block that an object lacks. It lacks the one before end.
+// endOf returns the offset of the first block that a truncated object lacks. The block before end
+// is known to be missing.
 func (rd *reader) endOf(ctx context.Context, o layout.Object, end int64) int64 {
 	b := make([]byte, format.BlockBytes(o.Version))
 	most := int((end - o.Offset(0)) / int64(len(b)))
 	if most <= 0 {
-		return 0 // the front
+		return 0 // the checksums are truncated
 	}
 	lacks := sort.Search(most-1, func(i int) bool {
 		return errors.Is(rd.store.backend.Get(ctx, o.String(), o.Offset(i), b), objects.ErrShort)
@@ -277,9 +282,10 @@ func (rd *reader) buffer(n int) *[]byte {
 	return b
 }
 
-// retryRead is retry for a read of an object. A reader that gives up does not make the store work: see askAgain.
+// retryRead is storeClient.retry for a read of an object. If the caller gives up while the store is
+// failing, the prober takes over.
 func (rd *reader) retryRead(ctx context.Context, object string, f func(context.Context) (final bool, err error)) error {
-	var failed error // the store's last own error
+	var failed error // the last error that was not caused by ctx
 	begun := time.Now()
 	err := rd.store.retry(ctx, "read from the store", func(ctx context.Context) (bool, error) {
 		final, err := f(ctx)
@@ -303,7 +309,7 @@ func (rd *reader) damaged(o layout.Object, why error) error {
 	return &DamagedError{name, why}
 }
 
-// forget drops what is kept of an object that is damaged: it may be put back.
+// forget drops the cached data of a damaged object, because an operator may restore the object.
 func (rd *reader) forget(o layout.Object) {
 	rd.fronts.Remove(o.Name)
 	if s, ok := rd.store.backend.(objects.Forgetful); ok {

@@ -8,13 +8,14 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// leastRecipe is the size of the smallest object for which a recipe pays, in bytes.
-const leastRecipe = 256 << 10
+// minRecipe is the size of the smallest object that is worth a recipe, in bytes.
+const minRecipe = 256 << 10
 
-// sendSegment stores a segment. A store on hosts with replicas of the log also gets the recipe, since they have the blocks.
+// sendSegment sends a segment to the store. A store on hosts with replicas of the log also gets a
+// recipe, because those hosts already have the blocks.
 func (pk *packer) sendSegment(ctx context.Context, s *layout.Segment, object []byte) error {
 	name := pk.upload.name(format.KindSegment, s.Number).String()
-	if store, ok := pk.upload.store.backend.(objects.ByRecipe); ok && len(object) >= leastRecipe {
+	if store, ok := pk.upload.store.backend.(objects.ByRecipe); ok && len(object) >= minRecipe {
 		if recipe := format.EncodeRecipe(object, pk.state.version, sourcesOf(s)); recipe != nil {
 			return store.PutByRecipe(ctx, name, object, recipe)
 		}

@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// A host has many volumes, and few of them are busy at a time. So a volume gives back the memory of a burst when that is over.
+// A host has many volumes, and few of them are busy at the same time. A volume therefore releases
+// the memory of a burst when the burst is over.
 
 const (
-	calmTime  = 5 * time.Second
-	calmBytes = 16 << 20 // a volume is calm if it has moved fewer in that time
-	coldTimes = 4        // after so many of these without a read from the store, the caches shrink
+	quietTime  = 5 * time.Second
+	quietBytes = 16 << 20 // a volume is quiet if it transfers less in quietTime
+	coldTicks  = 4        // ticks without a store read, after which the caches shrink
 
-	restPages   = 256       // what stays in the caches then
-	restFronts  = 64        // the same
-	restExtents = 128 << 10 // behind the checkpoint: for more, a volume that is nearly idle makes the next one
+	idlePages   = 256       // map pages that stay cached then
+	idleFronts  = 64        // checksum tables that stay cached then
+	idleExtents = 128 << 10 // a nearly idle volume with more unmerged extents checkpoints
 )
 
 // reclaimer watches a volume's activity, and releases its memory when the volume is quiet.
@@ -57,12 +58,14 @@ func (rc *reclaimer) noteStoreRead() {
 	}
 }
 
-// run gives memory back whenever the volume is calm, until it ends. It does not run while nothing happens.
+// run releases memory whenever the volume is quiet, until the volume ends. It stops ticking while
+// the volume is completely idle.
 func (rc *reclaimer) run() {
-	used, unread := uint64(calmBytes), 0 // bytes since buffers were last given back; times without a read
+	// Bytes since the last onRested; ticks without a store read.
+	used, unread := uint64(quietBytes), 0
 	for {
 		select {
-		case <-time.After(calmTime):
+		case <-time.After(quietTime):
 		case <-rc.life.ctx.Done():
 			return
 		}
@@ -70,18 +73,18 @@ func (rc *reclaimer) run() {
 		if used, unread = used+moved, unread+1; rc.read.Swap(false) {
 			unread = 0
 		}
-		if moved >= calmBytes {
+		if moved >= quietBytes {
 			continue
 		}
-		if moved < calmBytes/16 {
+		if moved < quietBytes/16 {
 			rc.shrinkIndex()
 		}
 		used += rc.reclaim(unread)
-		if used >= calmBytes/4 {
+		if used >= quietBytes/4 {
 			used = 0
 			rc.onRested()
 		}
-		if moved > 0 || unread < coldTimes {
+		if moved > 0 || unread < coldTicks {
 			continue
 		}
 		select {
@@ -92,11 +95,12 @@ func (rc *reclaimer) run() {
 	}
 }
 
-// reclaim drops what a calm volume does not need, whose store was not read for some times. It returns how many bytes that leaves to the garbage collector.
+// reclaim drops the memory that a quiet volume does not need. unread is the number of ticks without
+// a store read. reclaim returns the bytes that it leaves to Go's garbage collector.
 func (rc *reclaimer) reclaim(unread int) uint64 {
 	rc.releaseLog()
 	before := rc.memory()
-	if unread >= coldTimes {
+	if unread >= coldTicks {
 		rc.ahead.sequences.forget()
 		rc.reader.shrinkCaches()
 	}

@@ -39,12 +39,12 @@ func TestMemoryComesBack(t *testing.T) {
 		v := d.open()
 		defer kill(v)
 		empty := v.Stats().Memory.Index
-		for i := range uint64(restExtents + 5000) { // trims, which take no room in the store
+		for i := range uint64(idleExtents + 5000) { // trims, which take no room in the store
 			if err := v.Discard(t.Context(), 32<<20+i*16*block, block); err != nil {
 				t.Fatal(err)
 			}
 		}
-		for i := range uint64(4 * restPages) {
+		for i := range uint64(4 * idlePages) {
 			d.write(v, 1, 16<<30+i*pageBytes, block)
 		}
 		d.write(v, 2, 0, 32<<20)
@@ -79,7 +79,7 @@ func TestMemoryComesBack(t *testing.T) {
 func TestLittleMemory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const size, limit = 96 << 20, leastMemory
+		const size, limit = 96 << 20, minMemory
 		d, _ := newTrueDisk(t, size, 0)
 		log, edit := &releasing{ringLog: d.log}, d.edit
 		d.edit = func(o *Options) { edit(o); o.Log = log }
@@ -110,7 +110,7 @@ func TestLittleMemoryAfterAFullLog(t *testing.T) {
 		d.store.fail(context.DeadlineExceeded)
 		d.write(v, 1, 0, 40<<20)
 		kill(v)
-		d.edit = func(o *Options) { o.Size, o.SegmentBlocks, o.Memory = 64<<20, 0, leastMemory }
+		d.edit = func(o *Options) { o.Size, o.SegmentBlocks, o.Memory = 64<<20, 0, minMemory }
 		v = d.open()
 		defer kill(v)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -15,31 +15,34 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// Recovery is what the store has of a disk that can't be opened: its log has lost records that the store depends on, or the directory of a segment
-// is damaged. Find it with [FindRecovery].
+// Recovery is the state that the store can restore for a disk that can't be opened, because its log
+// has lost records that the store depends on, or because a segment's directory is damaged. Find it
+// with [FindRecovery].
 type Recovery struct {
-	// Since is when the checkpoint was made that the disk begins with. It has everything that was written before, and what is in Segments.
+	// Since is the time of the checkpoint from which the recovery starts. The disk has all earlier
+	// writes, and the writes in Segments.
 	Since time.Time
-	// Segments is how many were stored after that.
+	// Segments is the number of usable segments after that checkpoint.
 	Segments int
-	// Damaged is why there are no more of them, or nil if no other segment is there.
+	// Damaged is why the chain of segments ends early, or nil if no further segment exists.
 	Damaged error
-	// Missing is how many of the objects that the disk needs are not in the store. Their blocks can't be read.
+	// Missing is the number of needed objects that the store lacks. Their blocks can't be read.
 	Missing int
-	// Log reports whether the log still has what was written after that.
+	// Log reports whether the log still has the writes after the last segment.
 	Log bool
 
 	v        *Volume
 	top      *format.Checkpoint
 	number   format.Number // of the checkpoint; zero if there is none
-	highest  uint64        // number of a checkpoint
+	highest  uint64        // the highest checkpoint number in use
 	version  uint32        // of the volume
 	segments []layout.Directory
-	upto     uint64 // LSN up to which the disk is known then
+	upto     uint64 // the LSN up to which the recovered objects have the disk
 }
 
-// FindRecovery looks for the newest checkpoint in the store, and the segments after it. It changes nothing. The caller has opened the log, as
-// for [Open]. recorded is the name of the checkpoint that is on record, or "". Of a clone's Origin, it matters only that it is set.
+// FindRecovery looks for the newest checkpoint in the store, and the segments after it. It changes
+// nothing. The caller has opened the log, as for [Open]. recorded is the name of the registered
+// checkpoint, or "". For a clone, o.Origin must be set, but its fields are ignored.
 func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, error) {
 	v, err := newVolume(o)
 	if err != nil {
@@ -99,7 +102,8 @@ func FindRecovery(ctx context.Context, o Options, recorded string) (*Recovery, e
 	return r, nil
 }
 
-// countShared counts what is missing of the objects that a clone shares. Their store may be away, which does not keep it from being recovered.
+// countShared counts a clone's missing shared objects. Their store may be unavailable, which does
+// not prevent the recovery.
 func (r *Recovery) countShared(ctx context.Context) {
 	s, err := findShared(ctx, r.v.store.backend, r.v.opts.ID, r.top)
 	if err != nil {
@@ -146,16 +150,18 @@ func (r *Recovery) findTop(ctx context.Context, known map[format.Number]bool) er
 	return checkSize(r.v.opts.Size)
 }
 
-// Keeps reports whether the checkpoint says that a clone needs one of its snapshots. An older one does not name the objects that were merged before the
-// clone was made, so the next open would delete them.
+// Keeps reports whether the checkpoint has a hold for a clone. A checkpoint from before the hold
+// does not name the objects that were merged in between, so the next open would delete objects that
+// the clone needs.
 func (r *Recovery) Keeps(clone format.ID) bool {
 	return slices.ContainsFunc(r.top.Snapshots, func(s format.Snapshot) bool { return slices.Contains(s.Holders, clone) })
 }
 
-// isGone reports whether an object is damaged or missing. One that may not be read is neither.
+// isGone reports whether an object is damaged or missing. Denied access is neither.
 func isGone(err error) bool { return errors.Is(err, ErrDamaged) && !errors.Is(err, objects.ErrRefused) }
 
-// follow reads the directories of the segments behind the checkpoint. Each names the one before it. Of two, the one of the later writer counts.
+// follow reads the directories of the segments after the checkpoint. Each segment names its
+// predecessor. If two segments have the same number, the segment of the later epoch counts.
 func (r *Recovery) follow(ctx context.Context, head *format.Head, stored map[uint64][]format.Name) error {
 	before := format.Number{Number: r.top.LastSegment, Term: r.top.LastTerm}
 	r.Log = head != nil && head.LastSegment < before.Number
@@ -173,7 +179,8 @@ func (r *Recovery) follow(ctx context.Context, head *format.Head, stored map[uin
 				r.Damaged = cmp.Or(r.Damaged, err)
 				break
 			}
-			if isFirst := n == r.top.LastSegment+1 && r.top.LastTerm == (format.Term{}); isFirst || d.Before == before { // version 1 does not say so
+			// Version 1 does not record the last term.
+			if isFirst := n == r.top.LastSegment+1 && r.top.LastTerm == (format.Term{}); isFirst || d.Before == before {
 				r.segments, before, found = append(r.segments, *d), name.Number, true
 				r.reach(head, before, d.End)
 				break
@@ -187,8 +194,8 @@ func (r *Recovery) follow(ctx context.Context, head *format.Head, stored map[uin
 	return nil
 }
 
-// reach notes that the disk has a segment, which ends at an LSN. That of one that a recovery has stored anew may be of a log before this one: the
-// head says how far the store had this one.
+// reach records that the disk has a segment, which ends at an LSN. A segment that an earlier
+// recovery has copied may have the LSN of a previous log, so the head's LSN takes precedence.
 func (r *Recovery) reach(head *format.Head, n format.Number, end uint64) {
 	if r.upto = end; head != nil && n.Number == head.LastSegment {
 		if t, ok := head.TermOf(n.Number); !ok || t == n.Term {
@@ -197,7 +204,8 @@ func (r *Recovery) reach(head *format.Head, n format.Number, end uint64) {
 	}
 }
 
-// fit makes the disk as large as its segments need it: it may have grown since the checkpoint.
+// fit enlarges the disk to cover its segments, because the disk may have grown since the
+// checkpoint.
 func (r *Recovery) fit() {
 	for i := range r.segments {
 		for _, e := range r.segments[i].Extents {
@@ -207,11 +215,11 @@ func (r *Recovery) fit() {
 	r.top.Pages = append(r.top.Pages, make([]format.Ref, format.PagesOf(r.top.Size)-uint64(len(r.top.Pages)))...)
 }
 
-// joinLog finds out whether the log has the records that follow.
+// joinLog determines whether the log has the records after the last segment.
 func (r *Recovery) joinLog(head *format.Head) {
 	log := r.v.log
 	r.Log = r.Log && head.Upto <= r.upto && log.TrimLSN() <= r.upto && r.upto <= log.Tail()
-	if r.Log { // they may be of a disk that has grown
+	if r.Log { // the records may be from after a resize
 		r.top.Size = max(r.top.Size, head.Size)
 	}
 	if !r.Log {
@@ -219,8 +227,9 @@ func (r *Recovery) joinLog(head *format.Head) {
 	}
 }
 
-// Apply makes the disk what was found: then it can be opened. Either that has happened, or nothing. Segments are stored anew, since a request of an
-// earlier gateway to delete them may be on its way. A block of theirs that is damaged stays so.
+// Apply carries out the recovery atomically. Afterwards the disk can be opened. Apply stores the
+// segments under new names, because an earlier gateway's request to delete them may still be in
+// flight. Their damaged blocks stay damaged.
 func (r *Recovery) Apply(ctx context.Context) error {
 	v := r.v
 	defer v.life.cancel()
@@ -246,8 +255,9 @@ func (r *Recovery) Apply(ctx context.Context) error {
 	return v.heads.append(ctx, h)
 }
 
-// copySegments stores the segments under names of this writer. The first comes last: only it leads to the others, so if this is cut off, the next
-// recovery follows the old ones to their end.
+// copySegments stores the segments under this writer's names. It stores the first segment last,
+// because only that segment leads to the others: after an interruption, the next recovery follows
+// the old chain to its end.
 func (r *Recovery) copySegments(ctx context.Context) error {
 	var g errgroup.Group
 	g.SetLimit(puts)

@@ -10,26 +10,30 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// Copies is a store that keeps the objects in several places; see packages volume/move and volume/mirror. Each head names those that have all to which it leads, so
-// that the log knows them if nothing else does.
+// Copies is a store that keeps the objects in several places; see packages volume/move and
+// volume/mirror. Each head names the places that have all of the head's objects, so that the log
+// knows them even if the control plane has lost its record.
 type Copies interface {
-	// Begin is called when the log has been read, and before the store is used. named is what the newest head names, and isNew says that there has never been one.
-	// renamed is called when the next head has to name others, and sweep when a place may have objects that nothing needs.
+	// Begin is called after the log was read, and before the store is used. named has the places
+	// that the newest head names, and isNew means that there has never been a head. The store calls
+	// renamed when the next head must name other places, and sweep when a place may have orphaned
+	// objects.
 	Begin(ctx context.Context, named []format.ID, isNew bool, renamed, sweep func()) error
-	// ToName returns the places that have all that was stored so far. The next head names them.
+	// ToName returns the places that have every object stored so far. The next head names them.
 	ToName() []format.ID
-	// Named says that a head has been committed that names these.
+	// Named reports that a head which names these places is committed.
 	Named(ids []format.ID)
-	// Each returns the copies that may have an object, each as a store of its own. A read waits for one that can't be reached, as long as that may still have
-	// the object, and ends with objects.ErrLeft when it is no longer used.
+	// Each returns the copies that may have an object, each as a store of its own. A read waits for
+	// an unavailable copy as long as that copy may have the object, and fails with objects.ErrLeft
+	// when the copy is no longer used.
 	Each(name string) []objects.Store
-	// Suspect says that some copy has given something of an object that was not right.
+	// Suspect reports that some copy has returned corrupt data for an object.
 	Suspect(name string)
-	// MustName reports whether the newest head does not name the right ones.
+	// MustName reports whether the newest head names the wrong places.
 	MustName() bool
 }
 
-// beginStore checks that it is the store that the newest head names; nil if there is none.
+// beginStore checks that the newest head names this store. newest is nil if the log has no head.
 func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 	var named []format.ID
 	if newest != nil {
@@ -48,5 +52,6 @@ func (v *Volume) beginStore(ctx context.Context, newest *format.Head) error {
 // mustName reports whether another head is needed only to name other copies.
 func (hw *headWriter) mustName() bool { return hw.copies != nil && hw.copies.MustName() }
 
-// Lost says that the store has given up blocks of an object, so that [Stats] name it before a guest reads them.
+// Lost tells the volume that the store has permanently lost blocks of an object, so that [Stats]
+// names the object before a guest reads them.
 func (v *Volume) Lost(object string, why error) { v.store.noteDamage(object, why) }

@@ -27,25 +27,25 @@ type Request struct {
 	Off   uint64
 	Bytes uint64
 	Err   error
-	// Took is the whole time. These are its parts: waiting for space in the log, for the pace or for another write
-	// to the same block; waiting until the log has committed the write; and reading from the store.
+	// Took is the total time. Wait is the part spent on log space, the throttle or a range lock.
+	// Log is the wait for the log's quorum, and Store the time spent reading from the store.
 	Took, Wait, Log, Store time.Duration
 }
 
-// request is the context of a request, in which the parts of its time are measured. It belongs to one goroutine.
+// request is a request's context, with its options and timings. It belongs to one goroutine.
 type request struct {
 	context.Context //nolint:containedctx // it is one
 	about           Request
 	begun           time.Time
-	now             bool // the request must not wait for the store
-	stream          bool // it reads ahead of a long sequence
-	uncached        bool // the pages that it reads are not kept
+	noWait          bool // fail with errWait instead of waiting for the store
+	stream          bool // read ahead of a long sequence
+	uncached        bool // don't cache map pages
 
 	from objects.Store // the only copy of the store that is read; nil for any
 
-	top  *format.Checkpoint // the newest one when the blocks were located that are being read
-	tree *format.Checkpoint // for merges: where blocks are found instead of in the newest one
-	past *Snapshot          // that is read; nil for the disk
+	top      *format.Checkpoint // the newest checkpoint when the blocks were located
+	tree     *format.Checkpoint // if set, its table of objects replaces the layout's
+	snapshot *Snapshot          // nil for the live disk
 }
 
 func (v *Volume) begin(ctx context.Context, op Op, off, n uint64) *request {
@@ -70,10 +70,11 @@ func (v *Volume) done(r *request, err error) error {
 	return err
 }
 
-// background is a request that nobody made: its time is not reported.
+// background returns an internal request, whose timings are not reported.
 func background(ctx context.Context) *request { return &request{Context: objects.InBackground(ctx)} }
 
-// inTree is a request that finds blocks by a checkpoint, which may be one that is being made.
+// inTree returns a background request that finds objects through a checkpoint, which may be in
+// progress.
 func inTree(ctx context.Context, tree *format.Checkpoint) *request {
 	return &request{Context: objects.InBackground(ctx), tree: tree}
 }
@@ -87,7 +88,7 @@ func waited(r *Request) *time.Duration { return &r.Wait }
 func logged(r *Request) *time.Duration { return &r.Log }
 func stored(r *Request) *time.Duration { return &r.Store }
 
-// slowEvery is the least time between two log lines about slow requests.
+// slowEvery is the minimum interval between two log lines about slow requests.
 const slowEvery = 10 * time.Second
 
 // slowLog logs slow requests, one every few seconds.

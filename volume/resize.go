@@ -15,7 +15,7 @@ func checkSize(size uint64) error {
 	return nil
 }
 
-// Grow makes the disk larger, while it is used, too. What is new reads as zeroes.
+// Grow enlarges the disk, which may be in use. The new range reads as zeroes.
 func (v *Volume) Grow(ctx context.Context, size uint64) error {
 	if err := checkSize(size); err != nil {
 		return err
@@ -31,8 +31,9 @@ func (v *Volume) Grow(ctx context.Context, size uint64) error {
 	return nil
 }
 
-// Resize gives the disk another size. To a larger one, it grows. What lies beyond a smaller one is lost: nothing may use the disk meanwhile, and the
-// volume takes no writes afterwards: close it.
+// Resize changes the size of the disk. For a larger size, it is [Volume.Grow]. Shrinking discards
+// the data beyond the new end. Nothing may use the disk during a shrink, and the volume accepts no
+// writes afterwards: close it.
 func (v *Volume) Resize(ctx context.Context, size uint64) error {
 	now := v.Size()
 	if err := checkSize(size); err != nil {
@@ -55,7 +56,8 @@ func (v *Volume) Resize(ctx context.Context, size uint64) error {
 	return v.checkpoints.runUntil(ctx, func() *layout.Merge { return v.state.layout.ShrinkMerge(size) }, (*layout.Merge).Resizes)
 }
 
-// Shorten returns when [Options.Shorten] has taken effect, and reports whether the volume's checkpoints are short.
+// Shorten returns when [Options.Shorten] has taken effect, and reports whether the volume's
+// checkpoints are short.
 func (v *Volume) Shorten(ctx context.Context) (short bool, err error) {
 	if !v.state.top().Short && v.opts.Shorten && v.state.version == format.Version2 && layout.IsLarge(v.Size()) {
 		err = v.checkpoints.runUntil(ctx, v.state.layout.ShortMerge, func(*layout.Merge) bool { return true })

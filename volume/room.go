@@ -9,8 +9,8 @@ import (
 // logSpace is the part of a [Log] that tells how many bytes are free.
 type logSpace interface{ Free() uint64 }
 
-// hasHeadRoom reports whether the log has room for the heads of checkpoints that nothing else needs. Without the rest of the reserve, the log
-// could never be trimmed again.
+// hasHeadRoom reports whether the log has space for the head of an optional checkpoint. The other
+// half of the reserve must stay free, or the log could never be trimmed again.
 func hasHeadRoom(log logSpace) bool { return log.Free() > headReserve/2 }
 
 // storeIsFull responds to an object that the store has refused for lack of space.
@@ -19,7 +19,8 @@ func (v *Volume) storeIsFull() {
 	v.state.broadcast() // waiting writes now fail, unless space is about to be freed
 }
 
-// unlessFull returns a context that ends with an ErrFull when the store is full, and nothing is being freed: what waits for the store would wait for ever.
+// unlessFull returns a context that ends with ErrFull when the store is full and no space is being
+// freed. A caller that waits for the store would otherwise wait forever.
 func (v *Volume) unlessFull(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	done := make(chan struct{})

@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// run is consecutive blocks of the disk that one request to the store reads.
+// run is a range of consecutive blocks that one request to the store reads.
 type run struct {
 	p     []byte
 	place uint64
@@ -27,7 +27,7 @@ func addRun(runs []run, c run) []run {
 	return append(runs, c)
 }
 
-// readRuns reads runs, all at the same time: a disk that was written at random has one for each block.
+// readRuns reads runs concurrently, because a randomly written disk has one run for each block.
 func (v *Volume) readRuns(r *request, runs []run) error {
 	if len(runs) == 0 {
 		return nil
@@ -40,12 +40,12 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 	switch {
 	case err != nil:
 		return err
-	case r.now && len(others) > 0:
+	case r.noWait && len(others) > 0:
 		return errWait
-	case r.now && len(begun) > 0:
+	case r.noWait && len(begun) > 0:
 		return errBegun
 	}
-	if err := v.readSideBySide(r, others); err != nil {
+	if err := v.readConcurrently(r, others); err != nil {
 		return err
 	}
 	for _, c := range begun {
@@ -65,13 +65,14 @@ func (v *Volume) readRun(r *request, c run) error {
 	return v.reader.readObject(r, c.p, o, c.ref)
 }
 
-// fetchRuns reads the runs that the store has at hand. It returns those for which a disk has been asked, and the others.
+// fetchRuns reads the runs that the store has cached. It returns the runs for which a disk has
+// started I/O, and the remaining runs.
 func (v *Volume) fetchRuns(r *request, runs []run) (begun, others []run, err error) {
 	quick := *r
-	quick.now = true
+	quick.noWait = true
 	for _, c := range runs {
 		err := errWait
-		if !r.stream || len(c.p) < leastStreamed { // else it would be read into the cache
+		if !r.stream || len(c.p) < minStreamed { // a streamed run must bypass the page cache
 			err = v.readRun(&quick, c)
 		}
 		switch {
@@ -86,7 +87,7 @@ func (v *Volume) fetchRuns(r *request, runs []run) (begun, others []run, err err
 	return begun, others, nil
 }
 
-func (v *Volume) readSideBySide(r *request, runs []run) error {
+func (v *Volume) readConcurrently(r *request, runs []run) error {
 	if len(runs) == 0 {
 		return nil
 	}
@@ -94,7 +95,7 @@ func (v *Volume) readSideBySide(r *request, runs []run) error {
 	g, ctx := errgroup.WithContext(r)
 	g.SetLimit(gets)
 	for _, c := range runs {
-		own := *r // the times of a request are measured by one goroutine
+		own := *r // a request belongs to one goroutine
 		own.Context = ctx
 		g.Go(func() error { return v.readRun(&own, c) })
 	}

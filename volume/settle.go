@@ -5,11 +5,12 @@ import (
 	"time"
 )
 
-// Settle returns when each earlier request has taken effect, or never will: a write whose context has ended may be in the log, and
-// be committed later. One that is not in the log when its context ends does nothing more.
+// Settle returns when each earlier request has either taken effect or never will. A write whose
+// context has ended may be in the log, and be committed later. A write that is not in the log when
+// its context ends has no further effect.
 func (v *Volume) Settle(ctx context.Context) error { return v.settleAll(background(ctx)) }
 
-// settle puts what is committed into the index.
+// settle adds the committed changes to the index.
 func (v *Volume) settle() {
 	v.state.mu.Lock()
 	defer v.state.mu.Unlock()
@@ -18,8 +19,8 @@ func (v *Volume) settle() {
 	}
 }
 
-// settleAll returns when everything that was appended before is in the index. An append that has failed because too few replicas
-// work keeps its place in the log, and is committed when they are back.
+// settleAll returns when all earlier appends are in the index. An append that has failed for lack
+// of a quorum keeps its place in the log, and is committed when the replicas return.
 func (v *Volume) settleAll(r *request) error {
 	for {
 		v.order.mu.Lock()

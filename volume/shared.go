@@ -14,14 +14,15 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// sharing is the objects of other volumes that a clone needs. Its table names more: what its snapshot did not need, the other volume may have deleted.
+// sharing is the set of other volumes' objects that a clone needs. The clone's table names more
+// objects, but the origin may have deleted those that the snapshot does not reference.
 type sharing struct {
 	sizes   map[format.Name]int64
-	damaged map[format.Name]Damage // those whose end can't be read
-	partial bool                   // a part of a map can't be read, and may lead to others
+	damaged map[format.Name]Damage // objects whose directory is unreadable
+	partial bool                   // unreadable map pages may reference more objects
 }
 
-// findShared follows the maps of a checkpoint and of its snapshots.
+// findShared finds the shared objects that a checkpoint and its snapshots reference.
 func findShared(ctx context.Context, store objects.Store, id format.ID, top *format.Checkpoint) (*sharing, error) {
 	s := &sharing{sizes: map[format.Name]int64{}, damaged: map[format.Name]Damage{}}
 	if top == nil || !top.Shares {
@@ -39,10 +40,10 @@ func findShared(ctx context.Context, store objects.Store, id format.ID, top *for
 	return s, s.measure(ctx, p)
 }
 
-// mark finds the objects to which the maps lead.
+// mark marks the objects that the maps reference.
 func (s *sharing) mark(ctx context.Context, p *pruner) error {
 	read := func(refs []format.Ref) ([]*format.Page, error) {
-		ctx, cancel := context.WithTimeout(ctx, giveUp)
+		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
 		pages, err := p.reader.manyPages(inTree(ctx, p.top), refs)
 		if errors.Is(err, ErrDamaged) {
@@ -56,7 +57,7 @@ func (s *sharing) mark(ctx context.Context, p *pruner) error {
 	}
 	newer := p.top.Pages
 	for i := len(p.top.Snapshots) - 1; i >= 0; i-- {
-		one, cancel := context.WithTimeout(ctx, giveUp)
+		one, cancel := context.WithTimeout(ctx, storeTimeout)
 		tree, err := p.reader.treeOf(one, &p.top.Snapshots[i])
 		cancel()
 		if errors.Is(err, ErrDamaged) {
@@ -74,7 +75,7 @@ func (s *sharing) mark(ctx context.Context, p *pruner) error {
 	return nil
 }
 
-// measure reads the ends of the marked objects of other volumes.
+// measure reads the directories of the marked objects of other volumes.
 func (s *sharing) measure(ctx context.Context, p *pruner) error {
 	var mu sync.Mutex
 	g, gctx := errgroup.WithContext(ctx)
@@ -85,7 +86,7 @@ func (s *sharing) measure(ctx context.Context, p *pruner) error {
 			continue
 		}
 		g.Go(func() error {
-			one, cancel := context.WithTimeout(gctx, giveUp)
+			one, cancel := context.WithTimeout(gctx, storeTimeout)
 			defer cancel()
 			d, err := p.reader.store.directory(one, o)
 			mu.Lock()

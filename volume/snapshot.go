@@ -26,8 +26,8 @@ const (
 	// MaxSnapshots is how many snapshots a volume can have.
 	MaxSnapshots = 1024
 
-	// maxTaken is how many snapshots can be without a checkpoint, and maxChanges how many changes of snapshots. Each checkpoint includes one
-	// snapshot and all deletions.
+	// maxTaken bounds the snapshots without a checkpoint, and maxChanges bounds creations and
+	// deletions together. Each checkpoint includes one new snapshot and all deletions.
 	maxTaken   = 8
 	maxChanges = format.MaxRecords - 8
 )
@@ -38,7 +38,8 @@ type SnapshotInfo struct {
 	Name string
 	Time time.Time // when it was taken
 	Size uint64    // of the disk, in bytes
-	// Alone is how many bytes of the store only this snapshot needs: deleting it frees them. Those that a clone may keep in place don't count.
+	// Alone is the number of stored bytes that only this snapshot references, and that its deletion
+	// frees. It excludes blocks that a clone may pin.
 	Alone uint64
 }
 
@@ -51,8 +52,8 @@ type snapshotter struct {
 	writer          snapshotWriter
 	startCheckpoint func()
 
-	// These are semaphores, so that a caller can give up waiting. They are separate because a
-	// creation may wait for room that only a deletion frees.
+	// These are semaphores, so that a caller can give up waiting. They are separate so that a
+	// deletion can pass a creation that waits for space.
 	creating chan struct{} // serializes snapshot creation
 	deleting chan struct{} // serializes snapshot deletion
 }
@@ -85,8 +86,9 @@ func (sn *snapshotter) list() []SnapshotInfo {
 	return out
 }
 
-// TakeSnapshot keeps the disk as it is now: with all writes that were acknowledged before the call, and none that begin after it returns.
-// To repeat a call with the same ID does nothing. A name has 1 to 63 of A-Z a-z 0-9 . _ : + -, and begins with a letter or a digit.
+// TakeSnapshot takes a crash-consistent snapshot. It has all writes that were acknowledged before
+// the call, and no write that starts after the call returns. The call is idempotent for the same
+// ID. A name has 1 to 63 of A-Z a-z 0-9 . _ : + -, and begins with a letter or a digit.
 func (v *Volume) TakeSnapshot(ctx context.Context, id format.ID, name string) (SnapshotInfo, error) {
 	switch {
 	case !format.IsSnapshotName(name):
@@ -123,7 +125,7 @@ func (sn *snapshotter) take(ctx context.Context, id format.ID, name string) (Sna
 	return s, err
 }
 
-// DeleteSnapshot deletes a snapshot. One that does not exist is deleted already.
+// DeleteSnapshot deletes a snapshot. It succeeds if the snapshot does not exist.
 func (v *Volume) DeleteSnapshot(ctx context.Context, id format.ID) error {
 	return v.snapshots.delete(ctx, id)
 }
@@ -145,7 +147,8 @@ func (sn *snapshotter) delete(ctx context.Context, id format.ID) error {
 	return err
 }
 
-// beginChange waits until all earlier changes of snapshots are known, and there is room for another. The caller then gives its turn back.
+// beginChange acquires the semaphore turn, and waits until all earlier changes are in the layout
+// and there is room for another change. On success, the caller releases turn.
 func (sn *snapshotter) beginChange(r *request, turn chan struct{}) error {
 	select {
 	case turn <- struct{}{}:
@@ -158,7 +161,8 @@ func (sn *snapshotter) beginChange(r *request, turn chan struct{}) error {
 	if err == nil {
 		err = sn.state.await(r, func() bool {
 			all, taken := sn.state.layout.Changes()
-			known := len(sn.state.layout.Top().Snapshots) // with those that are deleted, and not yet forgotten
+			// Including deleted snapshots that are still in the table.
+			known := len(sn.state.layout.Top().Snapshots)
 			return all < maxChanges && (turn == sn.deleting || taken < maxTaken && known < format.MaxSnapshots-2*maxTaken)
 		})
 	}
@@ -168,7 +172,8 @@ func (sn *snapshotter) beginChange(r *request, turn chan struct{}) error {
 	return err
 }
 
-// changeSnapshot commits a change. In a full log, a deletion may use the room that is kept for heads: it frees space, too.
+// changeSnapshot commits the creation or deletion of a snapshot. In a full log, a deletion may use
+// the reserve for heads, because it frees space too.
 func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 	payload, came := c.Encode(), time.Now()
 	for {
@@ -183,7 +188,7 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 		}
 		if wait == nil {
 			var t Ticket
-			if !c.Delete { // the disk may have grown since, and have writes there
+			if !c.Delete { // the disk may have grown and been written meanwhile
 				c.Size = v.Size()
 				payload = c.Encode()
 			}
@@ -207,9 +212,10 @@ func (v *Volume) changeSnapshot(r *request, c *format.SnapshotChange) error {
 	}
 }
 
-// Rollback makes the disk what it was when a snapshot was taken. All snapshots stay. Nothing may use the disk meanwhile, and the volume takes no
-// writes afterwards: close it. Writes that only the log has are not stored, unless a snapshot needs them. The error is ErrFull if the store has
-// no room for these, or for a checkpoint.
+// Rollback restores the disk to a snapshot, and keeps all snapshots. Nothing may use the disk
+// meanwhile, and the volume accepts no writes afterwards: close it. Writes that only the log has
+// are not stored, unless a snapshot needs them. The error is ErrFull if the store has no space for
+// those writes or for a checkpoint.
 func (v *Volume) Rollback(ctx context.Context, id format.ID) error {
 	v.state.mu.Lock()
 	v.state.closed = true

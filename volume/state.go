@@ -29,7 +29,7 @@ func newState(life lifetime, o *Options) state {
 	return state{life: life, id: o.ID, term: o.Term, progress: make(chan struct{})}
 }
 
-// await returns when f is true, which is asked under the lock, again after each head.
+// await returns when f is true. It calls f with state.mu held, and again after each broadcast.
 func (st *state) await(ctx context.Context, f func() bool) error {
 	for {
 		st.mu.Lock()
@@ -48,7 +48,8 @@ func (st *state) await(ctx context.Context, f func() bool) error {
 	}
 }
 
-// broadcast wakes the writes that wait for space.
+// broadcast wakes await, and the writes that wait for space. Each committed head is followed by a
+// broadcast.
 func (st *state) broadcast() {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -56,14 +57,14 @@ func (st *state) broadcast() {
 	st.progress = make(chan struct{})
 }
 
-// top returns the newest map.
+// top returns the newest committed checkpoint.
 func (st *state) top() *format.Checkpoint {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return st.layout.Top()
 }
 
-// moved reports whether a piece of the log is elsewhere by now.
+// moved reports whether a piece of the log has been stored or overwritten since it was located.
 func (st *state) moved(p *layout.Piece) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -101,7 +102,7 @@ func (st *state) isOld(r *request) bool {
 	return r.tree == nil && st.layout.Top() != r.top
 }
 
-// findSnapshot returns the snapshot for which f is true.
+// findSnapshot returns the first snapshot for which f is true.
 func (st *state) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, error) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -113,7 +114,7 @@ func (st *state) findSnapshot(f func(*format.Snapshot) bool) (format.Snapshot, e
 	return format.Snapshot{}, ErrNoSnapshot
 }
 
-// neededObjects returns what the newest head needs.
+// neededObjects returns the objects that the newest head needs.
 func (st *state) neededObjects() *needs.Set {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -121,7 +122,7 @@ func (st *state) neededObjects() *needs.Set {
 	return needs.OfHead(st.id, st.term, &head, st.layout.Top(), st.layout.Named())
 }
 
-// checkpointDue reports whether another checkpoint has to be made soon.
+// checkpointDue reports whether the next checkpoint is waiting for the checkpoint in progress.
 func (st *state) checkpointDue() bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()

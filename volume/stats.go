@@ -2,39 +2,41 @@ package volume
 
 import "time"
 
-// Stats is what a volume is doing.
+// Stats is the state of a volume.
 type Stats struct {
-	// Used is how many bytes of the disk hold data. Blocks that were overwritten since the last checkpoint may count
-	// twice.
+	// Used is how many bytes of the disk hold data. Blocks that were overwritten since the last
+	// checkpoint may count twice.
 	Used uint64
-	// Stored is what the volume's objects take in the store; 0 while they are being counted.
+	// Stored is the size of the volume's objects in the store; 0 while they are being counted.
 	Stored uint64
-	// Freeing is the part of Stored that the disk no longer needs and that is about to be deleted, as far as is known.
+	// Freeing estimates the part of Stored that is garbage and about to be deleted.
 	Freeing uint64
-	// Checkpoint is the name of the newest checkpoint, or "" before the first; see [Volume.Reported].
+	// Checkpoint is the name of the newest checkpoint, or "" before the first; see
+	// [Volume.Reported].
 	Checkpoint string
-	// Segment is the name of the newest segment that a head names, without volume and kind. Its number is 0 before the first.
+	// Segment is the name of the newest segment that a head names, without volume and kind. Its
+	// number is 0 before the first.
 	Segment string
 	// Version is the volume's format; see package volume/format.
 	Version uint32
-	// Unstored is the part of the log that the store does not have yet, in bytes, and UnstoredSince when the oldest
-	// change in it was acknowledged, or the volume opened.
+	// Unstored is the number of log bytes that the store does not have yet. UnstoredSince is when
+	// their oldest change was acknowledged, or when the volume was opened.
 	Unstored      uint64
 	UnstoredSince time.Time
-	// Fill is how full the log is, from 0 to 1. Above one half, writes are slowed down.
+	// Fill is how full the log is, from 0 to 1. Above one half, writes are throttled.
 	Fill float64
 	// Rate is how fast packing frees the log, in bytes a second; 0 before the first measurement.
 	Rate float64
 	// StoreError is why requests to the store have been failing for a while, or nil.
 	StoreError error
-	// Damaged names objects that are damaged or missing, and ranges of the disk of which the map is lost, up to 100, each with the
-	// reason.
+	// Damaged names up to 100 objects that are damaged or missing, and ranges of the disk whose map
+	// is lost, each with the reason.
 	Damaged map[string]string
-	// Memory is what the volume keeps in memory.
+	// Memory is the volume's memory use.
 	Memory Memory
 }
 
-// Stats returns what the volume is doing.
+// Stats returns the current state of the volume.
 func (v *Volume) Stats() Stats {
 	s := Stats{Fill: v.fill(), Stored: uint64(max(0, v.upload.storedBytes.Load())), Version: v.state.version, Memory: v.memory()}
 	s.Freeing = v.deleter.pendingBytes()
@@ -53,7 +55,7 @@ func (v *Volume) Stats() Stats {
 		}
 	}
 	v.state.mu.Unlock()
-	s.Rate = v.pace.currentRate()
+	s.Rate = v.throttle.currentRate()
 	s.Damaged, s.StoreError = v.store.health.report()
 	return s
 }

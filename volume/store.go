@@ -34,8 +34,8 @@ func newStoreClient(life lifetime, o *Options) storeClient {
 const (
 	firstRetry   = 50 * time.Millisecond
 	slowestRetry = 5 * time.Second
-	fullRetry    = time.Second // between attempts at a full store: writes fail until it is found to have room
-	failingAfter = time.Second // after so long a request counts as failing
+	fullRetry    = time.Second // the longest backoff at a full store: writes fail meanwhile
+	failingAfter = time.Second // a request counts as failing after this time
 )
 
 // retry calls f until it succeeds or says that the error is final.
@@ -43,7 +43,7 @@ func (s *storeClient) retry(ctx context.Context, what string, f func(context.Con
 	pause, begun := firstRetry, time.Now()
 	var failing uint64
 	defer func() {
-		if s.life.ctx.Err() == nil { // else the last report would say that the store works
+		if s.life.ctx.Err() == nil { // otherwise the last report would call the store healthy
 			s.health.ended(failing)
 		}
 	}()
@@ -78,8 +78,8 @@ func (s *storeClient) retry(ctx context.Context, what string, f func(context.Con
 	}
 }
 
-// tail reads and decodes the end of an object. One that is missing or damaged ends the open with a [DamagedError]: without it, older
-// blocks would be read in the place of newer ones.
+// tail reads and decodes the end of an object. If the object is missing or damaged, the error is a
+// [DamagedError]. That error ends an open, which would otherwise serve stale blocks.
 func (s *storeClient) tail(ctx context.Context, name format.Name, most int64, decode func([]byte) error) error {
 	err := s.tailOf(ctx, s.backend, name, most, decode)
 	if errors.Is(err, format.ErrCorrupt) {
@@ -105,13 +105,14 @@ func (s *storeClient) tailOf(ctx context.Context, store objects.Store, name form
 	return err
 }
 
-// tryEachCopy has f read an object from one copy after the other, after any of them has given something damaged, until one is right. why is what was wrong.
+// tryEachCopy calls f for one copy after another, until a copy has the object intact. It follows a
+// read that has returned corrupt data, with the error why.
 func (s *storeClient) tryEachCopy(name string, why error, f func(one objects.Store) error) error {
 	if s.copies == nil {
 		return why
 	}
 	s.copies.Suspect(name)
-	// Twice: one that was damaged may have been stored anew while the last one was asked.
+	// Two rounds: a damaged copy may have been repaired while the last copy was read.
 	for round, changed := 0, false; round < 2 || changed; round++ {
 		changed = false
 		for _, one := range s.copies.Each(name) {
@@ -122,13 +123,14 @@ func (s *storeClient) tryEachCopy(name string, why error, f func(one objects.Sto
 			if errors.Is(err, format.ErrCorrupt) {
 				why = err
 			}
-			changed = changed || errors.Is(err, objects.ErrLeft) // and another one may have the object now
+			// Another copy may have the object now.
+			changed = changed || errors.Is(err, objects.ErrLeft)
 		}
 	}
 	return why
 }
 
-// firstTail is how much of an object's end is read first: most directories are short.
+// firstTail is the size of the first read of a directory. Most directories are short.
 const firstTail = 4 << 10
 
 // directory reads the directory of an object.
@@ -144,13 +146,15 @@ func (s *storeClient) directory(ctx context.Context, o layout.Object) (*layout.D
 	return d, s.tail(ctx, o.Name, format.MaxTail, decode)
 }
 
-// A disk can't be opened without its checkpoint, and what an older one needs is deleted. So each has a second copy, which is stored when a
-// head names the checkpoint: a copy that is there was committed.
+// A disk can't be opened without its checkpoint, and the objects of older checkpoints get deleted.
+// Each checkpoint therefore has a second copy. That copy is stored only after a head names the
+// checkpoint, so its existence proves that the checkpoint was committed.
 
-// checkpointKinds are those of the two copies; read-only.
+// checkpointKinds are the kinds of the two copies; read-only.
 var checkpointKinds = [...]format.Kind{format.KindCheckpoint, format.KindCopy}
 
-// readCheckpointOrCopy reads a checkpoint, or its second copy if the first is damaged or missing, which first says then.
+// readCheckpointOrCopy reads a checkpoint, or its second copy if the first copy is damaged or
+// missing. first is then the error of the first copy.
 func (s *storeClient) readCheckpointOrCopy(ctx context.Context, volume format.ID, number format.Number, size uint64) (top *format.Checkpoint, first, err error) {
 	top, _, err = s.readCheckpoint(ctx, format.Name{Volume: volume, Kind: format.KindCheckpoint, Number: number}, size)
 	if errors.Is(err, ErrDamaged) {
@@ -162,7 +166,7 @@ func (s *storeClient) readCheckpointOrCopy(ctx context.Context, volume format.ID
 	return top, first, err
 }
 
-// readCheckpoint reads a copy of a checkpoint of a disk with this size; 0 for any.
+// readCheckpoint reads one copy of a checkpoint. Unless size is 0, the disk must have that size.
 func (s *storeClient) readCheckpoint(ctx context.Context, name format.Name, size uint64) (top *format.Checkpoint, object []byte, err error) {
 	err = s.tail(ctx, name, 1<<40, func(b []byte) (err error) {
 		object, name.Kind = b, format.KindCheckpoint
@@ -178,14 +182,14 @@ func errWrongSize(is, want uint64) error {
 	return fmt.Errorf("%w: it is of a disk of %d bytes, not %d", format.ErrCorrupt, is, want)
 }
 
-// isLost reports whether the store works, and does not give what was to be read.
+// isLost reports whether the store is available, but does not return the requested bytes.
 func isLost(err error) bool {
 	return isMissing(err) || errors.Is(err, objects.ErrLeft) || errors.Is(err, objects.ErrShort) || errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused)
 }
 
 func isMissing(err error) bool { return errors.Is(err, objects.ErrNotExist) }
 
-// measureBy tells the store from where it learns what the volume needs, if the store has a use for that.
+// measureBy gives a store that audits its copies the source of the volume's needed objects.
 func (s *storeClient) measureBy(source needs.Source) {
 	if m, ok := s.backend.(needs.Measured); ok {
 		m.Measure(source)

@@ -10,9 +10,10 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// OpenStoredSnapshot returns a snapshot as the store's newest checkpoint has it, without the volume's log, so also while a gateway serves the volume.
-// recorded is the name of the registered checkpoint, or "". That gateway does not know of the reader, and may merge the snapshot's objects: a read then
-// fails with [ErrDamaged], and the snapshot has to be opened again.
+// OpenStoredSnapshot opens a snapshot from the store's newest checkpoint. It does not use the
+// volume's log, so a gateway may serve the volume meanwhile. recorded is the name of the registered
+// checkpoint, or "". The gateway does not know of the reader, and may compact the snapshot's
+// objects. A read then fails with [ErrDamaged], and the caller must open the snapshot again.
 func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapshot format.ID, recorded string) (*Snapshot, error) {
 	c := &checker{store: store, id: volume, recorded: recorded}
 	top, _, err := c.needed(ctx)
@@ -38,7 +39,7 @@ func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapsh
 		v.life.cancel()
 		return nil, err
 	}
-	s.alone = true
+	s.standalone = true
 	return s, nil
 }
 

@@ -41,7 +41,7 @@ func (sw *sweeper) start() {
 	})
 }
 
-// request has sweepLater sweep, and returns at once.
+// request schedules another sweep. It never blocks.
 func (sw *sweeper) request() {
 	sw.deleter.addProducers(1)
 	select {
@@ -51,7 +51,7 @@ func (sw *sweeper) request() {
 	}
 }
 
-// run sweeps again when a copy of the store has returned, which may have what nothing needs.
+// run sweeps on request: a copy of the store that was unavailable may have missed deletions.
 func (sw *sweeper) run() {
 	for {
 		select {
@@ -64,9 +64,10 @@ func (sw *sweeper) run() {
 	}
 }
 
-// sweep finds what crashes and earlier gateways have left in the store: objects of other writers that nothing names. Their late requests may
-// still bring some; the next gateway finds these. again is for a copy that has missed deletions, also of this gateway's objects. sweepOnce returns
-// how many bytes the store has of the volume.
+// sweep enqueues the unreferenced objects of earlier epochs for deletion. Late requests of fenced
+// gateways may store more, which the next gateway finds. With again, sweep includes this gateway's
+// own objects, for a copy that has missed deletions. It returns the total size of the volume's
+// objects.
 func (sw *sweeper) sweep(again bool) (sum int64) {
 	isOld := func(n format.Name, ok bool) bool {
 		return ok && n.Volume == sw.id && n.Epoch < sw.term.Epoch
@@ -105,7 +106,7 @@ func (sw *sweeper) sweep(again bool) (sum int64) {
 			}
 		}
 		for _, o := range left {
-			if again { // it does not count so far
+			if again { // the deleter subtracts what storedBytes did not include
 				sw.upload.storedBytes.Add(o.Size)
 			}
 		}
@@ -118,7 +119,7 @@ func (sw *sweeper) sweep(again bool) (sum int64) {
 	return sum
 }
 
-// repairCheckpoint stores a copy of a checkpoint again that is damaged or missing.
+// repairCheckpoint restores a damaged or missing copy of a checkpoint from the other copy.
 func (sw *sweeper) repairCheckpoint(checkpoint format.Number) {
 	if checkpoint.Number == 0 {
 		return

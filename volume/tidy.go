@@ -8,7 +8,8 @@ import (
 	"github.com/gravenio/graven/volume/layout"
 )
 
-// StoreSnapshots returns when each snapshot has its checkpoint. Until then only the log knows of it.
+// StoreSnapshots returns when each snapshot has its checkpoint. Until then, a snapshot exists only
+// in the log.
 func (v *Volume) StoreSnapshots(ctx context.Context) error {
 	defer v.checkpoints.expedite(layout.AnySnapshot)()
 	return v.state.await(ctx, func() bool {
@@ -17,10 +18,11 @@ func (v *Volume) StoreSnapshots(ctx context.Context) error {
 	})
 }
 
-// Tidy frees now what a volume frees in time while it stays open, until that is done or ctx ends. record puts the newest checkpoint on record, and
-// calls [Volume.Reported]. Nothing may be written meanwhile.
+// Tidy runs garbage collection and deletions now, until they are done or ctx ends. An open volume
+// otherwise runs them in the background. record must register the newest checkpoint, and call
+// [Volume.Reported]. Nothing may be written meanwhile.
 func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) error {
-	if err := v.packRecording(ctx, record); err != nil {
+	if err := v.packRegistering(ctx, record); err != nil {
 		return err
 	}
 	for done := false; !done; {
@@ -48,13 +50,14 @@ func (v *Volume) Tidy(ctx context.Context, record func(context.Context) error) e
 		if err != nil {
 			return err
 		}
-		v.checkpoints.start(next, turnWithin(ctx))
+		v.checkpoints.start(next, collectTimeWithin(ctx))
 	}
 	return v.deleter.awaitIdle(ctx)
 }
 
-// packRecording is pack for a store that may be full: the room for the last segments comes from what newer checkpoints free, once they are registered.
-func (v *Volume) packRecording(ctx context.Context, record func(context.Context) error) error {
+// packRegistering is pack for a store that may be full. It keeps registering checkpoints, because
+// the objects that they drop make room for the last segments.
+func (v *Volume) packRegistering(ctx context.Context, record func(context.Context) error) error {
 	recording, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -71,11 +74,12 @@ func (v *Volume) packRecording(ctx context.Context, record func(context.Context)
 	return v.pack(ctx)
 }
 
-// turnWithin returns for how long a checkpoint may move blocks, if it is to be complete before ctx ends: else it frees nothing.
-func turnWithin(ctx context.Context) time.Duration {
+// collectTimeWithin returns a collection time that lets a checkpoint finish before ctx ends. An
+// unfinished checkpoint frees nothing.
+func collectTimeWithin(ctx context.Context) time.Duration {
 	end, ok := ctx.Deadline()
 	if !ok {
-		return restTurn
+		return idleCollectTime
 	}
-	return min(restTurn, max(time.Millisecond, time.Until(end)/2))
+	return min(idleCollectTime, max(time.Millisecond, time.Until(end)/2))
 }

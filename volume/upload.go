@@ -30,7 +30,7 @@ func (u *uploader) name(kind format.Kind, number uint64) format.Name {
 	return format.Name{Volume: u.id, Kind: kind, Number: format.Number{Number: number, Term: u.term}}
 }
 
-// putObject stores an object of a checkpoint, however long that takes.
+// putObject stores an object of a checkpoint, and retries without a limit.
 func (u *uploader) putObject(ctx context.Context, name format.Name, b []byte) error {
 	return u.store.retry(ctx, "write to the store", func(ctx context.Context) (bool, error) {
 		err := u.tryPut(ctx, name, b, room{})
@@ -39,7 +39,8 @@ func (u *uploader) putObject(ctx context.Context, name format.Name, b []byte) er
 	})
 }
 
-// putCopy stores a copy of a checkpoint. In a full store there is none: what frees space comes first.
+// putCopy stores one copy of a checkpoint. It gives up in a full store, so that the deletions which
+// follow can free space.
 func (u *uploader) putCopy(kind format.Kind, checkpoint format.Number, object []byte) {
 	name := format.Name{Volume: u.id, Kind: kind, Number: checkpoint}
 	err := u.store.retry(u.life.ctx, "write to the store", func(ctx context.Context) (bool, error) {
@@ -51,7 +52,7 @@ func (u *uploader) putCopy(kind format.Kind, checkpoint format.Number, object []
 	}
 }
 
-// tryPut stores an object, unless the store would have less room then than has to be left.
+// tryPut makes one attempt to store an object, unless that would leave too little free space.
 func (u *uploader) tryPut(ctx context.Context, name format.Name, b []byte, leave room) error {
 	return u.tryStore(ctx, len(b), leave, func(ctx context.Context) error { return u.store.backend.Put(ctx, name.String(), b) })
 }
@@ -60,7 +61,7 @@ func (u *uploader) tryPut(ctx context.Context, name format.Name, b []byte, leave
 func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(context.Context) error) error {
 	begun := time.Now()
 	err := u.keepRoom(n, leave)
-	if errors.Is(err, errOlderFirst) { // it says nothing about the store
+	if errors.Is(err, errOlderFirst) { // this says nothing about the store's health
 		return err
 	}
 	if err == nil {
@@ -79,12 +80,14 @@ func (u *uploader) tryStore(ctx context.Context, n int, leave room, put func(con
 // deleted accounts for an object that was deleted.
 func (u *uploader) deleted(bytes int64) { u.storedBytes.Add(-bytes) }
 
-// room is what an object has to leave in the store: some halves of the reserve, and bytes that are needed before it.
+// room is the free space that an object must leave in the store: halves of the reserve, and more
+// bytes for older objects.
 type room struct{ halves, more int }
 
 var errOlderFirst = errors.New("the store is nearly full, and older segments get its room first")
 
-// keepRoom returns an ErrFull if an object of n bytes would leave less. A store that can move to other disks decides itself, unless older objects wait.
+// keepRoom returns an ErrFull if an object of n bytes would leave too little space. A store that
+// can move to other disks guards its own reserve, unless older objects are waiting.
 func (u *uploader) keepRoom(n int, leave room) error {
 	store, ok := u.store.backend.(objects.Roomy)
 	itself := reserve.IsKeptBy(u.store.backend)
@@ -93,7 +96,7 @@ func (u *uploader) keepRoom(n int, leave room) error {
 	}
 	left, size, err := store.Room()
 	switch {
-	case err != nil, left == 0: // some file systems don't know: the store says itself when it is full
+	case err != nil, left == 0: // some file systems report no free space; the PUT will tell
 		return nil
 	case left >= uint64(n+leave.more)+reserve.Bytes(size, leave.halves):
 		return nil

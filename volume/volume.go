@@ -13,8 +13,8 @@ import (
 
 // Errors of a volume; test with errors.Is.
 var (
-	// ErrClosed: the volume was closed, or another writer has taken it over. The outcome of a write that
-	// fails with it is unknown.
+	// ErrClosed: the volume was closed, or another writer has taken it over. The outcome of a write
+	// that fails with it is unknown.
 	ErrClosed = errors.New("volume: closed")
 	// ErrRange: the range is not on the disk.
 	ErrRange = errors.New("volume: beyond the end of the disk")
@@ -26,15 +26,15 @@ var (
 	ErrLogBehind = errors.New("volume: the log lacks records that the store depends on")
 )
 
-// Limits of what is kept in memory, and of what an open has to read.
+// Limits of memory, and of the work of an open.
 const (
-	headReserve   = 256 << 10 // bytes of the ring that only heads use: they free space, and must not wait for it
-	maxIndexed    = 1 << 20   // extents in the index, or changes that wait for a segment, by default
-	checkpointMax = 1024      // segments since the last checkpoint, by default
+	headReserve   = 256 << 10 // bytes of the ring for heads, which must not wait for space
+	maxIndexed    = 1 << 20   // the default of Options.MaxIndexed
+	checkpointMax = 1024      // the default of Options.CheckpointSegments
 	cachedPages   = 16 << 10  // map pages; each is for 2 MiB of the disk
 	cachedTrees   = 4         // maps of snapshots: 4 MiB for each TiB of the disk
-	puts          = 4         // concurrent
-	gets          = 32        // concurrent, while a volume is opened
+	puts          = 4         // concurrent PUTs
+	gets          = 32        // concurrent GETs
 )
 
 // Options configure a volume.
@@ -50,43 +50,50 @@ type Options struct {
 
 	// PackAfter is how long a change waits at most before it is stored; 30 s if zero.
 	PackAfter time.Duration
-	// AbsentAfter is how long a missing object is looked for before its blocks count as damaged; 1 minute if
-	// zero.
+	// AbsentAfter is how long a missing object is looked for before its blocks count as damaged; 1
+	// minute if zero.
 	AbsentAfter time.Duration
 
 	// Observe is called after each request, from any goroutine. It must not keep its argument.
 	Observe func(*Request)
 	// SlowAfter is how long a request takes that is logged as slow; 1 s if zero.
 	SlowAfter time.Duration
-	// Progress is called while Open reads the store, from any goroutine: how many of its objects it has read, and of how many.
+	// Progress is called from any goroutine while Open reads the store, with the number of objects
+	// that it has read and their total.
 	Progress func(done, of int)
 
-	// Memory is how many bytes the gateway may use, the log included; 0 for no limit. See [PlanMemory].
+	// Memory is how many bytes the gateway may use, the log included; 0 for no limit. See
+	// [PlanMemory].
 	Memory uint64
-	// Rested is called when a burst of requests is over, and its memory is left to the garbage collector.
+	// Rested is called after a burst of requests, when the volume has left its buffers to Go's
+	// garbage collector.
 	Rested func()
 
 	// Version is the format of a new volume; the newest if zero. See package volume/format.
 	Version uint32
-	// Origin is what a new disk begins with; nil for an empty one, which has the given Size.
+	// Origin is the snapshot from which a new disk is cloned; nil for an empty disk of the given
+	// Size.
 	Origin *Origin
 	// Upgrade gives the volume the newest format.
 	Upgrade bool
-	// Shorten gives a disk of more than 1 TiB short checkpoints, which new ones have; see [Volume.Shorten]. It needs the newest format.
+	// Shorten converts a disk of more than 1 TiB to short checkpoints, which new disks of that size
+	// have already; see [Volume.Shorten]. It needs the newest format.
 	Shorten bool
-	// Reports says that the caller puts the names of checkpoints on record, and then calls [Volume.Reported]. Until then, what older ones
-	// need is not deleted.
+	// Reports means that the caller registers each checkpoint, and then calls [Volume.Reported].
+	// Until then, the volume keeps the objects of older checkpoints.
 	Reports bool
-	// CollectRate is how many bytes a second may be moved to free space while the guest rests; 32 MiB if zero.
+	// CollectRate is how many bytes a second garbage collection may move while the volume is idle;
+	// 32 MiB if zero.
 	CollectRate int
 
 	// SegmentBlocks is the maximum number of blocks in a segment; format.MaxBlocks if zero.
 	SegmentBlocks int
-	// CheckpointSegments is after how many segments a checkpoint is made at the latest; 1024 if zero. An open reads as many
-	// directories.
+	// CheckpointSegments is the maximum number of segments between two checkpoints; 1024 if zero.
+	// An open reads the directory of each such segment.
 	CheckpointSegments int
-	// MaxIndexed is how many extents the index of the log may have, and how many changes may be in no segment, before writes wait; 1 Mi if zero. A trim takes
-	// more memory there than space in the log.
+	// MaxIndexed bounds the extents in the log's index, and the changes that are in no segment yet;
+	// 1 Mi if zero. Writes wait at this limit. A trim takes more memory in the index than space in
+	// the log.
 	MaxIndexed int
 }
 
@@ -135,9 +142,9 @@ type Volume struct {
 	life     lifetime
 	state    state
 
-	// The paths of reads and writes. What a request touches is held by value, to save it a pointer.
+	// The paths of reads and writes. Parts that each request uses are held by value.
 	order    appendOrder
-	pace     pace
+	throttle throttle
 	refusing bool // a write has failed with ErrFull, and the log is still full; guarded by state.mu
 	reader   reader
 	canceled context.Context // for reads that must not wait
@@ -161,7 +168,8 @@ type Volume struct {
 // Size returns the size of the disk in bytes. [Volume.Resize] changes it.
 func (v *Volume) Size() uint64 { return v.state.size.Load() }
 
-// Done returns a channel that is closed when the volume is closed, or another writer has taken it over.
+// Done returns a channel that is closed when the volume is closed, or another writer has taken it
+// over.
 func (v *Volume) Done() <-chan struct{} { return v.life.ctx.Done() }
 
 // Err returns why the volume can't be used any more, or nil.
@@ -174,8 +182,8 @@ func checkRange(size, off, n uint64) error {
 	return nil
 }
 
-// Close stores everything that only the log has, so that the next open is quick, and ends the volume. If ctx
-// ends first, the rest stays in the log. Writes that are waiting fail.
+// Close stores all changes that only the log has, so that the next open is quick, and ends the
+// volume. If ctx ends first, the remainder stays in the log. Waiting writes fail.
 func (v *Volume) Close(ctx context.Context) error {
 	v.state.mu.Lock()
 	first := !v.state.closed
@@ -190,7 +198,7 @@ func (v *Volume) Close(ctx context.Context) error {
 	return err
 }
 
-// pack stores everything that has been appended, and returns when a head says so.
+// pack stores all appended changes, and returns when a committed head names them.
 func (v *Volume) pack(ctx context.Context) error {
 	if err := v.settleAll(background(ctx)); err != nil {
 		return err

@@ -686,7 +686,7 @@ func TestIndexIsBounded(t *testing.T) {
 func TestPace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var p pace
+		var p throttle
 		p.packing()
 		time.Sleep(time.Second)
 		p.freed(10<<20, true)

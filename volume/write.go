@@ -15,8 +15,8 @@ const block = format.BlockSize
 // maxZero is the longest range of one record that has no payload, in bytes.
 const maxZero = 1<<32 - block
 
-// Write writes p at an offset, and returns nil when it is committed. If it fails, the outcome is unknown, and
-// parts of p may have been written.
+// Write writes p at an offset, and returns nil when it is committed. If it fails, the outcome is
+// unknown, and parts of p may have been written.
 func (v *Volume) Write(ctx context.Context, p []byte, off uint64) error {
 	r := v.begin(ctx, OpWrite, off, uint64(len(p)))
 	return v.done(r, v.write(r, p, off))
@@ -33,13 +33,14 @@ func (v *Volume) write(r *request, p []byte, off uint64) error {
 	return v.writePart(r, p, off)
 }
 
-// Start begins a write of whole blocks, of which it copies the data. It returns nil if the write would have to wait before it is in
-// the log, or can't be done; then nothing has happened, and Write does it or returns the error.
+// Start starts an asynchronous write of whole blocks, and copies p. It returns nil, without any
+// effect, if the write is invalid or would have to wait before its append. The caller then uses
+// Write, which waits or returns the error.
 func (v *Volume) Start(ctx context.Context, p []byte, off uint64) interface {
 	Ended() bool
 	Wait() error
 } {
-	if off%block != 0 || len(p)%block != 0 || len(p) == 0 || len(p) > v.maxWrite || checkRange(v.Size(), off, uint64(len(p))) != nil || v.fill() > calmFill {
+	if off%block != 0 || len(p)%block != 0 || len(p) == 0 || len(p) > v.maxWrite || checkRange(v.Size(), off, uint64(len(p))) != nil || v.fill() > throttleFill {
 		return nil
 	}
 	r := v.begin(ctx, OpWrite, off, uint64(len(p)))
@@ -93,8 +94,7 @@ func (v *Volume) zero(r *request, off, n uint64) error {
 	return v.discard(r, off, n)
 }
 
-// Discard makes the whole blocks of a range read as zeroes. It leaves a block alone of which the range has only
-// a part.
+// Discard makes the whole blocks of a range read as zeroes. Partly covered blocks are unchanged.
 func (v *Volume) Discard(ctx context.Context, off, n uint64) error {
 	r := v.begin(ctx, OpDiscard, off, n)
 	return v.done(r, v.discard(r, off, n))
@@ -117,7 +117,7 @@ func (v *Volume) discard(r *request, off, n uint64) error {
 	return v.commit(r, last, nil)
 }
 
-// commit waits until an append, and so all before it, are committed and in the index.
+// commit waits until an append, and therefore all earlier appends, are committed and indexed.
 func (v *Volume) commit(r *request, last Ticket, err error) error {
 	if err != nil || last == nil {
 		return err
@@ -132,7 +132,7 @@ func (v *Volume) commit(r *request, last Ticket, err error) error {
 	return nil
 }
 
-// stopped returns the volume's error if it has ended, and else err.
+// stopped wraps err in ErrClosed if the log has ended.
 func (v *Volume) stopped(err error) error {
 	if v.log.Err() != nil {
 		return fmt.Errorf("%w: %w", ErrClosed, err)
@@ -140,7 +140,7 @@ func (v *Volume) stopped(err error) error {
 	return err
 }
 
-// appendWrites appends p in as many records as it takes, and returns the last one's ticket.
+// appendWrites splits p into records, appends them, and returns the last record's ticket.
 func (v *Volume) appendWrites(r *request, p []byte, off uint64, own *lockedRange) (last Ticket, err error) {
 	for len(p) > 0 {
 		n := min(len(p), v.maxWrite)
@@ -153,8 +153,8 @@ func (v *Volume) appendWrites(r *request, p []byte, off uint64, own *lockedRange
 	return last, nil
 }
 
-// append appends one change. It waits while the range is locked by another writer than own, and while the log
-// has no space.
+// append appends one change. It waits while a lock other than own covers the range, and while the
+// log has no space.
 func (v *Volume) append(r *request, c format.Change, payload []byte, own *lockedRange) (Ticket, error) {
 	size := logformat.RecordSize(len(payload))
 	if err := v.slowDown(r, size); err != nil {
@@ -170,7 +170,9 @@ func (v *Volume) append(r *request, c format.Change, payload []byte, own *locked
 		if came.IsZero() {
 			came = begun
 		}
-		_ = v.settleAll(r) // what this request has in the log may have to be stored before there is space; an error ends the wait, too
+		// This request's earlier records may have to be stored before there is space. An error also
+		// ends the wait below.
+		_ = v.settleAll(r)
 		select {
 		case <-wait:
 		case <-r.Done():
@@ -182,12 +184,12 @@ func (v *Volume) append(r *request, c format.Change, payload []byte, own *locked
 	}
 }
 
-// tryAppend returns a ticket, an error, or a channel to wait for before the next attempt. The caller came at a time, or has not waited
-// yet if that is zero.
+// tryAppend returns a ticket, an error, or a channel to wait for before the next attempt. came is
+// when the caller began to wait, or zero on the first attempt.
 func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uint64, own *lockedRange, came time.Time) (Ticket, <-chan struct{}, error) {
 	v.order.mu.Lock()
 	defer v.order.mu.Unlock()
-	if r.Err() != nil { // Settle may have been called since, which waits only for what was appended
+	if r.Err() != nil { // Settle may have run since, and waits only for earlier appends
 		return nil, nil, context.Cause(r)
 	}
 	first, blocks := c.Offset/block, uint64(c.Length)/block
@@ -201,7 +203,7 @@ func (v *Volume) tryAppend(r *request, c format.Change, payload []byte, size uin
 	return t, nil, err
 }
 
-// submit appends a change, whose place is given. The order lock is held.
+// submit appends a change, and tells the layout. The caller holds order.mu.
 func (v *Volume) submit(r *request, c format.Change, payload []byte, change layout.Change) (Ticket, error) {
 	t, err := v.log.Submit(r, logformat.Record{Payload: payload, Meta: c.Encode()})
 	if err != nil {
@@ -217,22 +219,24 @@ func (v *Volume) submit(r *request, c format.Change, payload []byte, change layo
 }
 
 const (
-	fullTime = 5 * time.Second  // how long a write waits at least in a full store: a checkpoint may begin that frees space
-	freeTime = 30 * time.Second // and at most while space is being freed
+	fullTime = 5 * time.Second  // a write's shortest wait in a full store: a checkpoint may free space
+	freeTime = 30 * time.Second // its longest wait while space is being freed
 )
 
-// mayFree reports whether a write that came at a time should go on waiting for space in a full store. The caller holds state.mu.
+// mayFree reports whether a write that has waited since came should keep waiting for space in a
+// full store. The caller holds state.mu.
 func (v *Volume) mayFree(came time.Time) bool {
 	return time.Since(came) < freeTime && (v.state.layout.Merging() && !v.upload.noRoom.Load() || v.deleter.hasPending())
 }
 
-// isFullSince reports whether the store was asked since a request came, and was full, and nothing is being freed. An older answer may be out of date. The caller holds state.mu.
+// isFullSince reports whether the store was full at least fullTime after came, and no space is
+// being freed. An earlier answer of the store may be stale. The caller holds state.mu.
 func (v *Volume) isFullSince(came time.Time) bool {
 	return v.store.health.fullSince(came.Add(fullTime)) && !v.mayFree(came)
 }
 
-// full returns a channel to wait for if the log has no space for a record of this size, or the memory for what the store
-// lacks is used up. It returns ErrFull if the store is full, too.
+// full returns a channel to wait for if the log has no space for a record of this size, or if the
+// index is at its limit. It returns ErrFull if the store is full, too.
 func (v *Volume) full(size uint64, isTrim bool, came time.Time) (<-chan struct{}, error) {
 	v.state.mu.Lock()
 	defer v.state.mu.Unlock()
@@ -242,7 +246,8 @@ func (v *Volume) full(size uint64, isTrim bool, came time.Time) (<-chan struct{}
 	case v.hasSpace(size):
 		v.refusing = false
 		return nil, nil
-	case isTrim && v.leaves(size, headReserve*3/4): // more than hasHeadRoom asks for: checkpoints follow
+	// Leaves enough for hasHeadRoom: checkpoints must follow.
+	case isTrim && v.leaves(size, headReserve*3/4):
 		return nil, nil
 	case !came.IsZero() && v.isFullSince(came):
 		v.refusing = true
@@ -251,21 +256,23 @@ func (v *Volume) full(size uint64, isTrim bool, came time.Time) (<-chan struct{}
 	return v.state.progress, nil
 }
 
-// trimShare is the part of the log that only trims use: they are the way out of a full store.
+// 1/trimShare of the log is reserved for trims, which are how a guest frees a full store.
 const trimShare = 64
 
-// hasSpace reports whether a write of this size can be appended. What heads and trims need is kept free. The caller holds state.mu.
+// hasSpace reports whether a write of this size fits beside the reserves for heads and trims. The
+// caller holds state.mu.
 func (v *Volume) hasSpace(size uint64) bool {
 	return v.leaves(size, headReserve+v.limits.log/trimShare)
 }
 
-// leaves reports whether a record of this size can be appended, and leaves so many bytes of the log. The caller holds state.mu.
+// leaves reports whether a record of this size fits, and leaves kept bytes of the log free. The
+// caller holds state.mu.
 func (v *Volume) leaves(size, kept uint64) bool {
 	return v.state.layout.Indexed() < v.opts.MaxIndexed && v.log.Free() >= size+logformat.PadBefore(v.log.Tail(), size, v.opts.Ring)+kept+(v.opts.Ring-v.limits.log)
 }
 
-// writePart writes a range that begins or ends within a block. The log has whole blocks only, so it reads the
-// rest of these blocks, while no other writer may change them.
+// writePart writes an unaligned range. The log has only whole blocks, so this is a
+// read-modify-write cycle under a range lock.
 func (v *Volume) writePart(r *request, p []byte, off uint64) error {
 	l, err := v.order.lock(r, off/block, (off+uint64(len(p))+block-1)/block)
 	if err != nil {

@@ -62,7 +62,7 @@ func TestNobodyWaitsForCollections(t *testing.T) {
 			if err := v.HoldSnapshot(ctx, b, format.ID{2}, true); err != nil {
 				return err
 			}
-			defer time.Sleep(restAfter)
+			defer time.Sleep(idleAfter)
 			return v.HoldSnapshot(context.Background(), b, format.ID{2}, false) // else its objects stay as they are
 		},
 		"export": func(ctx context.Context, t *testing.T, v *Volume) error {

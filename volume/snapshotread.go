@@ -9,20 +9,22 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// Snapshot is a snapshot that is being read. What it needs stays until Close, also if it is deleted.
+// Snapshot is a snapshot that is open for reading. Its blocks are retained until Close, even if the
+// snapshot is deleted.
 type Snapshot struct {
 	v    *Volume
 	info format.Snapshot
 	tree *format.Checkpoint
 
-	alone bool // v exists only for this snapshot, and ends with it
+	standalone bool // v exists only for this snapshot, and ends with it
 
 	mu     sync.Mutex
-	older  map[string]*Snapshot // with which it was compared
+	older  map[string]*Snapshot // opened by Changes
 	closed bool
 }
 
-// OpenSnapshot returns a snapshot, by its name, for reading. It waits until the store has it, which takes some seconds after it was taken.
+// OpenSnapshot opens a snapshot for reading. It waits until the snapshot has its checkpoint, which
+// takes a few seconds after the snapshot was taken.
 func (v *Volume) OpenSnapshot(ctx context.Context, name string) (*Snapshot, error) {
 	if err := v.settleAll(background(ctx)); err != nil {
 		return nil, err
@@ -59,7 +61,7 @@ func (v *Volume) OpenSnapshot(ctx context.Context, name string) (*Snapshot, erro
 	return s, nil
 }
 
-// Close ends the reading.
+// Close releases the snapshot.
 func (s *Snapshot) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +73,7 @@ func (s *Snapshot) Close() {
 		o.Close()
 	}
 	s.unpin()
-	if s.alone {
+	if s.standalone {
 		s.v.life.cancel()
 		s.v.life.running.Wait()
 	}
@@ -89,7 +91,7 @@ func (s *Snapshot) unpin() {
 // Size returns the size of the disk in bytes.
 func (s *Snapshot) Size() uint64 { return s.info.Size }
 
-func (s *Snapshot) request(ctx context.Context) *request { return &request{Context: ctx, past: s} }
+func (s *Snapshot) request(ctx context.Context) *request { return &request{Context: ctx, snapshot: s} }
 
 // Read fills p with the snapshot's content from an offset on.
 func (s *Snapshot) Read(ctx context.Context, p []byte, off uint64) error {
@@ -102,7 +104,7 @@ func (s *Snapshot) Allocation(ctx context.Context, off, n uint64, f func(n uint6
 	return s.v.allocation(s.request(ctx), off, n, f)
 }
 
-// Older returns the names of the snapshots that are older than this one, the oldest first.
+// Older returns the names of the earlier snapshots, the oldest first.
 func (s *Snapshot) Older() (names []string) {
 	s.v.state.mu.Lock()
 	defer s.v.state.mu.Unlock()
@@ -114,13 +116,13 @@ func (s *Snapshot) Older() (names []string) {
 	return names
 }
 
-// Changes tells which parts of a range may differ from an older snapshot: it calls f for one after another, until f returns false. It may end
-// before the range does.
+// Changes reports which parts of a range may differ from an older snapshot. It calls f for each
+// extent in order, until f returns false, and may stop before the end of the range.
 func (s *Snapshot) Changes(ctx context.Context, older string, off, n uint64, f func(n uint64, changed bool) bool) error {
 	if err := checkRange(s.Size(), off, n); err != nil || n == 0 {
 		return err
 	}
-	before, err := s.olderOne(ctx, older)
+	before, err := s.openOlder(ctx, older)
 	if err != nil {
 		return err
 	}
@@ -140,8 +142,8 @@ func (s *Snapshot) Changes(ctx context.Context, older string, off, n uint64, f f
 	return nil
 }
 
-// olderOne returns an older snapshot, which stays open.
-func (s *Snapshot) olderOne(ctx context.Context, name string) (*Snapshot, error) {
+// openOlder returns an older snapshot, which stays open until s is closed.
+func (s *Snapshot) openOlder(ctx context.Context, name string) (*Snapshot, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -162,7 +164,7 @@ func (s *Snapshot) olderOne(ctx context.Context, name string) (*Snapshot, error)
 	return o, nil
 }
 
-// compare visits blocks up to the end of a page of the map. It returns how many pages it has read.
+// compare visits a range of blocks, and returns the number of map pages that it has compared.
 func (s *Snapshot) compare(ctx context.Context, before *Snapshot, place, blocks uint64, visit func(place, blocks uint64, changed bool) bool) (read int, goOn bool, err error) {
 	first, last := place/format.PageRefs, (place+blocks-1)/format.PageRefs
 	var own, others []format.Ref
@@ -198,7 +200,7 @@ func (s *Snapshot) compare(ctx context.Context, before *Snapshot, place, blocks 
 	return read, true, nil
 }
 
-// page returns the reference of a page of the map. A disk that was smaller has none.
+// page returns the reference of a map page, or a hole beyond the snapshot's end.
 func (s *Snapshot) page(i uint64) format.Ref {
 	if i < uint64(len(s.tree.Pages)) {
 		return s.tree.Pages[i]
