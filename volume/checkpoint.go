@@ -9,6 +9,68 @@ import (
 	"github.com/gravenio/graven/volume/layout"
 )
 
+// # Checkpoints
+//
+// A head says which segments are valid, but not where each block is. Without checkpoints, an open
+// would have to read the directory of every segment ever written, and no segment could be deleted.
+// A checkpoint is an object with the top level of the map, a table of the objects that the volume
+// needs, and the list of snapshots. The pages of the map are in page objects. They are copied on
+// write, so a checkpoint shares its unchanged pages with its predecessor and with snapshots.
+//
+// Checkpoints also carry every change that is not a write: a snapshot's map, a clone's hold, a
+// resize, a rollback, and the result of garbage collection.
+//
+// # Invariants
+//
+//   - At most one checkpoint is in progress, from the layout.Merge until the head that names it is
+//     committed. It is built from a private copy of its predecessor, so reads and writes continue.
+//   - A checkpoint is stored after all objects that it references, and takes effect only when a
+//     head names it. A crash or a fence before that leaves only orphans, which a sweep finds.
+//   - The second copy is stored only after that head. A recovery without the log therefore knows
+//     that a checkpoint with a second copy was committed. Only a full store goes without the copy.
+//   - An object is deleted only after the checkpoint that dropped it is committed and, with
+//     Options.Reports, registered. The registered checkpoint thus has all of its objects.
+//   - A block keeps its reference when the collector moves it. Only the table changes, so the maps
+//     of snapshots stay valid. A read that loses the race with a deletion gets errMoved, and
+//     locates its blocks again.
+//   - Only a map proves that a block is dead. The counts in the table merely select candidates.
+//
+// # Triggers
+//
+//	startIfDue          after each head: enough segments, a snapshot change, or a hold
+//	startForGarbage     the volume is idle, and has enough garbage
+//	startForRoom        the store is full; as a last resort, trims overtake unstored writes
+//	startEarly          a migration needs a quick open
+//	startToShrinkIndex  a quiet volume has a large index
+//	runUntil            a resize, a rollback or Shorten
+//	Volume.Tidy         a command collects garbage now
+//
+// # Steps
+//
+//  1. A trigger gets a layout.Merge under state.mu, and passes it to checkpointer.start.
+//  2. merger.run reads the pages that the new segments change, and stores their new versions. It
+//     also rewrites the live pages of sparse page objects.
+//  3. merger.forgetDeleted removes the deleted snapshots that no clone or reader still needs.
+//  4. The collector copies the live blocks of sparse objects into merged objects, within a budget.
+//     Steps 3 and 4 stop early when the next checkpoint is due, or when a caller waits for this
+//     checkpoint (backlog.go).
+//  5. The merger stores the checkpoint, and wakes the head writer.
+//  6. The head writer commits a head that names the checkpoint. Reads now use the new map.
+//  7. checkpointer.committed stores the second copy, and passes the dropped objects to the deleter.
+//  8. The caller registers the checkpoint, and calls Volume.Reported. The deleter deletes them.
+//
+// # Rejected alternatives
+//
+//   - A collector that runs beside checkpoints would shorten the wait for them, but it could move
+//     a block just when a new hold pins the block. As a step of the checkpoint, it sees all holds.
+//   - New references for moved blocks would make the collector rewrite pages all over the map.
+//   - Deleting by reference counts would turn one accounting error into data loss.
+//   - Incremental checkpoints would be smaller, but each reader would need a chain of them.
+//
+// docs/internals/design.md has these decisions, under "A checkpoint for which a client waits
+// collects no garbage", "Blocks keep their references when they are moved", "Large disks have
+// run-length encoded checkpoints" and "Nothing is deleted before a newer checkpoint is registered".
+
 // checkpointIO is what a checkpoint uses of its volume while it is being built.
 type checkpointIO struct {
 	state  *state

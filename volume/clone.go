@@ -10,6 +10,55 @@ import (
 	"github.com/gravenio/graven/volume/layout"
 )
 
+// # Clones
+//
+// A clone is a volume whose first checkpoint has the map of another volume's snapshot. That other
+// volume is its origin. Creating a clone copies no blocks: the clone's table names the origin's
+// objects, and the clone reads them directly from the store. The two volumes have separate logs
+// and gateways, which never talk to each other. All that the origin knows of a clone is a hold:
+// the clone's ID in the snapshot's entry in the origin's checkpoint.
+//
+// # Invariants
+//
+//   - A clone starts only from a registered checkpoint that has its hold. A recovery of the origin
+//     from that checkpoint, or from a later checkpoint, therefore knows of the clone.
+//   - A held snapshot stays in the origin's checkpoint. Deleting the snapshot only hides it.
+//   - An object that a held snapshot references is pinned: the origin neither compacts nor deletes
+//     it. The clone's table has the object's name, and the origin has no way to update that table.
+//   - A clone never changes or deletes another volume's object. It stores its own objects under its
+//     own ID.
+//   - A clone continues the origin's numbering of objects, so within the clone a reference names
+//     only one block.
+//   - The clone's table may name objects that the snapshot does not reference, and that the origin
+//     has since deleted. Only the maps show which shared objects a clone needs; see findShared.
+//
+// # Steps
+//
+//  1. The control plane accepts the clone, and gives the origin's writer a task (volume/control).
+//  2. Volume.HoldSnapshot waits for a checkpoint with the hold. A hold is not a log record, so
+//     after a crash the control plane repeats the task.
+//  3. The origin's writer registers that checkpoint, and only then reports the task as done.
+//  4. The clone's first Open, with Options.Origin, reads the origin's checkpoint and verifies the
+//     hold. It stores checkpoint 1 (layout.Clone), and commits a head. If it is interrupted before
+//     the head, the next Open starts again. Later opens read no checkpoint of the origin.
+//  5. After the clone is deleted, another task releases the hold, and the origin's garbage
+//     collection frees the space.
+//
+// An origin that is deleted before its clones has no log, and so no further checkpoints. Instead,
+// Retired.Prune deletes the objects that the remaining clones don't need.
+//
+// # Rejected alternatives
+//
+//   - Refusing to delete a snapshot until its waiting clones have started could block the deletion
+//     for months. The writer announces the deletion, and places the outstanding holds first.
+//   - Keeping a deleted origin as a hidden volume would occupy pool space for a log that no gateway
+//     writes.
+//
+// The price of pinning is that one shared block retains its whole object. docs/internals/design.md
+// has these decisions, under "The deletion of a snapshot is announced first" and "A volume that is
+// deleted before its clones leaves a folder, and no log". "The daemon determines what a clone may
+// read" covers access control.
+
 // Origin is the snapshot from which a clone starts. It belongs to another volume in the same store.
 type Origin struct {
 	Volume, Snapshot format.ID

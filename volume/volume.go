@@ -153,7 +153,7 @@ type Volume struct {
 	store  *storeClient // the reader's
 	upload uploader
 
-	// The jobs; see the package's documentation.
+	// The jobs; doc.go lists their goroutines.
 	packer      packer
 	heads       headWriter
 	checkpoints *checkpointer

@@ -18,6 +18,8 @@
 //
 // While the control plane is away, requests go where they went before.
 //
+// migration.go has the invariants and the steps of a live migration.
+//
 // # What it assumes
 //
 // One gateway at a time uses a socket and its Memory.
