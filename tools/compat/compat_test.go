@@ -14,24 +14,35 @@ type change struct{ from, to, want string }
 // try runs a check for each change of a file. An empty want stands for a compatible change.
 func try(t *testing.T, compare check, name, text string, changes []change) {
 	t.Helper()
-	write := func(text string) source {
-		dir := t.TempDir()
-		for name, text := range map[string]string{name: text, "go.mod": "module example.com/m\n\ngo 1.26\n"} {
-			if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+	tryAgainst(t, compare, module(t, map[string]string{name: text}), map[string]string{name: text}, name, changes)
+}
+
+// module writes a module with these files.
+func module(t *testing.T, files map[string]string) source {
+	t.Helper()
+	dir := t.TempDir()
+	files["go.mod"] = "module example.com/m\n\ngo 1.26\n"
+	for name, text := range files {
+		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {
+			t.Fatal(err)
 		}
-		return source{dir: dir}
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-	released := write(text)
+	return source{dir: dir}
+}
+
+// tryAgainst is try for a source whose files differ from the released files. It changes one file.
+func tryAgainst(t *testing.T, compare check, released source, files map[string]string, name string, changes []change) {
+	t.Helper()
+	text := files[name]
 	for _, c := range changes {
 		if !strings.Contains(text, c.from) {
 			t.Fatalf("%s lacks %q", name, c.from)
 		}
-		lines, err := compare(released, write(strings.ReplaceAll(text, c.from, c.to)))
+		files[name] = strings.ReplaceAll(text, c.from, c.to)
+		lines, err := compare(released, module(t, files))
 		if got := strings.Join(lines, "\n"); err != nil || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%q becomes %q: %q, %v; want %q", c.from, c.to, got, err, c.want)
 		}
@@ -44,6 +55,34 @@ func TestPackages(t *testing.T) {
 		{"func Open() {}", "func Open() {}; func Close() {}", ""},
 		{"func Open() {}", "", "Open: removed"},
 		{"Get()", "Get(); Put()", "Server.Put: added"},
+	})
+}
+
+// A type that moves and leaves an alias is still compared, member by member.
+func TestMovedTypes(t *testing.T) {
+	t.Parallel()
+	const user = "package user\nimport \"example.com/m/p\"\nfunc Use(p.Disk) {}\n"
+	const disk = "type Disk struct { Size int `json:\"size\"` }\nfunc (Disk) Free() {}\n"
+	released := module(t, map[string]string{
+		"user/user.go": user,
+		"p/p.go":       "package p\n" + disk + "type record struct { Disk; At int `json:\"at\"` }\n",
+	})
+	moved := func() map[string]string {
+		return map[string]string{
+			"user/user.go":    user,
+			"internal/q/q.go": "package q\n" + disk,
+			"p/p.go": "package p\nimport \"example.com/m/internal/q\"\ntype Disk = q.Disk\n" +
+				"type record struct { Disk; At int `json:\"at\"` }\n",
+		}
+	}
+	tryAgainst(t, comparePackages, released, moved(), "internal/q/q.go", []change{
+		{"Free() {}", "Free() {}; func (Disk) Used() {}", ""},
+		{"Size int", "Size int64", "Disk.Size: changed from int to int64"},
+		{"Free()", "Spare()", "Disk.Free: removed"},
+	})
+	tryAgainst(t, compareJSON, released, moved(), "internal/q/q.go", []change{
+		{"Size int", "Bytes int", ""},
+		{`"size"`, `"bytes"`, `p.record: member "size" removed`},
 	})
 }
 
@@ -87,7 +126,7 @@ func rename() { _ = map[string]any{"former": 1, "now": 2} }
 		{"size,omitempty", "bytes", `cmd.result: member "size" removed`},
 		{`"done"`, `"ended"`, `cmd.show: member "done" removed`},
 		{`"former": 1,`, "", `cmd.rename: member "former" removed`},
-		{"{ result;", "{", "cmd.show: member result removed"},
+		{"{ result;", "{", `cmd.show: member "name" removed`},
 		{"type result", "// ", "cmd.result: no type"},
 	})
 }

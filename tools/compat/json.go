@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -18,7 +19,7 @@ import (
 // object is a struct with json tags, or a map[string]any that a command prints: the output of a command, a file, or a record in etcd.
 type object struct {
 	name    string   // FOLDER.TYPE, or FOLDER.FUNCTION for a map, or a struct without a name
-	members []string // and the embedded types, which contribute theirs
+	members []string // quoted; without quotes, an embedded type that has no object
 }
 
 // compareJSON compares the JSON that the contract does not describe, such as the output of
@@ -56,6 +57,7 @@ func compareJSON(released, current source) (changes []string, err error) {
 
 // objects returns the structs with json tags, except in tests, tools and generated code.
 func objects(root fs.FS) (all []object, err error) {
+	aliases := map[string]string{}
 	err = fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -72,10 +74,54 @@ func objects(root fs.FS) (all []object, err error) {
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
 		if err == nil {
 			all = append(all, objectsIn(path.Dir(name), file)...)
+			addAliases(aliases, path.Dir(name), file)
 		}
 		return err
 	})
-	return all, err
+	return flatten(all, aliases), err
+}
+
+// flatten replaces each embedded type by its members, as the encoder does. An embedded type may
+// therefore be renamed or moved.
+func flatten(all []object, aliases map[string]string) []object {
+	byType := map[string][]string{}
+	for _, o := range slices.Backward(all) { // a type comes before the structs in its fields
+		byType[path.Base(o.name)] = o.members
+	}
+	var expand func(members, within []string) []string
+	expand = func(members, within []string) (flat []string) {
+		for _, m := range members {
+			m = cmp.Or(aliases[m], m)
+			if inner := byType[m]; inner != nil && !slices.Contains(within, m) {
+				flat = append(flat, expand(inner, append(within, m))...)
+			} else {
+				flat = append(flat, m)
+			}
+		}
+		return flat
+	}
+	for i := range all {
+		all[i].members = expand(all[i].members, nil)
+	}
+	return all
+}
+
+// typeName returns a type that a file in the folder names, as PACKAGE.TYPE.
+func typeName(dir string, expr ast.Expr) string {
+	name := strings.TrimPrefix(types.ExprString(expr), "*")
+	if strings.Contains(name, ".") {
+		return name
+	}
+	return path.Base(dir) + "." + name
+}
+
+func addAliases(aliases map[string]string, dir string, file *ast.File) {
+	ast.Inspect(file, func(n ast.Node) bool {
+		if spec, ok := n.(*ast.TypeSpec); ok && spec.Assign.IsValid() {
+			aliases[typeName(dir, spec.Name)] = typeName(dir, spec.Type)
+		}
+		return true
+	})
 }
 
 func objectsIn(dir string, file *ast.File) (all []object) {
@@ -87,7 +133,7 @@ func objectsIn(dir string, file *ast.File) (all []object) {
 		case *ast.TypeSpec:
 			name = n.Name.Name
 		case *ast.StructType:
-			if members := membersOf(n); len(members) > 0 {
+			if members := membersOf(dir, n); len(members) > 0 {
 				all = append(all, object{dir + "." + name, members})
 			}
 		case *ast.CompositeLit:
@@ -100,7 +146,7 @@ func objectsIn(dir string, file *ast.File) (all []object) {
 	return all
 }
 
-func membersOf(s *ast.StructType) []string {
+func membersOf(dir string, s *ast.StructType) []string {
 	var tagged, embedded []string
 	for _, field := range s.Fields.List {
 		var tag string
@@ -112,7 +158,7 @@ func membersOf(s *ast.StructType) []string {
 		case member != "":
 			tagged = append(tagged, strconv.Quote(member))
 		case len(field.Names) == 0:
-			embedded = append(embedded, types.ExprString(field.Type))
+			embedded = append(embedded, typeName(dir, field.Type))
 		}
 	}
 	if len(tagged) == 0 {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"go/types"
 	"strings"
 
 	"golang.org/x/exp/apidiff"
@@ -18,12 +19,48 @@ func comparePackages(released, current source) (changes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	undoMoves(before, after)
 	for _, c := range apidiff.ModuleChanges(before, after).Changes {
 		if !c.Compatible {
 			changes = append(changes, "Go: "+c.Message)
 		}
 	}
 	return changes, nil
+}
+
+// undoMoves makes each type that has moved within the module look as if its released package still
+// declared it. A type has moved if its released name is now an alias of a type that was not
+// released. apidiff does not follow an alias into another package: it would report the type and
+// every signature that names it, and would not compare the type's fields and methods.
+func undoMoves(before, after *apidiff.Module) {
+	released := map[string]*types.Scope{}
+	for _, p := range before.Packages {
+		released[p.Path()] = p.Scope()
+	}
+	wasDeclared := func(t *types.TypeName) bool {
+		scope := released[t.Pkg().Path()]
+		if scope == nil {
+			return false
+		}
+		old, ok := scope.Lookup(t.Name()).(*types.TypeName)
+		return ok && !old.IsAlias()
+	}
+	for _, p := range after.Packages {
+		for _, name := range p.Scope().Names() {
+			alias, ok := p.Scope().Lookup(name).(*types.TypeName)
+			if !ok || !alias.IsAlias() || !wasDeclared(alias) {
+				continue
+			}
+			named, ok := types.Unalias(alias.Type()).(*types.Named)
+			if !ok {
+				continue
+			}
+			// If two released types have become one type, the second type is reported.
+			if t := named.Obj(); t.Pkg() != nil && strings.HasPrefix(t.Pkg().Path(), after.Path+"/") && !wasDeclared(t) {
+				*t = *types.NewTypeName(t.Pos(), p, name, named)
+			}
+		}
+	}
 }
 
 // packages returns the types of the source's public packages.
