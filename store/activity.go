@@ -103,7 +103,7 @@ const activityTTL = 10 * time.Minute
 func (s *Store) writeActivity(ctx context.Context, rec activityRecord) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	lease, err := s.shared(ctx, &s.activityLease, activityTTL)
+	lease, err := s.activityLease.get(ctx)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (s *Store) release(ctx context.Context, daemonID string, replicaIDs []strin
 		if !e.exists() {
 			continue
 		}
-		rec, err := decode[condemnedRecord](e.key, e.value)
+		rec, err := decodeEntry[condemnedRecord](e)
 		if err != nil {
 			return false, err
 		}
@@ -76,7 +76,7 @@ func (s *Store) credit(space entry, bytes int64) (clientv3.Op, error) {
 	rec := spaceRecord{version: current()}
 	if space.exists() {
 		var err error
-		if rec, err = decode[spaceRecord](space.key, space.value); err != nil {
+		if rec, err = decodeEntry[spaceRecord](space); err != nil {
 			return clientv3.Op{}, err
 		}
 	}
@@ -110,7 +110,7 @@ func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) 
 			[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", live.mod)},
 			append(leaving(live.rec.Addresses, nil), stopped, clientv3.OpDelete(key)))
 		if ok {
-			s.revokeLease(ctx, live.lease)
+			s.etcd.revokeLease(ctx, live.lease)
 		}
 		return ok, err
 	})
@@ -175,14 +175,14 @@ type daemonEntries struct {
 func (v *View) shownDaemon(is *daemonEntries) (*Daemon, error) {
 	d := &daemonRow{rec: &is.rec, recMod: is.mod, spaceMod: is.space.mod}
 	if is.space.exists() {
-		space, err := decode[spaceRecord](is.space.key, is.space.value)
+		space, err := decodeEntry[spaceRecord](is.space)
 		if err != nil {
 			return nil, err
 		}
 		d.reserved = space.ReservedBytes
 	}
 	if is.live.exists() {
-		live, err := decode[liveRecord](is.live.key, is.live.value)
+		live, err := decodeEntry[liveRecord](is.live)
 		if err != nil {
 			return nil, err
 		}
@@ -205,7 +205,7 @@ func existing(daemonID string, es []entry, ifMatch int64) (daemonRecord, error) 
 	if newest := max(es[0].mod, es[1].mod, es[2].mod); ifMatch != 0 && ifMatch != newest {
 		return daemonRecord{}, fmt.Errorf("daemon %s was changed: %w", daemonID, ErrPrecondition)
 	}
-	return decode[daemonRecord](es[0].key, es[0].value)
+	return decodeEntry[daemonRecord](es[0])
 }
 
 // DeleteDaemon deletes a daemon that is down and has no reserved or condemned bytes. ifMatch is the
@@ -247,7 +247,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 		return false, busy("it is up; stop it first")
 	}
 	if space.exists() {
-		reserved, err := decode[spaceRecord](space.key, space.value)
+		reserved, err := decodeEntry[spaceRecord](space)
 		if err != nil {
 			return false, err
 		}
@@ -259,7 +259,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 	if err != nil {
 		return false, err
 	}
-	lease, err := s.idemLease(ctx)
+	lease, err := s.idemLease.get(ctx)
 	if err != nil {
 		return false, err
 	}

@@ -9,7 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-func (a Addresses) check() error {
+func checkAddresses(a Addresses) error {
 	if err := checkHost("tcp_addr", a.TCPAddr); err != nil {
 		return err
 	}
@@ -47,9 +47,9 @@ type claim struct {
 	key   string
 }
 
-// claims returns the claims for these addresses: one in the TCP network, and one in the RDMA
+// addressClaims returns the claims for these addresses: one in the TCP network, and one in the RDMA
 // network if there is an RDMA address.
-func (a Addresses) claims() []claim {
+func addressClaims(a Addresses) []claim {
 	tcp := claim{field: "tcp_addr", at: hostPort(a)}
 	tcp.key = prefixAddresses + tcp.at
 	if a.RNICAddr == "" || a.RNICPort == 0 {
@@ -94,7 +94,7 @@ func claiming(es []entry, daemonID string, lease clientv3.LeaseID) (cmps []clien
 
 // leaving returns the deletions of address keys that are not among the kept claims.
 func leaving(a Addresses, kept []claim) (ops []clientv3.Op) {
-	for _, c := range besides(a.claims(), kept) {
+	for _, c := range besides(addressClaims(a), kept) {
 		ops = append(ops, clientv3.OpDelete(c.key))
 	}
 	return ops

@@ -28,7 +28,7 @@ func (r *RegisterRequest) check() error {
 	if r.Incarnation == 0 || r.Incarnation > MaxEpoch {
 		return invalid("incarnation", "must be 1 to %d", MaxEpoch)
 	}
-	if err := r.Addresses.check(); err != nil {
+	if err := checkAddresses(r.Addresses); err != nil {
 		return err
 	}
 	if r.Capacity < 1 || r.Capacity > MaxBytes {
@@ -55,7 +55,7 @@ func (r *RegisterRequest) check() error {
 	if len(r.Version) > maxText {
 		return invalid("version", "must be at most %d bytes", maxText)
 	}
-	if err := r.Health.check(); err != nil {
+	if err := checkHealth(&r.Health); err != nil {
 		return err
 	}
 	if err := checkTTL("lease_ttl_seconds", r.LeaseTTL); err != nil {
@@ -99,7 +99,7 @@ func checkSeals(replicas []ReplicaSummary, seals []SealReport) error {
 	return nil
 }
 
-func (h *Health) check() error {
+func checkHealth(h *Health) error {
 	if h.Status == "" {
 		h.Status = "ok"
 	}

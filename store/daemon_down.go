@@ -164,7 +164,7 @@ func (s *Store) barred(gone entry, r *RegisterRequest) error {
 	if !gone.exists() {
 		return nil
 	}
-	rec, err := decode[goneRecord](gone.key, gone.value)
+	rec, err := decodeEntry[goneRecord](gone)
 	if err != nil || !rec.Lost {
 		return err
 	}

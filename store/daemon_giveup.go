@@ -75,7 +75,7 @@ func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (se
 	if err != nil || !es[0].exists() || es[1].exists() {
 		return 0, true, err
 	}
-	rec, err := decode[diskRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[diskRecord](es[0])
 	switch {
 	case err != nil, !ask && rec.AuditRound == 0:
 		return 0, true, err

@@ -59,11 +59,11 @@ func (r *HeartbeatRequest) check() error {
 		return invalid("free_bytes", "must be 0 to %d, not %d", MaxBytes, r.Free)
 	}
 	if r.Addresses.TCPPort != 0 {
-		if err := r.Addresses.check(); err != nil {
+		if err := checkAddresses(r.Addresses); err != nil {
 			return err
 		}
 	}
-	if err := r.Health.check(); err != nil {
+	if err := checkHealth(&r.Health); err != nil {
 		return err
 	}
 	if len(r.Results) > MaxInventory {
@@ -88,7 +88,7 @@ func (s *Store) renewDaemon(ctx context.Context, id string, incarnation uint64) 
 	// The daemon may have registered again, with a new lease that the view does not show yet: try
 	// again.
 	for range 2 {
-		ttl, err := s.renewLease(ctx, live.lease)
+		ttl, err := s.etcd.renewLease(ctx, live.lease)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -124,11 +124,11 @@ func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*l
 		}
 		return nil, &DaemonError{DaemonID: id, Detail: "it is not registered; register", Err: ErrLeaseExpired}
 	}
-	rec, err := decode[daemonRecord](daemon.key, daemon.value)
+	rec, err := decodeEntry[daemonRecord](daemon)
 	if err != nil {
 		return nil, err
 	}
-	if err := rec.heardAs(ctx, id); err != nil {
+	if err := checkDaemonCaller(ctx, &rec, id); err != nil {
 		return nil, err
 	}
 	switch {
@@ -140,7 +140,7 @@ func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*l
 	case incarnation > rec.Incarnation, !live.exists():
 		return nil, &DaemonError{DaemonID: id, Detail: "register again", Err: ErrLeaseExpired}
 	}
-	liveRec, err := decode[liveRecord](live.key, live.value)
+	liveRec, err := decodeEntry[liveRecord](live)
 	if err != nil {
 		return nil, err
 	}
@@ -184,7 +184,7 @@ func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next liv
 	key := prefixLive + id
 	cmps := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", old.mod)}
 	ops := []clientv3.Op{put(key, next, clientv3.WithLease(old.lease))}
-	if fresh := besides(next.Addresses.claims(), old.rec.Addresses.claims()); len(fresh) > 0 {
+	if fresh := besides(addressClaims(next.Addresses), addressClaims(old.rec.Addresses)); len(fresh) > 0 {
 		es, _, err := s.read(ctx, keysOf(fresh)...)
 		if err != nil {
 			return false, err
@@ -197,7 +197,7 @@ func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next liv
 		claimIf, claimOps := claiming(es, id, old.lease)
 		cmps, ops = append(cmps, claimIf...), append(ops, claimOps...)
 	}
-	ops = append(ops, leaving(old.rec.Addresses, next.Addresses.claims())...)
+	ops = append(ops, leaving(old.rec.Addresses, addressClaims(next.Addresses))...)
 	_, ok, err := s.commit(ctx, cmps, ops)
 	return ok, err
 }
@@ -247,13 +247,13 @@ func (s *Store) freeMoved(id string, old, now int64) bool {
 func sameReplicas(a, b []ReplicaSummary) bool {
 	return slices.EqualFunc(a, b, func(x, y ReplicaSummary) bool {
 		return x.ReplicaID == y.ReplicaID && x.LogID == y.LogID && x.Bytes == y.Bytes &&
-			x.tenthsUnwritten() == y.tenthsUnwritten() &&
+			tenthsUnwritten(&x) == tenthsUnwritten(&y) &&
 			x.Epoch == y.Epoch && x.Suspect == y.Suspect && x.Damage == y.Damage && x.DamageLSN == y.DamageLSN
 	})
 }
 
 // tenthsUnwritten is rounded up, so that it is 0 only for a whole replica.
-func (r *ReplicaSummary) tenthsUnwritten() int64 {
+func tenthsUnwritten(r *ReplicaSummary) int64 {
 	return (10*r.Unwritten + r.Bytes - 1) / max(1, r.Bytes)
 }
 

@@ -19,18 +19,18 @@ func TestHeartbeatRenewsWithoutAWrite(t *testing.T) {
 	t.Cleanup(stop)
 	r := daemon(t, s)
 	h := HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free}
-	before, rev := e.etcd.Server.KV().Rev(), etcdRevision(t, s)
-	applied := e.etcd.Server.AppliedIndex()
+	before, rev := serverOf(e).Server.KV().Rev(), etcdRevision(t, s)
+	applied := serverOf(e).Server.AppliedIndex()
 	for range 100 {
 		a, err := s.Heartbeat(t.Context(), h)
 		if err != nil || a.LeaseTTL != time.Minute || a.RenewEvery != 20*time.Second {
 			t.Fatalf("Heartbeat = %+v, %v", a, err)
 		}
 	}
-	if after := e.etcd.Server.KV().Rev(); after != before || etcdRevision(t, s) != rev {
+	if after := serverOf(e).Server.KV().Rev(); after != before || etcdRevision(t, s) != rev {
 		t.Errorf("100 heartbeats moved the revision from %d to %d", before, after)
 	}
-	if after := e.etcd.Server.AppliedIndex(); after != applied {
+	if after := serverOf(e).Server.AppliedIndex(); after != applied {
 		t.Errorf("100 heartbeats made %d raft entries", after-applied)
 	}
 }
@@ -117,7 +117,7 @@ func TestHeartbeatThroughALaggingServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stop := runOnly(t, lagging.keeper.run)
+	stop := runOnly(t, lagging.etcd.run)
 	defer stop()
 	if _, _, err := lagging.renewDaemon(t.Context(), r.DaemonID, 1); err != nil {
 		t.Errorf("a live daemon: %v", err)

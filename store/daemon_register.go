@@ -30,7 +30,7 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	lease, ttl, err := s.grantLease(ctx, r.LeaseTTL)
+	lease, ttl, err := s.etcd.grantLease(ctx, r.LeaseTTL)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 	if err != nil {
 		s.noteRefusal(ctx, r.DaemonID, err)
 		if !errors.Is(err, ErrUnavailable) { // otherwise the daemon may be registered with this lease
-			s.revokeLease(ctx, lease)
+			s.etcd.revokeLease(ctx, lease)
 		}
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 	if err != nil {
 		return nil, err
 	}
-	name, err := g.rec.boundName(ctx, r.DaemonID)
+	name, err := boundName(ctx, &g.rec, r.DaemonID)
 	if err != nil {
 		return nil, err
 	}
@@ -112,29 +112,29 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 	if err != nil || !ok {
 		return nil, err
 	}
-	s.revokeLease(ctx, g.live.lease)
+	s.etcd.revokeLease(ctx, g.live.lease)
 	return &Registration{
 		LeaseTTL: ttl, RenewEvery: ttl / 3, Replicas: found.verdicts, Missing: found.missing, Revision: rev,
 	}, nil
 }
 
 func (s *Store) readRegistering(ctx context.Context, r RegisterRequest) (*registering, int64, error) {
-	es, rev, err := s.read(ctx, append(keysOf(r.claims()),
+	es, rev, err := s.read(ctx, append(keysOf(addressClaims(r.Addresses)),
 		prefixDaemons+r.DaemonID, prefixLive+r.DaemonID, prefixSpace+r.DaemonID, prefixPools+r.PoolID, prefixGone+r.DaemonID)...)
 	if err != nil {
 		return nil, 0, err
 	}
-	n := len(r.claims())
+	n := len(addressClaims(r.Addresses))
 	g := &registering{
 		req: r, addresses: es[:n], daemon: es[n], live: es[n+1], space: es[n+2], pool: es[n+3], gone: es[n+4],
 	}
 	if g.daemon.exists() {
-		if g.rec, err = decode[daemonRecord](g.daemon.key, g.daemon.value); err != nil {
+		if g.rec, err = decodeEntry[daemonRecord](g.daemon); err != nil {
 			return nil, 0, err
 		}
 	}
 	if g.live.exists() {
-		rec, err := decode[liveRecord](g.live.key, g.live.value)
+		rec, err := decodeEntry[liveRecord](g.live)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -155,7 +155,7 @@ func (g *registering) guard() error {
 	if err := g.guardIncarnation(); err != nil {
 		return err
 	}
-	for i, c := range g.req.claims() {
+	for i, c := range addressClaims(g.req.Addresses) {
 		if err := c.free(g.addresses[i], g.req.DaemonID); err != nil {
 			return err
 		}
@@ -199,7 +199,7 @@ func ownerOf(e entry) (string, error) {
 	if !e.exists() {
 		return "", nil
 	}
-	rec, err := decode[ownerRecord](e.key, e.value)
+	rec, err := decodeEntry[ownerRecord](e)
 	return rec.DaemonID, err
 }
 

@@ -259,7 +259,7 @@ func (p *plans) free(t *testing.T) {
 func begunWithoutBrake(s *Store, grace time.Duration) int {
 	s.view.mu.RLock()
 	defer s.view.mu.RUnlock()
-	l := s.view.t.planner.Limits.planner(time.Minute)
+	l := plannerLimits(&s.view.t.planner.Limits, time.Minute)
 	l.MaxDownPercent = 100
 	p, view := planner.New(1), s.view.t.planView()
 	p.Plan(view, l, false, 0)
@@ -383,7 +383,7 @@ func TestHeartbeatsWriteNothing(t *testing.T) {
 	writer := open(t, s, makeLog(t, s).Name)
 	var applied, committed uint64
 	eventually(t, "etcd has applied all that it has committed", func() bool { // its answers may come before it counts them
-		applied, committed = e.etcd.Server.AppliedIndex(), e.etcd.Server.CommittedIndex()
+		applied, committed = serverOf(e).Server.AppliedIndex(), serverOf(e).Server.CommittedIndex()
 		return applied == committed
 	})
 	const beats = 50
@@ -402,7 +402,7 @@ func TestHeartbeatsWriteNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if a, c := e.etcd.Server.AppliedIndex(), e.etcd.Server.CommittedIndex(); a != applied || c != committed {
+	if a, c := serverOf(e).Server.AppliedIndex(), serverOf(e).Server.CommittedIndex(); a != applied || c != committed {
 		t.Errorf("%d heartbeats and %d renewals: %d entries applied, %d committed", beats*len(fleet), beats, a-applied, c-committed)
 	}
 }

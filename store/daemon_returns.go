@@ -29,7 +29,7 @@ type stoppedRecord struct {
 
 // stoppedOp returns the write of that record, which lasts as long as the journal's entries.
 func (s *Store) stoppedOp(ctx context.Context, id string, incarnation uint64) (clientv3.Op, error) {
-	lease, err := s.shared(ctx, &s.journalLease, s.opts.JournalTTL)
+	lease, err := s.journalLease.get(ctx)
 	return put(prefixStopped+id, stoppedRecord{current(), incarnation}, clientv3.WithLease(lease)), err
 }
 

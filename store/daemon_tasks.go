@@ -123,7 +123,7 @@ func (s *Store) takeTask(ctx context.Context, daemonID string, r TaskResult) (bo
 	if err != nil || !es[0].exists() {
 		return err == nil, err
 	}
-	rec, err := decode[taskRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[taskRecord](es[0])
 	if err != nil || !rec.worker(daemonID) {
 		return err == nil, err
 	}

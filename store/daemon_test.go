@@ -22,7 +22,7 @@ func TestDownSinceOutlivesTheServer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rec, err := decode[daemonRecord](es[0].key, es[0].value)
+		rec, err := decodeEntry[daemonRecord](es[0])
 		return err == nil && !rec.DownSince.IsZero()
 	})
 	rev := etcdRevision(t, s)

@@ -89,7 +89,7 @@ const (
 	maxDiskError   = 512
 )
 
-func (d *Disk) check() error {
+func checkDisk(d *Disk) error {
 	if err := checkUUID("disk_id", d.DiskID); err != nil {
 		return err
 	}

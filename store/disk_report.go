@@ -44,7 +44,7 @@ func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks
 	if err := checkID("daemon_id", r.DaemonID); err != nil {
 		return nil, err
 	}
-	if err := r.check(); err != nil {
+	if err := checkDisk(&r.Disk); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(checkStoredCopies(r.Copies), checkUnreachable(r.Unreachable)); err != nil {

@@ -10,8 +10,8 @@ import (
 // DefaultFullPercent is the default of [Options.FullPercent].
 const DefaultFullPercent = 80
 
-// reserve is how many bytes gateways leave free on the disk, because they need them to free space.
-func (d *Disk) reserve() int64 { return headroom.Of(d.SizeBytes) }
+// diskReserve is how many bytes gateways leave free on the disk, because they need them to free space.
+func diskReserve(d *Disk) int64 { return headroom.Of(d.SizeBytes) }
 
 // Percent returns how much copies take of the room that they have, rounded down. What others take of a shared file system is not such room.
 func (d *Disk) Percent() int {
@@ -23,7 +23,7 @@ func (d *Disk) Percent() int {
 
 // margin is the free space below which a disk is nearly full. On a small disk, writes fail before the percentage is reached.
 func (t *tables) margin(d *Disk) int64 {
-	return max((d.UsedBytes+d.FreeBytes)*int64(100-cmp.Or(t.fullPercent, DefaultFullPercent))/100, d.reserve()*3/2)
+	return max((d.UsedBytes+d.FreeBytes)*int64(100-cmp.Or(t.fullPercent, DefaultFullPercent))/100, diskReserve(d)*3/2)
 }
 
 func (t *tables) isNearlyFull(d *Disk) bool { return d.FreeBytes < t.margin(d) }
@@ -44,7 +44,7 @@ func (t *tables) placeDisk(daemonID string) {
 		disk.Media = placement.MediaVolatile
 	}
 	free := row.rec.FreeBytes - t.incoming(row)
-	disk.FreeBytes = max(min(1, row.rec.FreeBytes), free-row.rec.reserve()) // an empty copy fits as long as anything is free
+	disk.FreeBytes = max(min(1, row.rec.FreeBytes), free-diskReserve(&row.rec.Disk)) // an empty copy fits as long as anything is free
 	t.room.Put(disk)
 	disk.FreeBytes = max(0, free-t.margin(&row.rec.Disk))
 	t.ample.Put(disk)

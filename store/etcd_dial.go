@@ -39,11 +39,12 @@ type External struct {
 	leader *leaderLease
 }
 
-// Dial connects to etcd and checks that it answers. Otherwise the error wraps ErrUnavailable and
-// names the endpoints. It is ErrInvalid if a member is older than OldestEtcd.
-func Dial(ctx context.Context, endpoints []string, o DialOptions) (*External, error) {
+// dial connects to etcd and reads probeKey, to check that etcd responds. Otherwise the error wraps
+// ErrUnavailable and names the endpoints. It is an endpointError if an endpoint is invalid, or a
+// member is older than OldestEtcd.
+func dial(ctx context.Context, endpoints []string, probeKey string, o DialOptions) (*External, error) {
 	if len(endpoints) == 0 {
-		return nil, invalid("etcd-endpoints", "must name at least one, such as http://127.0.0.1:2379")
+		return nil, badEndpoint("must name at least one, such as http://127.0.0.1:2379")
 	}
 	if o.Timeout == 0 {
 		o.Timeout = 5 * time.Second
@@ -69,7 +70,7 @@ func Dial(ctx context.Context, endpoints []string, o DialOptions) (*External, er
 	}
 	ctx, cancel := context.WithTimeoutCause(clientv3.WithRequireLeader(ctx), o.Timeout, errCallTimeout)
 	defer cancel()
-	if _, err := client.Get(ctx, keyCluster); err != nil {
+	if _, err := client.Get(ctx, probeKey); err != nil {
 		_ = client.Close()
 		return nil, fmt.Errorf("store: etcd endpoints %v: %w", endpoints, fail(ctx, "connect", err))
 	}
@@ -86,9 +87,9 @@ func checkSchemes(endpoints []string, secured bool) error {
 	for _, e := range endpoints {
 		if strings.HasPrefix(e, "https://") != secured {
 			if secured {
-				return invalid("etcd-endpoints", "%.200q must begin with https://, since certificates for etcd are given", e)
+				return badEndpoint("%.200q must begin with https://, since certificates for etcd are given", e)
 			}
-			return invalid("etcd-endpoints", "%.200q needs certificates; give etcd's authority, and a certificate and key for it", e)
+			return badEndpoint("%.200q needs certificates; give etcd's authority, and a certificate and key for it", e)
 		}
 	}
 	return nil
@@ -269,7 +270,7 @@ func checkVersion(endpoint, version string) error {
 			if have[i] > least[i] {
 				return nil
 			}
-			return invalid("etcd-endpoints", "%.200q is etcd %s, whose watches lose changes; upgrade it to %s or later", endpoint, version, OldestEtcd)
+			return badEndpoint("%.200q is etcd %s, whose watches lose changes; upgrade it to %s or later", endpoint, version, OldestEtcd)
 		}
 	}
 	return nil

@@ -42,11 +42,13 @@ func newThreeMembers(t *testing.T) *threeMembers {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { x.Close() })
-	c.lease = &followedLease{leaderLease: x.leader}
+	c.lease = &followedLease{leaderLease: x.Lease.(*leaderLease)}
 	if c.s, err = New(edgeClient(x.Client, nil), Options{Lease: c.lease, Logger: quiet(), CallTimeout: 20 * time.Second}); err != nil {
 		t.Fatal(err)
 	}
-	c.s.keeper.follow = 20 * time.Millisecond
+	o := c.s.opts.etcdOptions()
+	o.LeaderCheckInterval = 20 * time.Millisecond
+	c.s.connect(o)
 	t.Cleanup(runOnly(t, c.s.Run))
 	eventually(t, "ready", func() bool { return c.s.Ready() == nil })
 	return c

@@ -156,7 +156,7 @@ func cluster(t *testing.T) (members []*embed.Etcd, endpoints []string, closers [
 	var initial []string
 	for i := range configs {
 		o := EmbeddedOptions{ClientPort: freePort(t), PeerPort: freePort(t), Logger: quiet()}
-		configs[i] = o.config(t.TempDir())
+		configs[i] = serverConfig(o, t.TempDir())
 		configs[i].Name = string(rune('a' + i))
 		initial = append(initial, configs[i].Name+"="+configs[i].AdvertisePeerUrls[0].String())
 	}

@@ -239,9 +239,9 @@ func TestLivingLeasesDoNotWaitForThoseThatAreOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	dead, alive, unheard := daemon(t, s), daemon(t, s), daemon(t, shared.store)
-	l.over = s.view.live(dead.DaemonID).lease
-	s.keeper.note(l.over, time.Now().Add(-time.Hour), 0)
+	// s knows nothing about the leases that the other server has granted.
+	dead, alive, unheard := daemon(t, shared.store), daemon(t, s), daemon(t, shared.store)
+	l.over = shared.store.view.live(dead.DaemonID).lease
 
 	late := make(chan error, 1)
 	go func() {
@@ -271,7 +271,7 @@ func TestOldEtcdIsRefused(t *testing.T) {
 		"3.4.23": false, "3.4.38": false, "3.5.12": false, "2.3.8": false,
 		"3.5.13": true, "3.5.16": true, "3.6.0-rc.0": true, "3.7.3": true, "4.0.0": true, "": true, "Not set": true,
 	} {
-		if err := checkVersion("http://etcd1:2379", version); (err == nil) != good || err != nil && !errors.Is(err, ErrInvalid) {
+		if err := checkVersion("http://etcd1:2379", version); (err == nil) != good || err != nil && !errors.As(err, new(*endpointError)) {
 			t.Errorf("etcd %q: %v", version, err)
 		}
 	}
@@ -289,7 +289,7 @@ func TestWroteAlthoughOthersWroteSince(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return wrote(ops, resp)
+		return wrote(ops, resp, prefixEvents)
 	}
 	if made, certain := look(); made != 0 || !certain {
 		t.Errorf("before it: %d, %t", made, certain)

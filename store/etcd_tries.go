@@ -29,7 +29,7 @@ const (
 
 // ofAnyMember sends a request that may be repeated. If it is not answered in time, it is also sent
 // to the next member. The first answer is returned.
-func ofAnyMember[T any](ctx context.Context, s *Store, question func(context.Context) (T, error)) (T, error) {
+func ofAnyMember[T any](ctx context.Context, c *etcdClient, question func(context.Context) (T, error)) (T, error) {
 	type answer struct {
 		value T
 		err   error
@@ -43,7 +43,7 @@ func ofAnyMember[T any](ctx context.Context, s *Store, question func(context.Con
 			answers <- answer{v, err}
 		}()
 	}
-	wait := s.first(askShare)
+	wait := c.first(askShare)
 	patience := time.NewTimer(wait)
 	defer patience.Stop()
 	put()
@@ -74,16 +74,16 @@ func ofAnyMember[T any](ctx context.Context, s *Store, question func(context.Con
 
 // first returns the time after which a request is repeated for the first time. With
 // a single endpoint that is the whole timeout.
-func (s *Store) first(share time.Duration) time.Duration {
-	if len(s.client.Endpoints()) < 2 {
-		return s.opts.CallTimeout
+func (c *etcdClient) first(share time.Duration) time.Duration {
+	if len(c.client.Endpoints()) < 2 {
+		return c.opts.CallTimeout
 	}
-	return s.opts.CallTimeout / share
+	return c.opts.CallTimeout / share
 }
 
 // get reads from any member.
-func (s *Store) get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
-	return ofAnyMember(ctx, s, func(ctx context.Context) (*clientv3.GetResponse, error) { return s.client.Get(ctx, key, opts...) })
+func (c *etcdClient) get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	return ofAnyMember(ctx, c, func(ctx context.Context) (*clientv3.GetResponse, error) { return c.client.Get(ctx, key, opts...) })
 }
 
 // retryPause grows up to the time that etcd needs to elect a leader.
@@ -113,15 +113,15 @@ func notEtcd(err error) bool { return status.Code(err) == codes.Unimplemented }
 // only if it can't succeed twice, because it changes a key that it compares. The repetition finds
 // out whether the first one succeeded, unless the keys have changed since. made is the revision of
 // the change, or 0 if a comparison failed.
-func (s *Store) writeOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, made int64, err error) {
-	limit, lost := s.first(writeShare), false
+func (c *etcdClient) writeOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, made int64, err error) {
+	limit, lost := c.first(writeShare), false
 	for try := 1; ; try++ {
-		resp, err := s.writeWithin(ctx, limit, cmps, ops, lost)
+		resp, err := c.writeWithin(ctx, limit, cmps, ops, lost)
 		switch {
 		case err == nil && resp.Succeeded:
 			return resp, resp.Header.Revision, nil
 		case err == nil && lost:
-			made, certain := wrote(ops, resp)
+			made, certain := wrote(ops, resp, c.opts.UniquePrefix)
 			if !certain {
 				return nil, 0, errAnswerLost
 			}
@@ -148,13 +148,13 @@ var errAnswerLost = errors.New("the answer to a write was lost, and its keys hav
 
 // writeWithin makes one attempt. If an answer was lost before, it also reads the keys that it would
 // write.
-func (s *Store) writeWithin(ctx context.Context, limit time.Duration, cmps []clientv3.Cmp, ops []clientv3.Op, lost bool) (*clientv3.TxnResponse, error) {
+func (c *etcdClient) writeWithin(ctx context.Context, limit time.Duration, cmps []clientv3.Cmp, ops []clientv3.Op, lost bool) (*clientv3.TxnResponse, error) {
 	if endsItself(cmps, ops) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	txn := s.client.Txn(ctx).If(cmps...).Then(ops...)
+	txn := c.client.Txn(ctx).If(cmps...).Then(ops...)
 	if lost {
 		var look []clientv3.Op
 		for _, op := range ops {
@@ -188,7 +188,7 @@ func endsItself(cmps []clientv3.Cmp, ops []clientv3.Op) bool {
 // wrote returns the revision of the transaction, or 0 if it was not made, given the present values
 // of the keys that it writes. A journal entry has a unique key, which makes the answer certain;
 // without one, it is certain only if the keys have not changed since.
-func wrote(ops []clientv3.Op, resp *clientv3.TxnResponse) (made int64, certain bool) {
+func wrote(ops []clientv3.Op, resp *clientv3.TxnResponse, uniquePrefix string) (made int64, certain bool) {
 	found := make(map[string]*mvccpb.KeyValue)
 	for _, r := range resp.Responses {
 		for _, kv := range r.GetResponseRange().GetKvs() {
@@ -201,7 +201,7 @@ func wrote(ops []clientv3.Op, resp *clientv3.TxnResponse) (made int64, certain b
 			continue
 		}
 		kv := found[string(op.KeyBytes())]
-		if bytes.HasPrefix(op.KeyBytes(), []byte(prefixEvents)) {
+		if uniquePrefix != "" && bytes.HasPrefix(op.KeyBytes(), []byte(uniquePrefix)) {
 			if kv == nil {
 				return 0, true
 			}

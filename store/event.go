@@ -109,6 +109,6 @@ func (s *Store) Events(ctx context.Context, after int64) (*Subscription, error) 
 func (s *Store) checkHistory(ctx context.Context, after int64) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	_, err := s.get(ctx, keyCluster, clientv3.WithRev(after), clientv3.WithKeysOnly())
+	_, err := s.etcd.get(ctx, keyCluster, clientv3.WithRev(after), clientv3.WithKeysOnly())
 	return fail(ctx, fmt.Sprintf("events after revision %d", after), err)
 }

@@ -30,7 +30,7 @@ func (t *turn) take(ch *clientv3.Event) {
 	}
 	before, was := unfitIn(ch.PrevKv)
 	now, is := unfitIn(ch.Kv)
-	if !was || !is || before.Health.unreachable() != now.Health.unreachable() {
+	if !was || !is || isUnreachable(before.Health) != isUnreachable(now.Health) {
 		t.all = true
 		return
 	}

@@ -60,7 +60,7 @@ func grantsOf(ring, period entry) (*granting, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := decode[periodRecord](period.key, period.value)
+	p, err := decodeEntry[periodRecord](period)
 	return &granting{&r, p.Period}, err
 }
 
@@ -82,7 +82,7 @@ func (t *tables) granting() (*granting, error) {
 func (g *granting) rules(length time.Duration, has uint64) GrantRules {
 	r := GrantRules{KeysVersion: g.ring.KeysVersion, Period: g.period, PeriodLength: length}
 	if has != r.KeysVersion {
-		r.Keys, r.Retired = g.ring.public()
+		r.Keys, r.Retired = publicKeys(g.ring)
 	}
 	return r
 }
@@ -110,7 +110,7 @@ func claimsOf(cluster, logID string, rec *logRecord, key string) grant.Claims {
 }
 
 func (g *granting) sign(c grant.Claims) (string, error) {
-	signer, err := g.ring.signer()
+	signer, err := signingKey(g.ring)
 	if err != nil {
 		return "", err
 	}
@@ -124,7 +124,7 @@ func (g *granting) sign(c grant.Claims) (string, error) {
 
 // store returns a grant to use copies of volumes.
 func (g *granting) store(c grant.StoreClaims) (string, error) {
-	signer, err := g.ring.signer()
+	signer, err := signingKey(g.ring)
 	if err != nil {
 		return "", err
 	}

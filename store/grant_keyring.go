@@ -103,7 +103,7 @@ func (r *keyRing) check() error {
 	signing := 0
 	for _, k := range r.Keys {
 		if len(k.Public) != ed25519.PublicKeySize {
-			return fmt.Errorf("key %s has a public key of %d bytes, not %d", clip(k.ID), len(k.Public), ed25519.PublicKeySize)
+			return fmt.Errorf("key %.80s has a public key of %d bytes, not %d", k.ID, len(k.Public), ed25519.PublicKeySize)
 		}
 		if k.State == KeySigning {
 			signing++
@@ -115,8 +115,8 @@ func (r *keyRing) check() error {
 	return nil
 }
 
-// signer returns the key that signs grants.
-func (r *keyRing) signer() (grant.Key, error) {
+// signingKey returns the key that signs grants.
+func signingKey(r *keyRing) (grant.Key, error) {
 	k := r.in(KeySigning)
 	if k == nil {
 		return grant.Key{}, fmt.Errorf("%w: the grant keys have not been read yet", ErrUnavailable)
@@ -150,9 +150,9 @@ func (r *keyRing) clone() keyRing {
 	return c
 }
 
-// publish adds a key that will sign later. After a rollback the versions continue far above those
+// publishKey adds a key that will sign later. After a rollback the versions continue far above those
 // that daemons may have seen.
-func (r *keyRing) publish(life uint64) error {
+func publishKey(r *keyRing, life uint64) error {
 	if len(r.Keys) >= MaxKeys {
 		i := slices.IndexFunc(r.Keys, func(k ringKey) bool { return k.State == KeyRetired })
 		if i < 0 {
@@ -160,22 +160,22 @@ func (r *keyRing) publish(life uint64) error {
 		}
 		r.Keys = slices.Delete(r.Keys, i, i+1)
 	}
-	r.advance(life)
+	advanceKeysVersion(r, life)
 	r.Keys = append(r.Keys, freshKey(KeyPublished, r.KeysVersion))
 	return nil
 }
 
-// promote makes the published key the signing key, and deletes the private half of the previous
+// promotePublishedKey makes the published key the signing key, and deletes the private half of the previous
 // one.
-func (r *keyRing) promote(life uint64) {
+func promotePublishedKey(r *keyRing, life uint64) {
 	old, next := r.in(KeySigning), r.in(KeyPublished)
 	old.State, old.Seed = KeyVerifying, nil
 	next.State = KeySigning
-	r.advance(life)
+	advanceKeysVersion(r, life)
 }
 
-// retire retires a key, and reports whether that changed anything.
-func (r *keyRing) retire(id string, life uint64) (changed bool, err error) {
+// retireKey retires a key, and reports whether that changed anything.
+func retireKey(r *keyRing, id string, life uint64) (changed bool, err error) {
 	switch k := r.find(id); {
 	case k == nil:
 		return false, fmt.Errorf("key %s: %w", clip(id), ErrNotFound)
@@ -186,17 +186,17 @@ func (r *keyRing) retire(id string, life uint64) (changed bool, err error) {
 	default:
 		k.State = KeyRetired
 	}
-	r.advance(life)
+	advanceKeysVersion(r, life)
 	return true, nil
 }
 
-func (r *keyRing) advance(life uint64) {
+func advanceKeysVersion(r *keyRing, life uint64) {
 	r.KeysVersion = max(r.KeysVersion+1, life<<generationShift)
 }
 
-// public returns the public keys in base64, by key ID: those whose grants are accepted, and those
+// publicKeys returns the public keys in base64, by key ID: those whose grants are accepted, and those
 // whose grants are accepted only to reconnect.
-func (r *keyRing) public() (keys, retired map[string]string) {
+func publicKeys(r *keyRing) (keys, retired map[string]string) {
 	keys, retired = map[string]string{}, map[string]string{}
 	for _, k := range r.Keys {
 		to := keys

@@ -64,7 +64,7 @@ func (s *Store) describe(ctx context.Context, r *ringEntry) (*KeyRing, error) {
 		return nil, err
 	}
 	out := &KeyRing{KeysVersion: r.KeysVersion}
-	keys, retired := r.public()
+	keys, retired := publicKeys(&r.keyRing)
 	for _, k := range r.Keys {
 		public := keys[k.ID]
 		if k.State == KeyRetired {
@@ -107,7 +107,7 @@ func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
 		if r.in(KeyPublished) != nil {
 			return false, nil
 		}
-		return true, r.publish(life)
+		return true, publishKey(r, life)
 	}); err != nil {
 		return nil, err
 	}
@@ -128,7 +128,7 @@ func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
 func (s *Store) RetireKey(ctx context.Context, id string) (*KeyRing, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	if err := s.changeRing(ctx, func(r *keyRing, life uint64) (bool, error) { return r.retire(id, life) }); err != nil {
+	if err := s.changeRing(ctx, func(r *keyRing, life uint64) (bool, error) { return retireKey(r, id, life) }); err != nil {
 		return nil, err
 	}
 	r, err := s.readRing(ctx)
@@ -187,7 +187,7 @@ func (s *Store) promoteKey(ctx context.Context) error {
 			return false, err
 		}
 		next := r.clone()
-		next.promote(ident.life)
+		promotePublishedKey(&next, ident.life)
 		told, err := s.ringEntryOf(ctx, &r.keyRing, &next)
 		if err != nil {
 			return false, err

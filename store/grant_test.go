@@ -270,19 +270,19 @@ func TestKeysAreBounded(t *testing.T) {
 	t.Parallel()
 	r := freshRing()
 	for len(r.Keys) < MaxKeys {
-		if err := r.publish(0); err != nil {
+		if err := publishKey(&r, 0); err != nil {
 			t.Fatal(err)
 		}
-		r.promote(0)
+		promotePublishedKey(&r, 0)
 	}
-	if err := r.publish(0); !errors.Is(err, ErrKeyInUse) {
+	if err := publishKey(&r, 0); !errors.Is(err, ErrKeyInUse) {
 		t.Fatalf("key number %d: %v", MaxKeys+1, err)
 	}
 	oldest := r.Keys[0].ID
-	if changed, err := r.retire(oldest, 0); err != nil || !changed {
+	if changed, err := retireKey(&r, oldest, 0); err != nil || !changed {
 		t.Fatal(err)
 	}
-	if err := r.publish(3); err != nil || len(r.Keys) != MaxKeys || r.find(oldest) != nil || r.KeysVersion != 3<<generationShift {
+	if err := publishKey(&r, 3); err != nil || len(r.Keys) != MaxKeys || r.find(oldest) != nil || r.KeysVersion != 3<<generationShift {
 		t.Errorf("%d keys of version %d, %v", len(r.Keys), r.KeysVersion, err)
 	}
 }
@@ -305,7 +305,7 @@ func FuzzRing(f *testing.F) {
 		if r.in(KeySigning) == nil {
 			t.Error("no key signs")
 		}
-		r.public()
-		_, _ = r.signer() // its seed may be wrong, which is an error and no panic
+		publicKeys(&r)
+		_, _ = signingKey(&r) // its seed may be wrong, which is an error and no panic
 	})
 }

@@ -10,11 +10,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// idemLease is the lease under which answers are kept.
-func (s *Store) idemLease(ctx context.Context) (clientv3.LeaseID, error) {
-	return s.shared(ctx, &s.idem, s.opts.IdempotencyTTL)
-}
-
 // requestHash tells a repetition from another request, or another caller's,
 // under the same key.
 func requestHash(ctx context.Context, action string, request any) string {
@@ -32,7 +27,7 @@ func replay[T any](e entry, hash string) (*T, error) {
 	if !e.exists() {
 		return nil, nil
 	}
-	rec, err := decode[idemRecord](e.key, e.value)
+	rec, err := decodeEntry[idemRecord](e)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +47,7 @@ func (s *Store) remember(ctx context.Context, key, hash string, answer any) ([]c
 	if key == "" {
 		return nil, nil, nil
 	}
-	lease, err := s.idemLease(ctx)
+	lease, err := s.idemLease.get(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

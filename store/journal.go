@@ -102,7 +102,7 @@ func signed(ctx context.Context, e JournalEntry) JournalEntry {
 // entry returns the write of an entry, for the transaction that it describes. The key is unique, so
 // no comparison is needed.
 func (s *Store) entry(ctx context.Context, e JournalEntry) (clientv3.Op, error) {
-	lease, err := s.shared(ctx, &s.journalLease, s.opts.JournalTTL)
+	lease, err := s.journalLease.get(ctx)
 	if err != nil {
 		return clientv3.Op{}, err
 	}

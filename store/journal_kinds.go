@@ -73,7 +73,7 @@ const (
 	classes
 )
 
-func (k JournalKind) class() journalClass {
+func classOf(k JournalKind) journalClass {
 	switch k {
 	case JournalDaemonRefused:
 		return classRefused
@@ -98,8 +98,8 @@ func (s *Store) journalBounds(c journalClass) (entries, bytes int) {
 	return entries, entries * journalEntryBytes
 }
 
-// describe summarizes the log in one line.
-func (l *logRecord) describe() string {
+// describeLog summarizes the log in one line.
+func describeLog(l *logRecord) string {
 	daemons := make([]string, len(l.Replicas))
 	for i, r := range l.Replicas {
 		daemons[i] = r.DaemonID
@@ -113,12 +113,12 @@ func (l *logRecord) describe() string {
 
 // tell returns the entry about an open; l is the log before it, and rec the record after it.
 func (o *opening) tell(l *logEntries, rec *logRecord) JournalEntry {
-	e := JournalEntry{Kind: JournalLogOpened, Detail: fmt.Sprintf("epoch %d for %s", rec.Epoch, rec.Writer.describe())}
+	e := JournalEntry{Kind: JournalLogOpened, Detail: fmt.Sprintf("epoch %d for %s", rec.Epoch, describeWriter(rec.Writer))}
 	if o.req.Recovering {
 		e.Kind = JournalLogRecovering
 	}
 	if before := l.writerRec; before != nil {
-		e.Detail += fmt.Sprintf("; ends epoch %d of %s", before.Epoch, before.describe())
+		e.Detail += fmt.Sprintf("; ends epoch %d of %s", before.Epoch, describeWriter(&before.Writer))
 		if !before.Recovering && !o.host.migrates(before.Host) {
 			e.Kind = JournalLogTakenOver
 		}
@@ -133,8 +133,8 @@ func (o *opening) tell(l *logEntries, rec *logRecord) JournalEntry {
 	return e
 }
 
-// describe identifies the writer in texts.
-func (w *Writer) describe() string {
+// describeWriter identifies the writer in texts.
+func describeWriter(w *Writer) string {
 	name := w.Name
 	if name == "" {
 		name = "an unnamed writer"

@@ -28,7 +28,7 @@ type journalSum struct{ entries, bytes int }
 // set adds an entry. Entries with another schema version are skipped, so that the view continues to
 // work.
 func (t *journalTable) set(id string, e entry) {
-	rec, err := decode[journalRecord](e.key, e.value)
+	rec, err := decodeEntry[journalRecord](e)
 	if err != nil {
 		return
 	}
@@ -37,7 +37,7 @@ func (t *journalTable) set(id string, e entry) {
 	row := &journalRow{rec.JournalEntry, len(e.value)}
 	t.rows[id] = row
 	t.places.Set(row.entry.Place(), row)
-	sum := &t.sums[row.entry.Kind.class()]
+	sum := &t.sums[classOf(row.entry.Kind)]
 	sum.entries++
 	sum.bytes += row.bytes
 }
@@ -49,7 +49,7 @@ func (t *journalTable) remove(id string) {
 	}
 	delete(t.rows, id)
 	t.places.Delete(row.entry.Place())
-	sum := &t.sums[row.entry.Kind.class()]
+	sum := &t.sums[classOf(row.entry.Kind)]
 	sum.entries--
 	sum.bytes -= row.bytes
 }
@@ -80,7 +80,7 @@ func (t *journalTable) excess(c journalClass, entries, bytes int) []string {
 	var out []string
 	var sum journalSum
 	for row := range t.newest("") {
-		if row.entry.Kind.class() != c {
+		if classOf(row.entry.Kind) != c {
 			continue
 		}
 		sum.entries++

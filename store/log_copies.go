@@ -124,7 +124,7 @@ func (t *tables) evidence(rec *logRecord) (seen []trace, restored bool) {
 			s.lack = LackDaemon
 			continue
 		}
-		if d.live.rec.Health.unreachable() {
+		if isUnreachable(d.live.rec.Health) {
 			s.lack = LackReach
 			continue
 		}
@@ -169,9 +169,9 @@ func floor(seen []trace, ackQuorum int) (epoch, lsn uint64) {
 	return epochs[len(epochs)-others], lsns[len(lsns)-others]
 }
 
-// noteCopies records which replicas hold all that the writer has committed, as it reports, and says
+// applyCopyReport records which replicas hold all that the writer has committed, as it reports, and says
 // whether the record changes. A replica that was never filled needs no report.
-func (l *logRecord) noteCopies(w *WriterRef) bool {
+func applyCopyReport(l *logRecord, w *WriterRef) bool {
 	if w.Copies == nil {
 		return false
 	}

@@ -64,7 +64,7 @@ func (r *CreateLogRequest) check() error {
 		return invalid("ack_quorum", "must be a majority of the replicas, %d to %d, not %d",
 			majority, n, r.AckQuorum)
 	}
-	if err := r.Placement.check(); err != nil {
+	if err := checkPlacementRules(&r.Placement); err != nil {
 		return err
 	}
 	if r.CapacityBytes < 1 || r.CapacityBytes > MaxBytes {
@@ -73,7 +73,7 @@ func (r *CreateLogRequest) check() error {
 	return checkIdempotencyKey(r.IdempotencyKey)
 }
 
-func (r *PlacementRules) check() error {
+func checkPlacementRules(r *PlacementRules) error {
 	switch placement.FailureDomain(r.FailureDomain) {
 	case "", placement.Host, placement.Rack, placement.Zone, placement.SingleDaemon:
 	default:
@@ -195,11 +195,11 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 func (c *creation) entry(rec *logRecord) JournalEntry {
 	switch {
 	case c.volume != nil:
-		return JournalEntry{Kind: JournalVolumeCreated, Volume: c.volume.rec.Name, Detail: c.volume.rec.describe() + "; its log: " + rec.describe()}
+		return JournalEntry{Kind: JournalVolumeCreated, Volume: c.volume.rec.Name, Detail: describeVolume(&c.volume.rec) + "; its log: " + describeLog(rec)}
 	case c.replaces != nil:
 		return c.replaces.entry(rec)
 	}
-	return JournalEntry{Kind: JournalLogCreated, Detail: rec.describe()}
+	return JournalEntry{Kind: JournalLogCreated, Detail: describeLog(rec)}
 }
 
 func (c *creation) record(ctx context.Context) logRecord {
@@ -246,25 +246,25 @@ func fit(id string, daemon, live, space entry, bytes int64) (spaceRecord, error)
 	if !live.exists() {
 		return spaceRecord{}, unfit("down")
 	}
-	rec, err := decode[daemonRecord](daemon.key, daemon.value)
+	rec, err := decodeEntry[daemonRecord](daemon)
 	if err != nil {
 		return spaceRecord{}, err
 	}
-	liveRec, err := decode[liveRecord](live.key, live.value)
+	liveRec, err := decodeEntry[liveRecord](live)
 	if err != nil {
 		return spaceRecord{}, err
 	}
-	books, err := decode[spaceRecord](space.key, space.value)
+	books, err := decodeEntry[spaceRecord](space)
 	if err != nil {
 		return spaceRecord{}, err
 	}
 	if rec.Draining {
 		return spaceRecord{}, unfit("draining")
 	}
-	if liveRec.Health.unreachable() {
+	if isUnreachable(liveRec.Health) {
 		return spaceRecord{}, unfit("unreachable")
 	}
-	if liveRec.Health.readOnly() {
+	if isReadOnly(liveRec.Health) {
 		return spaceRecord{}, unfit("read-only")
 	}
 	if free := min(unreserved(&rec, books.ReservedBytes), liveRec.FreeBytes); free < bytes {

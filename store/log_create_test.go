@@ -20,7 +20,7 @@ func reserved(t *testing.T, s *Store, id string) int64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, err := decode[spaceRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[spaceRecord](es[0])
 	if err != nil {
 		t.Fatal(err)
 	}

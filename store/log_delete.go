@@ -58,10 +58,10 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 	if end == nil || err != nil {
 		return false, err
 	}
-	entry := JournalEntry{Kind: JournalLogDeleted, Detail: l.rec.describe()}
+	entry := JournalEntry{Kind: JournalLogDeleted, Detail: describeLog(&l.rec)}
 	if v != nil {
 		end.cmps, end.ops = append(end.cmps, v.cmps...), append(end.ops, v.ops...)
-		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.rec.Name, Detail: v.rec.describe() + v.detail + "; its log: " + l.rec.describe()}
+		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.rec.Name, Detail: describeVolume(&v.rec) + v.detail + "; its log: " + describeLog(&l.rec)}
 	}
 	told, err := s.journal(ctx, l, entry)
 	if err != nil {

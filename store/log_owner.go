@@ -82,7 +82,7 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 	if l.writerRec != nil && !next.includes(&l.rec) { // it would go on writing, and could not renew its lease
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
-	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", next.ownership(), l.rec.ownership()))})
+	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
 	if err != nil {
 		return false, err
 	}
@@ -95,8 +95,10 @@ func (l *logRecord) includes(before *logRecord) bool {
 	return l.Owner == before.Owner && !slices.ContainsFunc(before.Groups, func(g string) bool { return !slices.Contains(l.Groups, g) })
 }
 
-// ownership describes to whom the log belongs.
-func (l *logRecord) ownership() string { return fmt.Sprintf("owner %q, groups %q", l.Owner, l.Groups) }
+// describeOwnership describes to whom the log belongs.
+func describeOwnership(l *logRecord) string {
+	return fmt.Sprintf("owner %q, groups %q", l.Owner, l.Groups)
+}
 
 // mayGiveAway returns an error unless the caller is the log's owner or an admin. Members of its groups could otherwise lock the owner
 // out.
@@ -105,7 +107,7 @@ func (l *logEntries) mayGiveAway(ctx context.Context) error {
 	if !ok || p.Is(caller.RoleAdmin) || p.Is(caller.RoleClient) && l.rec.Owner != "" && l.rec.Owner == p.Name {
 		return nil
 	}
-	if !l.rec.ownedBy(p) {
+	if !isOwnedBy(&l.rec, p) {
 		return l.foreign(p)
 	}
 	if l.rec.Owner == "" {

@@ -46,7 +46,7 @@ func (s *Store) recordCopies(ctx context.Context, w WriterRef) error {
 		if err := l.checkWriter(w); err != nil {
 			return false, err
 		}
-		if !l.rec.noteCopies(&w) {
+		if !applyCopyReport(&l.rec, &w) {
 			return true, nil
 		}
 		_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.unchanged()}, []clientv3.Op{put(l.log.key, l.rec)})
@@ -63,7 +63,7 @@ func (v *View) reportsChange(w *WriterRef) bool {
 		return false
 	}
 	rec := *l.rec
-	return rec.noteCopies(w)
+	return applyCopyReport(&rec, w)
 }
 
 // renewed returns the answer to a writer whose lease was renewed. read is the log as read from
@@ -105,7 +105,7 @@ func (v *View) renewal(w WriterRef) (*RenewAnswer, string, *logRecord) {
 		return a, "", nil
 	}
 	a.SetVersion, a.Replicas = l.rec.SetVersion, v.t.endpoints(l.rec.Replicas)
-	a.Steps = l.rec.replacing(id)
+	a.Steps = replacementSteps(l.rec, id)
 	return a, id, l.rec
 }
 
@@ -124,7 +124,7 @@ func (t *tables) find(idOrName string) *logRow {
 // renewWriter renews the lease. It also returns the log if it had to read it from etcd.
 func (s *Store) renewWriter(ctx context.Context, w WriterRef) (ttl time.Duration, l *logEntries, err error) {
 	if lease, ok := s.view.writerLease(w); ok && s.view.mayRenew(ctx, w) {
-		ttl, err := s.renewLease(ctx, lease)
+		ttl, err := s.etcd.renewLease(ctx, lease)
 		if err != nil || ttl > 0 {
 			return ttl, nil, err
 		}
@@ -142,7 +142,7 @@ func (s *Store) renewWriter(ctx context.Context, w WriterRef) (ttl time.Duration
 		if l.writerRec == nil {
 			ttl, err = s.restoreWriter(ctx, l)
 		} else {
-			ttl, err = s.renewLease(ctx, l.writer.lease)
+			ttl, err = s.etcd.renewLease(ctx, l.writer.lease)
 		}
 		return ttl > 0, err
 	})
@@ -177,7 +177,7 @@ func (l *logEntries) checkWriter(w WriterRef) error {
 // restoreWriter gives the newest writer a new lease. It returns zero if the log has changed
 // meanwhile.
 func (s *Store) restoreWriter(ctx context.Context, l *logEntries) (time.Duration, error) {
-	lease, ttl, err := s.grantLease(ctx, time.Duration(l.rec.TTLSeconds)*time.Second)
+	lease, ttl, err := s.etcd.grantLease(ctx, time.Duration(l.rec.TTLSeconds)*time.Second)
 	if err != nil {
 		return 0, err
 	}
@@ -186,7 +186,7 @@ func (s *Store) restoreWriter(ctx context.Context, l *logEntries) (time.Duration
 		[]clientv3.Cmp{l.log.unchanged(), l.writer.unchanged()},
 		[]clientv3.Op{put(l.writer.key, writer, clientv3.WithLease(lease))})
 	if !ok {
-		s.revokeLease(ctx, lease)
+		s.etcd.revokeLease(ctx, lease)
 		return 0, err
 	}
 	return ttl, nil
@@ -211,14 +211,14 @@ func (s *Store) CloseLog(ctx context.Context, w WriterRef) error {
 		case err != nil:
 			return false, err
 		}
-		l.rec.noteCopies(&w) // must come first, because it reads ClosedEpoch
+		applyCopyReport(&l.rec, &w) // must come first, because it reads ClosedEpoch
 		l.rec.ClosedEpoch = w.Epoch
 		_, ok, err := s.commit(ctx,
 			[]clientv3.Cmp{l.log.unchanged(), l.writer.unchanged()},
 			[]clientv3.Op{put(l.log.key, l.rec), clientv3.OpDelete(l.writer.key)})
 		if ok {
 			s.noteActivity(&w)
-			s.revokeLease(ctx, l.writer.lease)
+			s.etcd.revokeLease(ctx, l.writer.lease)
 		}
 		return ok, err
 	})

@@ -200,7 +200,7 @@ func (l *logEntries) began(e entry, st *starting, old, learner *replicaRecord) (
 	if st.reason == planner.Draining {
 		rec.Kind = planner.Drain
 	}
-	if err := rec.begin(e); err != nil {
+	if err := beginTask(&rec, e); err != nil {
 		return clientv3.Op{}, err
 	}
 	return put(e.key, rec), nil

@@ -822,7 +822,7 @@ func TestOldRecordsHaveDefaultRules(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(rec.Placement, PlacementRules{}) {
 		t.Errorf("%+v, %v", rec, err)
 	}
-	if err := (&PlacementRules{FailureDomain: "planet"}).check(); !errors.Is(err, ErrInvalid) {
+	if err := checkPlacementRules((&PlacementRules{FailureDomain: "planet"})); !errors.Is(err, ErrInvalid) {
 		t.Errorf("a domain that is none: %v", err)
 	}
 }

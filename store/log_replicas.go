@@ -81,7 +81,7 @@ func (s *Store) decide(ctx context.Context, l *logEntries, r SetReplicasRequest)
 		return nil, fmt.Errorf("log %s is in epoch %d, not %d: %w", l.id, l.rec.Epoch, r.Epoch, ErrEpochAhead)
 	case r.Epoch < l.rec.Epoch || r.Nonce != l.rec.Nonce:
 		return nil, &SupersededError{LogID: l.id, Epoch: l.rec.Epoch}
-	case l.rec.promotedBy(r):
+	case isRepeatedPromotion(&l.rec, r):
 		return nil, nil
 	case r.SetVersion != l.rec.SetVersion:
 		return nil, fmt.Errorf("log %s has set version %d, not %d: %w", l.id, l.rec.SetVersion, r.SetVersion, ErrConflict)
@@ -93,9 +93,9 @@ func (s *Store) decide(ctx context.Context, l *logEntries, r SetReplicasRequest)
 	return l.makePresent(r.Present)
 }
 
-// promotedBy says whether the request is the repetition of a promotion that succeeded. Only this
+// isRepeatedPromotion says whether the request is the repetition of a promotion that succeeded. Only this
 // writer can change the set in this epoch, so nothing else has changed it since.
-func (l *logRecord) promotedBy(r SetReplicasRequest) bool {
+func isRepeatedPromotion(l *logRecord, r SetReplicasRequest) bool {
 	if len(r.Present) != 1 || l.SetVersion != r.SetVersion+1 {
 		return false
 	}

@@ -27,7 +27,7 @@ func ownerOfNew(ctx context.Context) (name string, groups []string) {
 // A log without an owner belongs to the admins.
 func (l *logEntries) mayOwn(ctx context.Context) error {
 	p, ok := caller.In(ctx)
-	if !ok || l.rec.ownedBy(p) {
+	if !ok || isOwnedBy(&l.rec, p) {
 		return nil
 	}
 	return l.foreign(p)
@@ -42,8 +42,8 @@ func (l *logEntries) foreign(p caller.Principal) error {
 		ErrForeignLog, l.rec.Name, owner, p, l.rec.Groups)
 }
 
-// ownedBy says whether the caller has all rights on the log.
-func (l *logRecord) ownedBy(p caller.Principal) bool {
+// isOwnedBy says whether the caller has all rights on the log.
+func isOwnedBy(l *logRecord, p caller.Principal) bool {
 	switch {
 	case p.Is(caller.RoleAdmin):
 		return true
@@ -58,7 +58,7 @@ func (l *logRecord) ownedBy(p caller.Principal) bool {
 // also daemons with a replica, or with a copy of the volume that the log belongs to.
 func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) error {
 	p, ok := caller.In(ctx)
-	if !ok || l.rec.ownedBy(p) {
+	if !ok || isOwnedBy(&l.rec, p) {
 		return nil
 	}
 	if !p.Is(caller.RoleDaemon) {
@@ -82,7 +82,7 @@ func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) er
 		if !e.exists() {
 			continue
 		}
-		rec, err := decode[daemonRecord](e.key, e.value)
+		rec, err := decodeEntry[daemonRecord](e)
 		if err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func (v *View) mayRenew(ctx context.Context, w WriterRef) bool {
 		d := v.t.daemons[daemonID]
 		return d != nil && d.rec != nil && d.rec.isBoundTo(p.Name)
 	}
-	return l.rec.ownedBy(p) || p.Is(caller.RoleDaemon) && l.rec.recovering() &&
+	return isOwnedBy(l.rec, p) || p.Is(caller.RoleDaemon) && l.rec.recovering() &&
 		(slices.ContainsFunc(l.rec.Replicas, func(r replicaRecord) bool { return is(r.DaemonID) }) ||
 			slices.ContainsFunc(v.t.copyHolders(v.t.idOf(w.Log), l.rec), is))
 }
@@ -123,7 +123,7 @@ func (d *daemonRecord) isBoundTo(name string) bool { return name != "" && d.Iden
 // boundName returns the certificate name to which the daemon's ID must be bound, or
 // ErrForeignDaemon if it is bound to another name. Without authentication the binding is not
 // changed.
-func (d *daemonRecord) boundName(ctx context.Context, id string) (string, error) {
+func boundName(ctx context.Context, d *daemonRecord, id string) (string, error) {
 	p, ok := caller.In(ctx)
 	if !ok || p.Via == caller.ViaNothing {
 		return d.Identity, nil
@@ -137,20 +137,20 @@ func (d *daemonRecord) boundName(ctx context.Context, id string) (string, error)
 	return p.Name, nil
 }
 
-// heardAs returns an error if the caller is not this daemon. A daemon that registered without a
+// checkDaemonCaller returns an error if the caller is not this daemon. A daemon that registered without a
 // name is bound to one when it registers again.
-func (d *daemonRecord) heardAs(ctx context.Context, id string) error {
-	name, err := d.boundName(ctx, id)
+func checkDaemonCaller(ctx context.Context, d *daemonRecord, id string) error {
+	name, err := boundName(ctx, d, id)
 	if err == nil && name != d.Identity {
 		return &DaemonError{DaemonID: id, Detail: "it registered without a certificate name; register again", Err: ErrLeaseExpired}
 	}
 	return err
 }
 
-// mayHear is heardAs by the view. If it returns false, etcd must be read.
+// mayHear is checkDaemonCaller by the view. If it returns false, etcd must be read.
 func (v *View) mayHear(ctx context.Context, id string) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	d := v.t.daemons[id]
-	return d != nil && d.rec != nil && d.rec.heardAs(ctx, id) == nil
+	return d != nil && d.rec != nil && checkDaemonCaller(ctx, d.rec, id) == nil
 }

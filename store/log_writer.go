@@ -39,11 +39,11 @@ func (s *Store) readLog(ctx context.Context, idOrName string, more ...string) (*
 	if !l.log.exists() {
 		return nil, fmt.Errorf("log %s: %w", clip(idOrName), ErrNotFound)
 	}
-	if l.rec, err = decode[logRecord](l.log.key, l.log.value); err != nil {
+	if l.rec, err = decodeEntry[logRecord](l.log); err != nil {
 		return nil, err
 	}
 	if l.writer.exists() {
-		w, err := decode[writerRecord](l.writer.key, l.writer.value)
+		w, err := decodeEntry[writerRecord](l.writer)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +66,7 @@ func (s *Store) resolve(ctx context.Context, idOrName string) (string, error) {
 	if !es[0].exists() {
 		return "", fmt.Errorf("log %s: %w", idOrName, ErrNotFound)
 	}
-	rec, err := decode[nameRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[nameRecord](es[0])
 	return rec.LogID, err
 }
 
@@ -95,7 +95,7 @@ func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, err
 	// repetition finds the answer and continues with this lease. Without one, a repetition is
 	// another open, which this lease must not block.
 	if !o.leaseTaken && (r.IdempotencyKey == "" || !errors.Is(err, ErrUnavailable)) {
-		s.revokeLease(ctx, o.lease)
+		s.etcd.revokeLease(ctx, o.lease)
 	}
 	return answer, err
 }
@@ -185,7 +185,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	}
 	o.promised = s.view.promises(&l.rec, o.ident.life)
 	if o.lease == 0 {
-		if o.lease, o.ttl, err = s.grantLease(ctx, o.req.LeaseTTL); err != nil {
+		if o.lease, o.ttl, err = s.etcd.grantLease(ctx, o.req.LeaseTTL); err != nil {
 			return nil, err
 		}
 	}
@@ -230,14 +230,14 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, rememberIf),
 		slices.Concat([]clientv3.Op{told, put(l.log.key, rec), put(l.writer.key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
 	if errors.Is(err, errLeaseLost) {
-		s.revokeLease(ctx, o.lease) // it may be the lost one
+		s.etcd.revokeLease(ctx, o.lease) // it may be the lost one
 		o.lease = 0
 	}
 	if err != nil || !ok {
 		return nil, err
 	}
 	o.leaseTaken = true
-	s.revokeLease(ctx, l.writer.lease)
+	s.etcd.revokeLease(ctx, l.writer.lease)
 	return answer, nil
 }
 
@@ -266,7 +266,7 @@ func (o *opening) next(l *logEntries) (logRecord, writerRecord, error) {
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten = o.req.ClientKey, nil, false
 	if o.host == nil {
-		rec.LostGateway, rec.Rewritten = l.rec.unclosedGateway(), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.rewrittenIn(o.ident.life)
+		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.rewrittenIn(o.ident.life)
 	}
 	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
 	return rec, writerRecord{version: current(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil

@@ -218,15 +218,18 @@ func TestALostSharedLeaseIsReplaced(t *testing.T) {
 	s := second(t, Options{})
 	l := makeLog(t, s)
 	key := uuid.NewString()
-	for i, lease := range []*sharedLease{&s.journalLease, &s.idem} {
+	for i, lease := range []*sharedLease{s.journalLease, s.idemLease} {
 		open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover, o.IdempotencyKey = true, fmt.Sprint(key, i) })
-		lost := lease.id
+		lost, err := lease.get(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
 		if _, err := s.client.Revoke(t.Context(), lost); err != nil {
 			t.Fatal(err)
 		}
 		open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover, o.IdempotencyKey = true, fmt.Sprint(key, i, "again") })
-		if lease.id == lost {
-			t.Errorf("lease %d is still the one that is lost", i)
+		if now, err := lease.get(t.Context()); err != nil || now == lost {
+			t.Errorf("lease %d is still the lost lease: %v", i, err)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func lostOfDaemons() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) {
 					return s.Heartbeat(ctx, HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free, Addresses: to})
 				}, func() error {
-					old, _ := recordOf[ownerRecord](t, r.claims()[0].key)
+					old, _ := recordOf[ownerRecord](t, addressClaims(r.Addresses)[0].key)
 					moved := r
 					moved.Addresses = to
 					return errors.Join(ownsAll(t, moved), equal("the old one taken", old != nil, false))

@@ -46,14 +46,14 @@ type Health struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// readOnly means that the daemon's pool refuses writes.
-func (h Health) readOnly() bool { return h.Status == "read-only" }
+// isReadOnly means that the daemon's pool refuses writes.
+func isReadOnly(h Health) bool { return h.Status == "read-only" }
 
-// degraded means that no new replicas are placed on the daemon for now.
-func (h Health) degraded() bool { return h.Status == "degraded" }
+// isDegraded means that no new replicas are placed on the daemon for now.
+func isDegraded(h Health) bool { return h.Status == "degraded" }
 
-// unreachable means that clients can't connect to the daemon at its address.
-func (h Health) unreachable() bool { return h.Status == "unreachable" }
+// isUnreachable means that clients can't connect to the daemon at its address.
+func isUnreachable(h Health) bool { return h.Status == "unreachable" }
 
 // Addresses are the addresses at which a daemon serves clients.
 type Addresses struct {

@@ -86,12 +86,12 @@ var outageTexts = []outageText{
 	{outageQuorum, JournalQuorumLost, JournalQuorumBack, [2]string{"can't be written", "can't be written"}, [2]string{"can be written again", "can be written again"}},
 }
 
-func (k outageKind) rank() int {
+func outageRank(k outageKind) int {
 	return slices.IndexFunc(outageTexts, func(t outageText) bool { return t.kind == k })
 }
 
 func compareAbsences(a, b *absence) int {
-	return cmp.Or(cmp.Compare(a.kind.rank(), b.kind.rank()), cmp.Compare(a.name, b.name))
+	return cmp.Or(cmp.Compare(outageRank(a.kind), outageRank(b.kind)), cmp.Compare(a.name, b.name))
 }
 
 // byKind splits sorted absences. It leaves out kinds of a later release.
@@ -106,7 +106,7 @@ func byKind(all []*absence) (groups [][]*absence) {
 
 // goneEntry returns the entry about absences of one kind that have begun.
 func goneEntry(same []*absence) JournalEntry {
-	text := outageTexts[same[0].kind.rank()]
+	text := outageTexts[outageRank(same[0].kind)]
 	e, who := entryAbout(text.gone, same, func(a *absence) about { return a.about })
 	for _, a := range same {
 		e.At = latest(e.At, a.since.UTC())
@@ -117,7 +117,7 @@ func goneEntry(same []*absence) JournalEntry {
 
 // backEntry returns the entry about absences of one kind that have ended.
 func backEntry(same []*absence) JournalEntry {
-	text := outageTexts[same[0].kind.rank()]
+	text := outageTexts[outageRank(same[0].kind)]
 	e, who := entryAbout(text.back, same, func(a *absence) about { return a.after })
 	var took []time.Duration
 	for _, a := range same {

@@ -215,7 +215,7 @@ func daemonRaces() []race {
 // ownsAll says whether the daemon's addresses are its own.
 func ownsAll(t *testing.T, r RegisterRequest) error {
 	var errs []error
-	for _, c := range r.claims() {
+	for _, c := range addressClaims(r.Addresses) {
 		owner, _ := recordOf[ownerRecord](t, c.key)
 		if owner == nil {
 			owner = &ownerRecord{}

@@ -214,14 +214,6 @@ func decode[T versioned](key string, value []byte) (T, error) {
 	return rec, nil
 }
 
-// decodeIf returns the record of a key, or the zero value if the key does not exist.
-func decodeIf[T versioned](e entry) (rec T, err error) {
-	if !e.exists() {
-		return rec, nil
-	}
-	return decode[T](e.key, e.value)
-}
-
 // encode cannot fail: records are made of plain types.
 func encode(rec any) string {
 	b, err := json.Marshal(rec)

@@ -31,8 +31,8 @@ const maxAhead = 1024
 // the result of replacements, and would leave too few versions for later ones.
 const maxSetJump = uint64(1) << 32
 
-// newerThan says whether the seal names a newer set than the record.
-func (s *SealReport) newerThan(rec *logRecord) bool {
+// namesNewerSet says whether the seal names a newer set than the record.
+func namesNewerSet(s *SealReport, rec *logRecord) bool {
 	return s.SetVersion > rec.SetVersion && s.SetVersion-rec.SetVersion <= maxSetJump
 }
 
@@ -44,7 +44,7 @@ func (t *tables) ahead(inventory []ReplicaSummary, seals []SealReport) []SealRep
 	}
 	var out []SealReport
 	for _, s := range seals {
-		if l := t.logs[logOf[s.ReplicaID]]; l != nil && s.newerThan(l.rec) && len(out) < maxAhead {
+		if l := t.logs[logOf[s.ReplicaID]]; l != nil && namesNewerSet(&s, l.rec) && len(out) < maxAhead {
 			out = append(out, s)
 		}
 	}
@@ -84,7 +84,7 @@ func (t *tables) newerSet(logID string, rec *logRecord, life uint64) (*newerSet,
 	t.sightings(life, func(daemonID string, live *liveRow) {
 		for _, s := range live.rec.Seals {
 			r := live.summaries[s.ReplicaID]
-			if r == nil || r.LogID != logID || !s.newerThan(rec) || len(s.Set) != rec.members() {
+			if r == nil || r.LogID != logID || !namesNewerSet(&s, rec) || len(s.Set) != rec.members() {
 				continue
 			}
 			key := fmt.Sprint(s.SetVersion, s.Set)
@@ -272,7 +272,7 @@ func (c *adoption) reserve(ctx context.Context, s *Store, replicaID, daemonID st
 	if condemned.exists() {
 		c.ops = append(c.ops, clientv3.OpDelete(condemned.key))
 	} else {
-		books, err := decode[spaceRecord](space.key, space.value)
+		books, err := decodeEntry[spaceRecord](space)
 		if err != nil {
 			return err
 		}
@@ -285,7 +285,7 @@ func (c *adoption) reserve(ctx context.Context, s *Store, replicaID, daemonID st
 // release removes a replica from quarantine: in the records at once, and on the daemon when it
 // registers again.
 func (c *adoption) release(daemon, live entry, replicaID string) error {
-	rec, err := decode[daemonRecord](daemon.key, daemon.value)
+	rec, err := decodeEntry[daemonRecord](daemon)
 	if err != nil {
 		return err
 	}
@@ -293,7 +293,7 @@ func (c *adoption) release(daemon, live entry, replicaID string) error {
 		rec.Quarantined = slices.Delete(rec.Quarantined, i, i+1)
 		rec.QuarantinedBytes = max(0, rec.QuarantinedBytes-c.rec.ReplicaBytes)
 	}
-	liveRec, err := decode[liveRecord](live.key, live.value)
+	liveRec, err := decodeEntry[liveRecord](live)
 	if err != nil {
 		return err
 	}

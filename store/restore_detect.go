@@ -63,7 +63,7 @@ func (s *Store) checkClusterRecord(ctx context.Context, before priorState, recor
 	if id == nil || !record.exists() || record.mod == id.mod {
 		return nil
 	}
-	rec, err := decode[clusterRecord](record.key, record.value)
+	rec, err := decodeEntry[clusterRecord](record)
 	if err != nil {
 		return err
 	}

@@ -88,9 +88,9 @@ func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec cluster
 			ops = append(ops, told)
 		}
 		rec.EtcdID = etcdName(id.etcdID)
-		_, made, err := s.writeOnce(ctx, []clientv3.Cmp{e.unchanged()}, append(ops, put(keyCluster, rec)))
+		_, made, err := s.etcd.writeOnce(ctx, []clientv3.Cmp{e.unchanged()}, append(ops, put(keyCluster, rec)))
 		if err != nil {
-			return false, s.refused(ctx, "write "+keyCluster, err)
+			return false, s.etcd.refused(ctx, "write "+keyCluster, err)
 		}
 		id.mod = made
 		return made > 0, nil
@@ -106,7 +106,7 @@ func (s *Store) startGeneration(ctx context.Context, rec *clusterRecord, etcdID 
 	}
 	before := rec.Life
 	rec.Life = max(rec.Life+1, due.least)
-	s.dropLeases() // they belong to the previous generation
+	s.etcd.dropLeases() // they belong to the previous generation
 	s.log.Warn("etcd was restored from a backup or rolled back; started a new cluster generation, with higher epochs",
 		"reason", how, "daemon", due.daemonID, "generation_before", before, "generation", rec.Life)
 	e := JournalEntry{At: time.Now().UTC(), Kind: JournalEtcdRestored, DaemonID: due.daemonID, Detail: fmt.Sprintf(
@@ -135,7 +135,7 @@ func (s *Store) reloadIdentity(ctx context.Context, due newGeneration) (*identit
 	if err != nil {
 		return nil, err
 	}
-	s.dropLeases() // they may belong to another generation
+	s.etcd.dropLeases() // they may belong to another generation
 	return s.keep(now), nil
 }
 
@@ -162,7 +162,7 @@ func (s *Store) keep(id *identity) *identity {
 // readOrMake returns the value of a key that is created once, and the ID of etcd. If several servers
 // find the key missing, one creates it and the others read its value.
 func readOrMake[T any](ctx context.Context, s *Store, key string, fresh func() T, decode func(string, []byte) (T, error)) (T, entry, uint64, error) {
-	resp, err := ofAnyMember(ctx, s, func(ctx context.Context) (*clientv3.TxnResponse, error) {
+	resp, err := ofAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
 		return s.client.Txn(ctx).
 			If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
 			Then(put(key, fresh()), clientv3.OpGet(key)).
@@ -177,20 +177,4 @@ func readOrMake[T any](ctx context.Context, s *Store, key string, fresh func() T
 	e := entryOf(last.Kvs[0])
 	rec, err := decode(key, e.value)
 	return rec, e, resp.Header.ClusterId, err
-}
-
-// backoff grows from 50 ms to 2 s.
-func backoff(attempt int) time.Duration {
-	return min(2*time.Second, 50*time.Millisecond<<min(attempt-1, 6))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }

@@ -21,7 +21,7 @@ func recordedCluster(t *testing.T, s *Store) clusterRecord {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, err := decode[clusterRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[clusterRecord](es[0])
 	if err != nil {
 		t.Fatal(err)
 	}

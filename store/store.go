@@ -19,15 +19,14 @@ import (
 
 // Store reads and changes the control plane's state in etcd. Create it with New; Run must be running.
 type Store struct {
-	client *clientv3.Client
+	etcd   *etcdClient
+	client *clientv3.Client // for watches and the election
 	opts   Options
 	log    *slog.Logger
 	view   *View
 	plans  planCache // used while this server is the leader
-	keeper *keeper   // renews leases
-	late   *keeper   // renews leases that may have expired
 
-	idem, journalLease, taskLease, snapshotLease, activityLease sharedLease
+	idemLease, journalLease, taskLease, snapshotLease, activityLease *sharedLease
 
 	outages  *Changes // used while this server is the leader
 	activity activity
@@ -59,14 +58,24 @@ func New(client *clientv3.Client, o Options) (*Store, error) {
 		}
 		o.Lease = pb.NewLeaseClient(conn)
 	}
-	s := &Store{client: client, opts: o, log: o.Logger, keeper: newKeeper(o.Lease), late: newKeeper(o.Lease)}
-	s.late.late = true
+	s := &Store{client: client, opts: o, log: o.Logger}
+	s.connect(o.etcdOptions())
 	s.view = newView(o.MaxLag)
 	s.view.bounds, s.view.downgrade = s.journalBounds, o.AllowDowngrade
 	s.view.t.history = history.NewTable(o.HistoryStep, time.Now())
 	s.plans.changes, s.outages = s.view.Changes(), s.view.Changes()
 	s.refusals = newRefusals(o.RefusalWindow)
 	return s, nil
+}
+
+// connect creates the etcd client and its shared leases.
+func (s *Store) connect(o clientOptions) {
+	s.etcd = newClient(s.client, o)
+	s.idemLease = s.etcd.newSharedLease(s.opts.IdempotencyTTL)
+	s.journalLease = s.etcd.newSharedLease(s.opts.JournalTTL)
+	s.taskLease = s.etcd.newSharedLease(s.opts.OperatorTTL)
+	s.snapshotLease = s.etcd.newSharedLease(snapshotTaskTTL)
+	s.activityLease = s.etcd.newSharedLease(activityTTL)
 }
 
 // Run creates the cluster's identity if there is none, updates the view, renews leases and does background
@@ -76,8 +85,7 @@ func (s *Store) Run(ctx context.Context) error {
 	ctx = clientv3.WithRequireLeader(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.establish(ctx) })
-	g.Go(func() error { return s.keeper.run(ctx) })
-	g.Go(func() error { return s.late.run(ctx) })
+	g.Go(func() error { return s.etcd.run(ctx) })
 	g.Go(func() error { return s.feedView(ctx) })
 	g.Go(func() error { return s.probeView(ctx) })
 	g.Go(func() error { return s.lead(ctx) })
@@ -141,7 +149,7 @@ func (s *Store) GrantKeys() map[string]string {
 	if err != nil {
 		return nil
 	}
-	keys, _ := g.ring.public()
+	keys, _ := publicKeys(g.ring)
 	return keys
 }
 

@@ -60,15 +60,15 @@ type taskRow struct {
 	mod int64
 }
 
-// begin completes the record of a task that starts. The key may have the record of an earlier
+// beginTask completes the record of a task that starts. The key may have the record of an earlier
 // attempt, or of the planned task.
-func (o *taskRecord) begin(e entry) error {
+func beginTask(o *taskRecord, e entry) error {
 	now := time.Now().UTC()
 	o.CreatedAt, o.StartedAt, o.Attempts = now, now, 1
 	if !e.exists() {
 		return nil
 	}
-	before, err := decode[taskRecord](e.key, e.value)
+	before, err := decodeEntry[taskRecord](e)
 	o.Attempts += before.Attempts
 	if before.State == planner.Planned {
 		o.CreatedAt = before.CreatedAt
@@ -76,8 +76,8 @@ func (o *taskRecord) begin(e entry) error {
 	return err
 }
 
-// end completes the record of a task that has ended.
-func (o *taskRecord) end(state planner.State, why string) {
+// endTask completes the record of a task that has ended.
+func endTask(o *taskRecord, state planner.State, why string) {
 	o.State, o.EndedAt, o.WaitsFor = state, time.Now().UTC(), ""
 	if why != "" {
 		o.Error = clipText(why)
@@ -237,8 +237,8 @@ func (t *tables) planned(d *daemonRow, after time.Duration) []Step {
 	return steps
 }
 
-// replacing returns the steps for the log's writer while the log has a learner.
-func (l *logRecord) replacing(logID string) []Step {
+// replacementSteps returns the steps for the log's writer while the log has a learner.
+func replacementSteps(l *logRecord, logID string) []Step {
 	learner := l.learner()
 	if learner == nil {
 		return nil

@@ -42,7 +42,7 @@ func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
 		}
 		return false, fmt.Errorf("task %s: %w", id, ErrNotFound)
 	}
-	rec, err := decode[taskRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[taskRecord](es[0])
 	switch {
 	case err != nil:
 		return false, err
@@ -97,11 +97,11 @@ type outcome struct {
 
 // putEnded returns the write of an ended task's record, which is kept for a while.
 func (s *Store) putEnded(ctx context.Context, key string, rec *taskRecord, state planner.State, why string) (clientv3.Op, error) {
-	lease, err := s.shared(ctx, &s.taskLease, s.opts.OperatorTTL)
+	lease, err := s.taskLease.get(ctx)
 	if err != nil {
 		return clientv3.Op{}, err
 	}
-	rec.end(state, why)
+	endTask(rec, state, why)
 	return put(key, *rec, clientv3.WithLease(lease)), nil
 }
 
@@ -115,7 +115,7 @@ func (s *Store) settle(ctx context.Context, learner replicaRecord, how outcome) 
 	if err != nil || !es[0].exists() {
 		return nil, err
 	}
-	rec, err := decode[taskRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[taskRecord](es[0])
 	if err != nil || rec.State != planner.Running || rec.LearnerID != learner.ReplicaID {
 		return nil, err
 	}

@@ -106,13 +106,13 @@ func (l *leader) assign(ctx context.Context, step planner.Step) error {
 		cmps = append(cmps, e.notRecreated())
 	}
 	if step.LogID != "" {
-		log, err := decode[logRecord](es[2].key, es[2].value)
+		log, err := decodeEntry[logRecord](es[2])
 		if err != nil {
 			return err
 		}
 		rec.LogName = log.Name
 	}
-	if err := rec.begin(es[0]); err != nil {
+	if err := beginTask(&rec, es[0]); err != nil {
 		return err
 	}
 	_, err = l.commit(ctx, append(cmps, l.asPlanned(step.ID)), []clientv3.Op{put(es[0].key, rec)})
@@ -182,7 +182,7 @@ func (l *leader) read(ctx context.Context, id string) (entry, *taskRecord, error
 	if err != nil || !es[0].exists() {
 		return entry{key: prefixTasks + id}, nil, err
 	}
-	rec, err := decode[taskRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[taskRecord](es[0])
 	return es[0], &rec, err
 }
 

@@ -50,7 +50,7 @@ func (s *Store) serveTerm(ctx context.Context) error {
 	if err != nil {
 		return fail(ctx, "stand for the election", err)
 	}
-	defer s.revokeLease(ctx, session.Lease())
+	defer s.etcd.revokeLease(ctx, session.Lease())
 	defer session.Orphan()
 	go func() { // ends with the term
 		select {
@@ -133,7 +133,7 @@ func (l *leader) look(ctx context.Context) {
 	view, set := l.s.plans.update(v.t), *v.t.planner
 	l.mods = v.t.taskMods()
 	v.mu.RUnlock()
-	plan := l.planner.Plan(view, set.Limits.planner(l.s.opts.RecoverAfter), set.Paused, planner.Duration(time.Since(l.begun)))
+	plan := l.planner.Plan(view, plannerLimits(&set.Limits, l.s.opts.RecoverAfter), set.Paused, planner.Duration(time.Since(l.begun)))
 	l.rest = restAfter(time.Since(begun)) // without the wait for etcd, which costs no CPU
 	if l.s.planned != nil {
 		l.s.planned(&plan)

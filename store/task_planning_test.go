@@ -411,7 +411,7 @@ func TestOneLeads(t *testing.T) {
 		if err != nil {
 			return false
 		}
-		rec, err := decode[daemonRecord](es[0].key, es[0].value)
+		rec, err := decodeEntry[daemonRecord](es[0])
 		return err == nil && !rec.DownSince.IsZero()
 	})
 }

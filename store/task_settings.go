@@ -55,7 +55,7 @@ const (
 	maxCluster    = 10000
 )
 
-func (l *OperatorLimits) check() error {
+func checkLimits(l *OperatorLimits) error {
 	for _, f := range []struct {
 		name           string
 		v, least, most int64
@@ -74,8 +74,8 @@ func (l *OperatorLimits) check() error {
 	return nil
 }
 
-// planner converts the limits to the planner's type.
-func (l *OperatorLimits) planner(recoverAfter time.Duration) planner.Limits {
+// plannerLimits converts the limits to the planner's type.
+func plannerLimits(l *OperatorLimits, recoverAfter time.Duration) planner.Limits {
 	return planner.Limits{
 		Grace: planner.Duration(l.GraceSeconds) * planner.Second, Timeout: planner.Duration(l.TimeoutSeconds) * planner.Second,
 		RecoverAfter: planner.Duration(recoverAfter), PerDaemon: l.PerDaemon, Cluster: l.Cluster, MaxDownPercent: l.MaxDownPercent,
@@ -110,7 +110,7 @@ func (s *Store) PauseOperators(ctx context.Context, paused bool) (OperatorSettin
 // if they must never have been changed), or nil for any. Errors: ErrInvalid, ErrPrecondition,
 // ErrConflict, ErrUnavailable.
 func (s *Store) SetOperatorLimits(ctx context.Context, l OperatorLimits, ifMatch *int64) (OperatorSettings, error) {
-	if err := l.check(); err != nil {
+	if err := checkLimits(&l); err != nil {
 		return OperatorSettings{}, err
 	}
 	detail := fmt.Sprintf("grace time %d s, time-out %d s, %d per daemon, %d in total, safety limit %d%% down, scrub every %d s",
@@ -133,7 +133,7 @@ func (s *Store) setPlanner(ctx context.Context, ifMatch *int64, kind JournalKind
 		}
 		rec := *newPlannerRecord()
 		if es[0].exists() {
-			if rec, err = decode[plannerRecord](keyPlanner, es[0].value); err != nil {
+			if rec, err = decodeEntry[plannerRecord](es[0]); err != nil {
 				return false, err
 			}
 		}

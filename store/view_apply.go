@@ -137,7 +137,7 @@ func (t *tables) setGranting(e entry, now time.Time) error {
 }
 
 func load[T versioned](e entry, use func(*T)) error {
-	rec, err := decode[T](e.key, e.value)
+	rec, err := decodeEntry[T](e)
 	if err != nil {
 		return err
 	}
@@ -276,13 +276,13 @@ func (d *daemonRow) placeable(id string) placement.Daemon {
 		ID: id, Labels: d.rec.Labels, Media: d.rec.Media, Transports: d.rec.Transports,
 		FreeBytes: d.free(), CapacityBytes: d.rec.CapacityBytes,
 		Up: d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining,
-		ReadOnly: d.live != nil && d.live.rec.Health.readOnly(),
-		Degraded: d.live != nil && d.live.rec.Health.degraded(),
+		ReadOnly: d.live != nil && isReadOnly(d.live.rec.Health),
+		Degraded: d.live != nil && isDegraded(d.live.rec.Health),
 	}
 }
 
 // reachable says whether the daemon is up and writers can connect to it.
-func (d *daemonRow) reachable() bool { return d.live != nil && !d.live.rec.Health.unreachable() }
+func (d *daemonRow) reachable() bool { return d.live != nil && !isUnreachable(d.live.rec.Health) }
 
 func (t *tables) setLog(id string, rec *logRecord, mod int64) {
 	l := t.logs[id]

@@ -75,7 +75,7 @@ func (s *Store) fillView(ctx context.Context, ended <-chan struct{}) (int64, err
 func (s *Store) page(ctx context.Context, start, end string, rev int64) (*clientv3.GetResponse, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return s.get(ctx, start, clientv3.WithRange(end), clientv3.WithRev(rev),
+	return s.etcd.get(ctx, start, clientv3.WithRange(end), clientv3.WithRev(rev),
 		clientv3.WithLimit(pageSize), clientv3.WithSort(clientv3.SortByKey, clientv3.SortAscend))
 }
 
@@ -228,7 +228,7 @@ func (s *Store) probe(ctx context.Context) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	then, before := time.Now(), s.priorState()
-	resp, err := s.get(ctx, keyCluster)
+	resp, err := s.etcd.get(ctx, keyCluster)
 	if err == nil {
 		err = s.checkRevision(ctx, before, resp.Header)
 	}

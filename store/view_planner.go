@@ -14,7 +14,7 @@ import (
 func (v *View) Brake() string {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return v.t.liveness.Brake(v.t.planner.Limits.planner(0))
+	return v.t.liveness.Brake(plannerLimits(&v.t.planner.Limits, 0))
 }
 
 // liveness returns the daemon's contribution to tables.liveness.

@@ -112,7 +112,7 @@ func TestFolderInUse(t *testing.T) {
 
 func TestOccupiedPort(t *testing.T) {
 	t.Parallel()
-	port := shared.etcd.etcd.Clients[0].Addr().(*net.TCPAddr).Port
+	port := serverOf(shared.etcd).Clients[0].Addr().(*net.TCPAddr).Port
 	_, err := StartEmbedded(t.Context(), t.TempDir(), EmbeddedOptions{ClientPort: port, Logger: quiet()})
 	if err == nil || !strings.Contains(err.Error(), "address already in use") {
 		t.Errorf("StartEmbedded on an occupied port: %v", err)
@@ -323,8 +323,8 @@ func TestAFullEtcdSaysSo(t *testing.T) {
 	e := own(t, t.TempDir())
 	s := startOwn(t, e, Options{})
 	r := daemon(t, s)
-	if _, err := e.etcd.Server.Alarm(t.Context(), &pb.AlarmRequest{
-		MemberID: uint64(e.etcd.Server.MemberID()), Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
+	if _, err := serverOf(e).Server.Alarm(t.Context(), &pb.AlarmRequest{
+		MemberID: uint64(serverOf(e).Server.MemberID()), Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
 	}); err != nil {
 		t.Fatal(err)
 	}

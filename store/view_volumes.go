@@ -31,14 +31,14 @@ func (t *tables) setVolumeReport(id string, r *VolumeReport, now time.Time) {
 	v := t.volumeRow(id)
 	v.report = r
 	t.addLag(v, now)
-	if r.troubled() {
+	if reportsFailure(r) {
 		t.troubledVolumes[id] = struct{}{}
 	} else {
 		delete(t.troubledVolumes, id)
 	}
 }
 
-func (r *VolumeReport) troubled() bool { return r.StoreError != "" || r.Damage != "" }
+func reportsFailure(r *VolumeReport) bool { return r.StoreError != "" || r.Damage != "" }
 
 func (t *tables) volumeRow(id string) *volumeRow {
 	v := t.volumes[id]

@@ -190,7 +190,7 @@ func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation,
 	case err != nil:
 		return false, err
 	case es[1].exists():
-		left, err := decode[retiredRecord](es[1].key, es[1].value)
+		left, err := decodeEntry[retiredRecord](es[1])
 		if !slices.Contains(left.Clones, clone) {
 			left.Clones = append(left.Clones, clone)
 		}
@@ -199,7 +199,7 @@ func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation,
 	case !es[0].exists():
 		return false, nil
 	}
-	origin, err := decode[volumeRecord](es[0].key, es[0].value)
+	origin, err := decodeEntry[volumeRecord](es[0])
 	switch {
 	case err != nil:
 		return true, err
@@ -208,6 +208,6 @@ func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation,
 	case origin.onDisks() != v.rec.onDisks() || !origin.onDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
 		return true, &worded{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)}
 	}
-	c.cmps, c.ops = append(c.cmps, es[0].unchanged()), append(c.ops, put(cloneKey(o.VolumeID, clone), o.clone(name, cloneWanted)))
+	c.cmps, c.ops = append(c.cmps, es[0].unchanged()), append(c.ops, put(cloneKey(o.VolumeID, clone), newCloneRecord(o, name, cloneWanted)))
 	return true, nil
 }

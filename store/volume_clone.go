@@ -61,7 +61,7 @@ type cloneRecord struct {
 
 func cloneKey(volumeID, cloneID string) string { return prefixClones + volumeID + "/" + cloneID }
 
-func (o *VolumeOrigin) clone(name string, state cloneState) cloneRecord {
+func newCloneRecord(o *VolumeOrigin, name string, state cloneState) cloneRecord {
 	return cloneRecord{version: current(), Name: name, SnapshotID: o.SnapshotID, Snapshot: o.Snapshot, State: state}
 }
 
@@ -87,7 +87,7 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.rec.Stores
 	v.rec.Origin = &VolumeOrigin{VolumeID: parent.id, SnapshotID: from.SnapshotID, Volume: parent.rec.Name, Snapshot: from.Name}
-	return append(cmps, parent.volume.unchanged()), []clientv3.Op{put(cloneKey(parent.id, v.id), v.rec.Origin.clone(v.rec.Name, cloneWanted))}, nil
+	return append(cmps, parent.volume.unchanged()), []clientv3.Op{put(cloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, cloneWanted))}, nil
 }
 
 // mayEnd returns an error if the volume has clones, and otherwise the comparison that none is being created. l is its log.
@@ -108,8 +108,8 @@ func noNewerClone(volumeID string, seen int64) clientv3.Cmp {
 	return clientv3.Compare(clientv3.ModRevision(cloneKey(volumeID, "")), "<", seen+1).WithPrefix()
 }
 
-// answered returns the write after a gateway's result for a clone, and false if it changes nothing.
-func (c cloneRecord) answered(key string, r *SnapshotTaskResult) (clientv3.Op, bool) {
+// applyCloneResult returns the write after a gateway's result for a clone, and false if it changes nothing.
+func applyCloneResult(c cloneRecord, key string, r *SnapshotTaskResult) (clientv3.Op, bool) {
 	switch {
 	case r.Kind == SnapshotHold && c.State == cloneWanted && r.Error == "":
 		c.State, c.Error = cloneHeld, ""
@@ -123,8 +123,8 @@ func (c cloneRecord) answered(key string, r *SnapshotTaskResult) (clientv3.Op, b
 	return put(key, c), true
 }
 
-// task returns what the volume's gateway has to do for a clone, or nil.
-func (c *cloneRecord) task(cloneID string) *SnapshotTask {
+// taskForClone returns what the volume's gateway has to do for a clone, or nil.
+func taskForClone(c *cloneRecord, cloneID string) *SnapshotTask {
 	t := SnapshotTask{TaskID: cloneID, SnapshotID: c.SnapshotID, Name: c.Snapshot}
 	switch {
 	case c.waits():
@@ -165,7 +165,7 @@ func (v *volumeRow) cloneCount() (n int) {
 // cloneTask returns a task for one of the volume's clones, or nil: first what a new clone waits for.
 func (v *volumeRow) cloneTask(releases bool) (next *SnapshotTask) {
 	for id, c := range v.clones {
-		t := c.task(id)
+		t := taskForClone(c, id)
 		if t == nil || t.Kind == SnapshotRelease && !releases {
 			continue
 		}

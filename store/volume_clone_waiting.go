@@ -30,7 +30,7 @@ func (v *volumeRow) isDeleting(snapshotID string) bool {
 func (v *volumeRow) urgentHold() *SnapshotTask {
 	for id, c := range v.clones {
 		if c.waits() && v.isDeleting(c.SnapshotID) {
-			return c.task(id)
+			return taskForClone(c, id)
 		}
 	}
 	return nil

@@ -124,7 +124,7 @@ func (t *tables) copyState(c *copyRecord) (CopyState, string) {
 		return CopyLost, c.DaemonID
 	case d.live == nil:
 		return CopyDown, holder
-	case !t.offers(holder) || row.rec.Error != "", c.isMissing(row):
+	case !t.offers(holder) || row.rec.Error != "", isCopyMissing(c, row):
 		return CopyFailed, holder
 	case d.rec.Draining, slices.Contains(row.rec.Leaving, c.CopyID):
 		return CopyDraining, holder
@@ -132,8 +132,8 @@ func (t *tables) copyState(c *copyRecord) (CopyState, string) {
 	return CopyOK, holder
 }
 
-// isMissing says whether a disk has reported since the copy was complete, and without it.
-func (c *copyRecord) isMissing(row *diskRow) bool {
+// isCopyMissing says whether a disk has reported since the copy was complete, and without it.
+func isCopyMissing(c *copyRecord, row *diskRow) bool {
 	return c.Complete && c.mod > 0 && row.mod > c.mod && row.copies[c.CopyID] == nil
 }
 

@@ -211,7 +211,7 @@ func (s *Store) discardAll(ctx context.Context, volumeID string) ([]clientv3.Cmp
 	if err != nil || !es[0].exists() {
 		return nil, nil, err
 	}
-	set, err := decode[copySetRecord](es[0].key, es[0].value)
+	set, err := decodeEntry[copySetRecord](es[0])
 	if err != nil {
 		return nil, nil, err
 	}

@@ -19,11 +19,11 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	if !es[0].exists() || !es[1].exists() {
 		return nil, fmt.Errorf("volume %s: %w", id, ErrNotFound)
 	}
-	left, err := decode[retiredRecord](es[0].key, es[0].value)
+	left, err := decodeEntry[retiredRecord](es[0])
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decode[copySetRecord](es[1].key, es[1].value)
+	rec, err := decodeEntry[copySetRecord](es[1])
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (s *Store) cloneLogOf(ctx context.Context, id string, left *retiredRecord, 
 func (s *Store) mayKeep(ctx context.Context, id string, left *retiredRecord, set *copySetRecord, repairsClone bool) error {
 	p, ok := caller.In(ctx)
 	former := logRecord{Owner: set.Owner, Groups: set.Groups}
-	if !ok || former.ownedBy(p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.isHolder(id, set, p.Name)) {
+	if !ok || isOwnedBy(&former, p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.isHolder(id, set, p.Name)) {
 		return nil
 	}
 	return fmt.Errorf("%w: volume %s was deleted; %s is not one of its last owners, nor a daemon with one of its copies", ErrForeignLog, left.Name, p)

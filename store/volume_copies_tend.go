@@ -101,5 +101,5 @@ func (t *tables) needsGateway(set *copySetRecord, neverOpened bool) bool {
 // isOverdue says whether the copies on a disk that can't be used are to be replaced. The limits for the replicas of logs apply.
 func (t *tables) isOverdue(daemonID string) bool {
 	limits := t.planner.Limits
-	return !t.planner.Paused && t.liveness.Brake(limits.planner(0)) == "" && t.failingFor(daemonID) >= time.Duration(limits.GraceSeconds)*time.Second
+	return !t.planner.Paused && t.liveness.Brake(plannerLimits(&limits, 0)) == "" && t.failingFor(daemonID) >= time.Duration(limits.GraceSeconds)*time.Second
 }

@@ -83,7 +83,7 @@ func (r *CreateVolumeRequest) check() error {
 	if r.MinCopies != 0 && r.Stores[0].URL != ClusterStore {
 		return invalid("min_copies", "is only for volumes with the store %s", ClusterStore)
 	}
-	return r.Stores[0].check("stores.")
+	return checkVolumeStore(&r.Stores[0], "stores.")
 }
 
 func (r *CreateLogRequest) checkForVolume() error {
@@ -169,7 +169,7 @@ func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
 // publicVolume returns the public form of a volume.
 func publicVolume(id string, rec *volumeRecord, log Log) Volume {
 	out := Volume{
-		VolumeID: id, Name: rec.Name, State: rec.state(log.Writer), SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
+		VolumeID: id, Name: rec.Name, State: volumeState(rec, log.Writer), SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
 		InitialFormat: max(1, rec.InitialFormat),
 	}
 	if rec.Origin != nil {
@@ -178,8 +178,8 @@ func publicVolume(id string, rec *volumeRecord, log Log) Volume {
 	return out
 }
 
-// state returns the volume's state while its log has this writer, or none.
-func (v *volumeRecord) state(w *Writer) VolumeState {
+// volumeState returns the volume's state while its log has this writer, or none.
+func volumeState(v *volumeRecord, w *Writer) VolumeState {
 	switch {
 	case !v.DeletingSince.IsZero():
 		return VolumeDeleting
@@ -210,7 +210,7 @@ func (s *Store) readVolume(ctx context.Context, idOrName string) (*volumeEntries
 		if !es[0].exists() {
 			return nil, fmt.Errorf("volume %s: %w", idOrName, ErrNotFound)
 		}
-		rec, err := decode[volumeNameRecord](es[0].key, es[0].value)
+		rec, err := decodeEntry[volumeNameRecord](es[0])
 		if err != nil {
 			return nil, err
 		}
@@ -223,7 +223,7 @@ func (s *Store) readVolume(ctx context.Context, idOrName string) (*volumeEntries
 	if !es[0].exists() {
 		return nil, fmt.Errorf("volume %s: %w", clip(idOrName), ErrNotFound)
 	}
-	rec, err := decode[volumeRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[volumeRecord](es[0])
 	return &volumeEntries{id: id, volume: es[0], rec: rec}, err
 }
 
@@ -237,7 +237,7 @@ func (s *Store) ownerVolume(ctx context.Context, l *logEntries) (*volumeEntries,
 	if err != nil || !es[0].exists() {
 		return nil, err
 	}
-	rec, err := decode[volumeRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[volumeRecord](es[0])
 	if err != nil || rec.LogID != l.id {
 		return nil, err
 	}

@@ -61,7 +61,7 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 	}
 	next := v.rec
 	next.DeletingSince = time.Now().UTC()
-	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: v.rec.describe()})
+	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: describeVolume(&v.rec)})
 	if err != nil {
 		return false, err
 	}
@@ -105,8 +105,8 @@ func (v *volumeEntries) records() []clientv3.Op {
 	}
 }
 
-// describe summarizes the volume in one line.
-func (v *volumeRecord) describe() string {
+// describeVolume summarizes the volume in one line.
+func describeVolume(v *volumeRecord) string {
 	text := fmt.Sprintf("%d bytes", v.SizeBytes)
 	if v.Adopted {
 		text += ", adopted from its store"

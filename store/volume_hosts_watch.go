@@ -129,6 +129,6 @@ func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g
 
 // heard returns the write that shows an entry's gateway for joinedTTL.
 func (s *Store) heard(ctx context.Context, volumeID, entryID string, g HostGateway) (clientv3.Op, error) {
-	lease, _, err := s.grantLease(ctx, joinedTTL)
+	lease, _, err := s.etcd.grantLease(ctx, joinedTTL)
 	return put(gatewayKey(volumeID, entryID), gatewayRecord{current(), g}, clientv3.WithLease(lease)), err
 }

@@ -75,7 +75,7 @@ func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *l
 func (r *logReplacement) entry(rec *logRecord) JournalEntry {
 	return JournalEntry{
 		Kind: JournalVolumeLogReplaced, Volume: r.volume.rec.Name,
-		Detail: clipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", rec.describe(), r.old.id, r.old.rec.lastEpoch(), r.old.rec.describe())),
+		Detail: clipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.id, r.old.rec.lastEpoch(), describeLog(&r.old.rec))),
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 // right one, and no gateway opens the volume with another. While the volume is being deleted, its objects have to be found, too. ifMatch is the ModRevision
 // that the volume must have, or 0.
 func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeStore, ifMatch int64) error {
-	if err := to.check(""); err != nil {
+	if err := checkVolumeStore(&to, ""); err != nil {
 		return err
 	}
 	ctx, cancel := s.call(ctx)
@@ -71,7 +71,7 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, v *volumeEntries, l *log
 	return ok, err
 }
 
-func (v *VolumeStore) check(in string) error {
+func checkVolumeStore(v *VolumeStore, in string) error {
 	if err := checkUUID(in+"store_id", v.StoreID); err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ type FormerStore struct {
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError for ClusterStore; ErrGatewaySilent, if the gateway may still begin; ErrConflict,
 // with the reason, also the gateway's; ErrUnavailable.
 func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore) error {
-	if err := to.check(""); err != nil {
+	if err := checkVolumeStore(&to, ""); err != nil {
 		return err
 	}
 	v, err := s.readForSnapshot(ctx, idOrName)
@@ -77,7 +77,7 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 			return nil, err
 		}
 		if emptied {
-			return v.rec.emptied(l, storeID), nil
+			return markEmptied(&v.rec, l, storeID), nil
 		}
 		there := v.rec.Stores[len(v.rec.Stores)-1]
 		switch {
@@ -96,8 +96,8 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 	})
 }
 
-// emptied returns the change after which a former store has nothing of the volume, or nil if that is known.
-func (v *volumeRecord) emptied(l *logEntries, storeID string) *storeChange {
+// markEmptied returns the change after which a former store has nothing of the volume, or nil if that is known.
+func markEmptied(v *volumeRecord, l *logEntries, storeID string) *storeChange {
 	former := slices.Clone(v.Former)
 	i := slices.IndexFunc(former, func(f FormerStore) bool { return f.StoreID == storeID && !f.Emptied })
 	if i < 0 {
@@ -198,7 +198,7 @@ func (l *logRecord) copySet() copySetRecord {
 
 // giveUpStores returns the change that leaves a volume some of its stores, and adds the others to the former ones. The daemons remove copies that it has no longer.
 func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
-	change := v.rec.leave(left)
+	change := keepOnlyStores(&v.rec, left)
 	if next := (volumeRecord{Stores: left}); !v.rec.onDisks() || next.onDisks() {
 		return change, nil
 	}
@@ -207,8 +207,8 @@ func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []Volum
 	return change, err
 }
 
-// leave returns the change of the record alone. A store that the volume has is no former one: a gateway would empty it.
-func (v *volumeRecord) leave(left []VolumeStore) *storeChange {
+// keepOnlyStores returns the change of the record alone. A store that the volume has is no former one: a gateway would empty it.
+func keepOnlyStores(v *volumeRecord, left []VolumeStore) *storeChange {
 	former := slices.Clone(v.Former)
 	for _, st := range v.Stores {
 		if st.URL != ClusterStore { // copies there have IDs of their own
@@ -225,7 +225,7 @@ func (v *volumeRecord) leave(left []VolumeStore) *storeChange {
 // removed: a former store only by a gateway that has opened the volume in the new one, and copies on the cluster's own disks stay as unlisted ones. The volume's
 // gateway adopts those that its log names.
 func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
-	change := v.rec.leave([]VolumeStore{to})
+	change := keepOnlyStores(&v.rec, []VolumeStore{to})
 	ident, err := s.identityIn(ctx, l.asOf)
 	if err != nil {
 		return nil, err

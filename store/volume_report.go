@@ -14,7 +14,7 @@ import (
 // Errors: ErrInvalid; ErrNotFound; ErrSuperseded, as a SupersededError; ErrEpochAhead; ErrWriterClosed; ErrConflict
 // (retry); ErrUnavailable.
 func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, r VolumeReport) error {
-	if err := r.check(); err != nil {
+	if err := checkVolumeReport(&r); err != nil {
 		return err
 	}
 	ctx, cancel := s.call(ctx)
@@ -42,7 +42,7 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 	})
 }
 
-func (r *VolumeReport) check() error {
+func checkVolumeReport(r *VolumeReport) error {
 	for _, f := range []struct {
 		name string
 		n    int64

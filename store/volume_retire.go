@@ -116,7 +116,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredReco
 	end.cmps = []clientv3.Cmp{v.volume.unchanged(), noNewerClone(v.id, seen), l.log.unchanged(), l.writer.unchanged()}
 	end.ops = append(v.records(), put(prefixRetired+v.id, rec))
 	if copies := l.extra[1]; copies.exists() {
-		set, err := decode[copySetRecord](copies.key, copies.value)
+		set, err := decodeEntry[copySetRecord](copies)
 		if err != nil {
 			return nil, err
 		}
@@ -133,7 +133,7 @@ func (s *Store) readRetired(ctx context.Context, id string) (*retiredRecord, ent
 	if err != nil || !es[0].exists() {
 		return nil, entry{}, err
 	}
-	rec, err := decode[retiredRecord](es[0].key, es[0].value)
+	rec, err := decodeEntry[retiredRecord](es[0])
 	return &rec, es[0], err
 }
 
@@ -165,9 +165,9 @@ func (s *Store) letGo(ctx context.Context, of entry, o *VolumeOrigin, id, name s
 	case !left.exists() && !origin.exists(): // this clone has never had its snapshot
 		return nil, nil, nil
 	case !left.exists():
-		return []clientv3.Cmp{origin.notRecreated()}, []clientv3.Op{put(cloneKey(o.VolumeID, id), o.clone(name, cloneDeleted))}, nil
+		return []clientv3.Cmp{origin.notRecreated()}, []clientv3.Op{put(cloneKey(o.VolumeID, id), newCloneRecord(o, name, cloneDeleted))}, nil
 	}
-	rec, err := decode[retiredRecord](left.key, left.value)
+	rec, err := decodeEntry[retiredRecord](left)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -130,7 +130,7 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 		next := v.rec
 		next.SizeBytes = size
 		cmps, ops = append(cmps, v.volume.unchanged()), append(ops, put(v.volume.key, next))
-		entries = append(entries, done.entry(ctx, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
+		entries = append(entries, snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
 	}
 	if r.RolledBackTo != "" && !l.rec.Rewritten && l.rec.Writer.Name == commandName { // one of an older release says so only now
 		next := l.rec
@@ -142,7 +142,7 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 		cmps, ops = append(cmps, task.unchanged()), append(ops, put(task.key, done, clientv3.WithLease(task.lease)))
 	}
 	if clone.exists() {
-		if op, ok := held.answered(clone.key, r.Result); ok {
+		if op, ok := applyCloneResult(held, clone.key, r.Result); ok {
 			cmps, ops = append(cmps, clone.unchanged()), append(ops, op)
 		}
 	}
@@ -202,8 +202,8 @@ func dated(reported, before []Snapshot) []Snapshot {
 	return out
 }
 
-// entry returns what the journal gets. A change that a client wanted is that client's, others are the gateway's.
-func (t *snapshotTaskRecord) entry(ctx context.Context, kind JournalKind, detail string) JournalEntry {
+// snapshotTaskEntry returns what the journal gets. A change that a client wanted is that client's, others are the gateway's.
+func snapshotTaskEntry(ctx context.Context, t *snapshotTaskRecord, kind JournalKind, detail string) JournalEntry {
 	if t.Entry.Kind == kind && t.Entry.Detail == detail {
 		e := t.Entry
 		e.At = time.Now().UTC()
@@ -222,7 +222,7 @@ func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, 
 		{JournalVolumeSnapshotDeleted, newIn(before, after)},
 	} {
 		if len(c.names) > 0 {
-			all = append(all, task.entry(ctx, c.kind, clipDetail(strings.Join(c.names, ", "))))
+			all = append(all, snapshotTaskEntry(ctx, task, c.kind, clipDetail(strings.Join(c.names, ", "))))
 		}
 	}
 	if r.RolledBackTo != "" {

@@ -137,7 +137,7 @@ func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *sna
 	defer cancel()
 	key := snapshotTaskKey(v.id, rec.TaskID)
 	return retry(ctx, fmt.Errorf("volume %s: %w", v.rec.Name, ErrConflict), func() (bool, error) {
-		lease, err := s.shared(ctx, &s.snapshotLease, snapshotTaskTTL)
+		lease, err := s.snapshotLease.get(ctx)
 		if err != nil {
 			return false, err
 		}

@@ -10,7 +10,7 @@ type LostGateway struct {
 }
 
 // unclosedGateway returns the host of the last gateway, if that has not closed the log.
-func (l *logRecord) unclosedGateway() *string {
+func unclosedGateway(l *logRecord) *string {
 	if w := l.Writer; w != nil && w.Name == gatewayName && !w.Recovering && l.ClosedEpoch != l.Epoch {
 		return &w.Host
 	}
@@ -24,7 +24,7 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 		return nil
 	}
 	var lost LostGateway
-	switch host := l.rec.unclosedGateway(); {
+	switch host := unclosedGateway(l.rec); {
 	case host != nil:
 		lost.Host = *host
 	case hosts[0].Kept && !hosts[0].Pinned:
@@ -59,13 +59,13 @@ func (v *View) SumVolumes() VolumeSummary {
 		if w := v.t.logs[row.rec.LogID].writer; w != nil {
 			writer = &w.rec.Writer
 		}
-		out.States[row.rec.state(writer)]++
+		out.States[volumeState(row.rec, writer)]++
 		out.SizeBytes += row.rec.SizeBytes
 		r := row.report
 		if r != nil {
 			out.UsedBytes += r.UsedBytes
 		}
-		if r != nil && (r.troubled() || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil {
+		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil {
 			vol, _ := v.t.volume(id)
 			out.Notable = append(out.Notable, vol)
 		}

@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// clientOptions configure a client.
+type clientOptions struct {
+	// Lease sends keep-alives.
+	Lease pb.LeaseClient
+	// CallTimeout limits the duration of one call, including its retries.
+	CallTimeout time.Duration
+	// UniquePrefix is the prefix of keys that only one transaction ever writes. If the response to
+	// a write is lost, such a key shows for certain whether etcd has applied the write.
+	UniquePrefix string
+	// LeaderCheckInterval is how often a keep-alive stream checks whether etcd's leader has
+	// changed; 10 s if zero.
+	LeaderCheckInterval time.Duration
+	// Logger receives debug messages.
+	Logger *slog.Logger
+}
+
+// etcdClient adds timeouts, failover between members, and lease renewal to etcd's own client.
+type etcdClient struct {
+	client *clientv3.Client
+	opts   clientOptions
+	keeper *keeper // renews leases
+	late   *keeper // renews leases that may have expired
+
+	mu     sync.Mutex
+	shared []*sharedLease
+}
+
+// newClient starts nothing. Leases are renewed only while run is running.
+func newClient(client *clientv3.Client, o clientOptions) *etcdClient {
+	c := &etcdClient{client: client, opts: o, keeper: newKeeper(o.Lease), late: newKeeper(o.Lease)}
+	c.late.late = true
+	if o.LeaderCheckInterval > 0 {
+		c.keeper.follow, c.late.follow = o.LeaderCheckInterval, o.LeaderCheckInterval
+	}
+	return c
+}
+
+// run maintains the keep-alive streams until ctx ends, and returns the context's error.
+func (c *etcdClient) run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { _ = c.late.run(ctx) }) // it fails only when ctx ends
+	return c.keeper.run(ctx)
+}
+
+// call returns a context with the timeout for one call. With it, an etcd member without a leader
+// refuses requests at once.
+func (c *etcdClient) call(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(clientv3.WithRequireLeader(ctx), c.opts.CallTimeout, errCallTimeout)
+}

@@ -1,0 +1,59 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+)
+
+// attempts limits how often a transaction is retried with new reads.
+const attempts = 12
+
+// retry calls try until it reports done, with random pauses, and returns conflict after too many
+// attempts. It also retries after errLeaseLost.
+func retry(ctx context.Context, conflict error, try func() (done bool, err error)) error {
+	for i := range attempts {
+		if i > 0 {
+			if err := pause(ctx, i); err != nil {
+				return err
+			}
+		}
+		done, err := try()
+		switch {
+		case errors.Is(err, errLeaseLost) && i < attempts-1:
+		case done || err != nil:
+			return err
+		}
+	}
+	return conflict
+}
+
+// pause sleeps for a random time that grows with the attempts, up to 100 ms.
+func pause(ctx context.Context, attempt int) error {
+	most := min(100*time.Millisecond, time.Millisecond<<min(attempt, 10))
+	t := time.NewTimer(rand.N(most))
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+		return fail(ctx, "retry", ctx.Err())
+	case <-t.C:
+		return nil
+	}
+}
+
+// backoff grows from 50 ms to 2 s.
+func backoff(attempt int) time.Duration {
+	return min(2*time.Second, 50*time.Millisecond<<min(attempt-1, 6))
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-t.C:
+		return nil
+	}
+}

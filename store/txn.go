@@ -1,0 +1,108 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// viewPatience is how long a call waits for the view to show its change.
+const viewPatience = time.Second
+
+// call returns the context for one call of the store's API.
+func (s *Store) call(ctx context.Context) (context.Context, context.CancelFunc) {
+	return s.etcd.call(ctx)
+}
+
+// read reads the keys at one revision, linearizably.
+func (s *Store) read(ctx context.Context, keys ...string) ([]entry, int64, error) {
+	entries, at, err := s.readAt(ctx, keys...)
+	return entries, at.revision, err
+}
+
+// moment says at which revision, and from which etcd, something was read.
+type moment struct {
+	etcdID   uint64
+	revision int64
+	cluster  entry // the cluster's record, with the generation
+}
+
+// readAt is read, and also returns the moment. Afterwards the known identity is at least as new as
+// that.
+func (s *Store) readAt(ctx context.Context, keys ...string) ([]entry, moment, error) {
+	entries, at, err := s.ask(ctx, keys)
+	if errors.Is(err, errRolledBack) {
+		entries, at, err = s.ask(ctx, keys)
+	}
+	if err != nil {
+		return nil, moment{}, err
+	}
+	return entries, at, nil
+}
+
+// ask makes one linearizable read, and checks whether etcd was rolled back.
+func (s *Store) ask(ctx context.Context, keys []string) ([]entry, moment, error) {
+	keys = append(slices.Clone(keys), keyCluster)
+	ops := make([]clientv3.Op, len(keys))
+	for i, k := range keys {
+		ops[i] = clientv3.OpGet(k)
+	}
+	before := s.priorState()
+	resp, err := ofAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
+		return s.client.Txn(ctx).Then(ops...).Commit()
+	})
+	if err != nil {
+		return nil, moment{}, fail(ctx, "read etcd", err)
+	}
+	entries := make([]entry, len(keys))
+	for i, k := range keys {
+		entries[i].key = k
+		if kvs := resp.Responses[i].GetResponseRange().Kvs; len(kvs) == 1 {
+			entries[i] = entryOf(kvs[0])
+		}
+	}
+	last := len(keys) - 1
+	at := moment{etcdID: resp.Header.ClusterId, revision: resp.Header.Revision, cluster: entries[last]}
+	if err := s.checkRevision(ctx, before, resp.Header); err != nil {
+		return nil, moment{}, err
+	}
+	return entries[:last], at, s.checkClusterRecord(ctx, before, at.cluster)
+}
+
+// commit runs the operations if all comparisons hold, and waits until the view shows the result.
+func (s *Store) commit(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (rev int64, ok bool, err error) {
+	before := s.priorState()
+	resp, made, err := s.etcd.writeOnce(ctx, cmps, ops)
+	if err != nil {
+		return 0, false, s.etcd.refused(ctx, "write etcd", err)
+	}
+	if err := s.checkRevision(ctx, before, resp.Header); err != nil {
+		return 0, false, err
+	}
+	if made == 0 {
+		return resp.Header.Revision, false, nil
+	}
+	// The change was made even if the view does not show it in time.
+	ctx, cancel := context.WithTimeout(ctx, viewPatience)
+	defer cancel()
+	_ = s.view.WaitRevision(ctx, made)
+	return made, true, nil
+}
+
+func put(key string, rec any, opts ...clientv3.OpOption) clientv3.Op {
+	return clientv3.OpPut(key, encode(rec), opts...)
+}
+
+// decodeEntry returns the record of a key that exists.
+func decodeEntry[T versioned](e entry) (T, error) { return decode[T](e.key, e.value) }
+
+// decodeIf returns the record of a key, or the zero value if the key does not exist.
+func decodeIf[T versioned](e entry) (rec T, err error) {
+	if !e.exists() {
+		return rec, nil
+	}
+	return decodeEntry[T](e)
+}
