@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A writer reports its appends to the one server that renews its lease. Each server sums up these reports and writes them to etcd once a step,
@@ -27,12 +28,6 @@ type activity struct {
 type heardActivity struct {
 	history.Activity
 	from, to time.Time
-}
-
-type activityRecord struct {
-	version
-	// Logs has, by log ID: appends, bytes, the microseconds that they took, and how many milliseconds ago they began and ended.
-	Logs map[string][5]int64 `json:"logs"`
 }
 
 func (s *Store) noteActivity(w *WriterRef) {
@@ -63,11 +58,11 @@ func (a *activity) add(logID string, more history.Activity, now time.Time) {
 }
 
 // take removes the oldest reports, and returns them as a record.
-func (a *activity) take(now time.Time) activityRecord {
+func (a *activity) take(now time.Time) schema.ActivityRecord {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	ids := slices.SortedFunc(maps.Keys(a.logs), func(x, y string) int { return a.logs[x].from.Compare(a.logs[y].from) })
-	rec := activityRecord{current(), make(map[string][5]int64)}
+	rec := schema.ActivityRecord{Header: schema.NewHeader(), Logs: make(map[string][5]int64)}
 	for _, id := range ids[:min(len(ids), maxShared)] {
 		h := a.logs[id]
 		rec.Logs[id] = [5]int64{int64(h.Appends), int64(h.Bytes), h.Took.Microseconds(), now.Sub(h.from).Milliseconds(), now.Sub(h.to).Milliseconds()}
@@ -100,19 +95,19 @@ func (s *Store) shareActivity(ctx context.Context) error {
 // activityTTL is how long the last record of a server stays in etcd at least.
 const activityTTL = 10 * time.Minute
 
-func (s *Store) writeActivity(ctx context.Context, rec activityRecord) error {
+func (s *Store) writeActivity(ctx context.Context, rec schema.ActivityRecord) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	lease, err := s.activityLease.get(ctx)
+	lease, err := s.activityLease.ID(ctx)
 	if err != nil {
 		return err
 	}
-	_, _, err = s.commit(ctx, nil, []clientv3.Op{put(prefixActivity+s.opts.ServerName, rec, clientv3.WithLease(lease))})
+	_, _, err = s.commit(ctx, nil, []clientv3.Op{put(schema.PrefixActivity+s.opts.ServerName, rec, clientv3.WithLease(lease))})
 	return err
 }
 
 // addActivity adds a record that a watch has brought. One that is read with a snapshot of etcd is old, and may have been added before.
-func (t *tables) addActivity(rec *activityRecord, now time.Time) {
+func (t *tables) addActivity(rec *schema.ActivityRecord, now time.Time) {
 	if t.history == nil {
 		return
 	}
@@ -128,14 +123,6 @@ func (t *tables) addLag(v *volumeRow, at time.Time) {
 	if t.history != nil && v.rec != nil && v.report != nil {
 		t.history.AddLag(v.rec.LogID, at, v.report.Lag())
 	}
-}
-
-// Lag returns how old the oldest write was that the store did not have.
-func (r *VolumeReport) Lag() time.Duration {
-	if r.UnstoredSince.IsZero() {
-		return 0
-	}
-	return max(0, r.At.Sub(r.UnstoredSince))
 }
 
 // inheritHistory continues the history with rebuilt tables.

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // resultsPerTxn keeps a transaction below etcd's limit on operations.
@@ -24,7 +27,7 @@ func (s *Store) takeResults(ctx context.Context, daemonID string, results []Step
 		}
 	}
 	for chunk := range slices.Chunk(done, resultsPerTxn) {
-		err := retry(ctx, fmt.Errorf("results of %s: %w", daemonID, ErrConflict), func() (bool, error) {
+		err := etcd.Retry(ctx, fmt.Errorf("results of %s: %w", daemonID, ErrConflict), func() (bool, error) {
 			return s.release(ctx, daemonID, chunk)
 		})
 		if err != nil {
@@ -35,29 +38,29 @@ func (s *Store) takeResults(ctx context.Context, daemonID string, results []Step
 }
 
 func (s *Store) release(ctx context.Context, daemonID string, replicaIDs []string) (bool, error) {
-	keys := []string{prefixSpace + daemonID}
+	keys := []string{schema.PrefixSpace + daemonID}
 	for _, id := range replicaIDs {
-		keys = append(keys, condemnedKey(daemonID, id))
+		keys = append(keys, schema.CondemnedKey(daemonID, id))
 	}
 	es, _, err := s.read(ctx, keys...)
 	if err != nil {
 		return false, err
 	}
 	space := es[0]
-	cmps := []clientv3.Cmp{space.unchanged()}
+	cmps := []clientv3.Cmp{space.Unchanged()}
 	var ops []clientv3.Op
 	var bytes int64
 	for _, e := range es[1:] {
-		if !e.exists() {
+		if !e.Exists() {
 			continue
 		}
-		rec, err := decodeEntry[condemnedRecord](e)
+		rec, err := decodeEntry[schema.CondemnedRecord](e)
 		if err != nil {
 			return false, err
 		}
 		bytes += rec.Bytes
-		cmps = append(cmps, e.unchanged())
-		ops = append(ops, clientv3.OpDelete(e.key))
+		cmps = append(cmps, e.Unchanged())
+		ops = append(ops, clientv3.OpDelete(e.Key))
 	}
 	if len(ops) == 0 {
 		return true, nil
@@ -72,20 +75,20 @@ func (s *Store) release(ctx context.Context, daemonID string, replicaIDs []strin
 
 // credit releases reserved bytes of a daemon. If more are released than are reserved, that is
 // logged, and 0 remain.
-func (s *Store) credit(space entry, bytes int64) (clientv3.Op, error) {
-	rec := spaceRecord{version: current()}
-	if space.exists() {
+func (s *Store) credit(space etcd.Entry, bytes int64) (clientv3.Op, error) {
+	rec := schema.SpaceRecord{Header: schema.NewHeader()}
+	if space.Exists() {
 		var err error
-		if rec, err = decodeEntry[spaceRecord](space); err != nil {
+		if rec, err = decodeEntry[schema.SpaceRecord](space); err != nil {
 			return clientv3.Op{}, err
 		}
 	}
 	if rec.ReservedBytes < bytes {
 		s.log.Error("more bytes were released than reserved; assuming that none are reserved",
-			"key", space.key, "reserved", rec.ReservedBytes, "released", bytes)
+			"key", space.Key, "reserved", rec.ReservedBytes, "released", bytes)
 	}
 	rec.ReservedBytes = max(0, rec.ReservedBytes-bytes)
-	return put(space.key, rec), nil
+	return put(space.Key, rec), nil
 }
 
 // Leave marks the daemon as down at once, as if its lease had expired. It returns nil if the lease
@@ -96,7 +99,7 @@ func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) 
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	err := retry(ctx, fmt.Errorf("leave %s: %w", daemonID, ErrConflict), func() (bool, error) {
+	err := etcd.Retry(ctx, fmt.Errorf("leave %s: %w", daemonID, ErrConflict), func() (bool, error) {
 		live, err := s.readLive(ctx, daemonID, incarnation)
 		if err != nil {
 			return false, err
@@ -105,12 +108,12 @@ func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) 
 		if err != nil {
 			return false, err
 		}
-		key := prefixLive + daemonID
+		key := schema.PrefixLive + daemonID
 		_, ok, err := s.commit(ctx,
 			[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", live.mod)},
 			append(leaving(live.rec.Addresses, nil), stopped, clientv3.OpDelete(key)))
 		if ok {
-			s.etcd.revokeLease(ctx, live.lease)
+			s.etcd.RevokeLease(ctx, live.lease)
 		}
 		return ok, err
 	})
@@ -130,8 +133,8 @@ func (s *Store) SetDraining(ctx context.Context, daemonID string, draining bool,
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	var is daemonEntries
-	err := retry(ctx, fmt.Errorf("drain %s: %w", daemonID, ErrConflict), func() (bool, error) {
-		es, _, err := s.read(ctx, prefixDaemons+daemonID, prefixLive+daemonID, prefixSpace+daemonID)
+	err := etcd.Retry(ctx, fmt.Errorf("drain %s: %w", daemonID, ErrConflict), func() (bool, error) {
+		es, _, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixLive+daemonID, schema.PrefixSpace+daemonID)
 		if err != nil {
 			return false, err
 		}
@@ -139,7 +142,7 @@ func (s *Store) SetDraining(ctx context.Context, daemonID string, draining bool,
 		if err != nil {
 			return false, err
 		}
-		is = daemonEntries{id: daemonID, rec: rec, mod: es[0].mod, live: es[1], space: es[2]}
+		is = daemonEntries{id: daemonID, rec: rec, mod: es[0].ModRevision, live: es[1], space: es[2]}
 		if rec.Draining == draining {
 			return true, nil
 		}
@@ -152,7 +155,7 @@ func (s *Store) SetDraining(ctx context.Context, daemonID string, draining bool,
 		if err != nil {
 			return false, err
 		}
-		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].unchanged()}, []clientv3.Op{put(es[0].key, rec), told})
+		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(es[0].Key, rec), told})
 		is.rec, is.mod = rec, rev
 		return ok, err
 	})
@@ -165,24 +168,24 @@ func (s *Store) SetDraining(ctx context.Context, daemonID string, draining bool,
 // daemonEntries holds a daemon's records as read from etcd.
 type daemonEntries struct {
 	id          string
-	rec         daemonRecord
+	rec         schema.DaemonRecord
 	mod         int64 // of the record
-	live, space entry
+	live, space etcd.Entry
 }
 
 // shownDaemon returns a daemon in its public form from records that may be newer than the view.
 // Only the view knows when the daemon was last heard from and when it went down.
 func (v *View) shownDaemon(is *daemonEntries) (*Daemon, error) {
-	d := &daemonRow{rec: &is.rec, recMod: is.mod, spaceMod: is.space.mod}
-	if is.space.exists() {
-		space, err := decodeEntry[spaceRecord](is.space)
+	d := &daemonRow{rec: &is.rec, recMod: is.mod, spaceMod: is.space.ModRevision}
+	if is.space.Exists() {
+		space, err := decodeEntry[schema.SpaceRecord](is.space)
 		if err != nil {
 			return nil, err
 		}
 		d.reserved = space.ReservedBytes
 	}
-	if is.live.exists() {
-		live, err := decodeEntry[liveRecord](is.live)
+	if is.live.Exists() {
+		live, err := decodeEntry[schema.LiveRecord](is.live)
 		if err != nil {
 			return nil, err
 		}
@@ -198,14 +201,14 @@ func (v *View) shownDaemon(is *daemonEntries) (*Daemon, error) {
 }
 
 // existing decodes the daemon's record, the first of these entries, and checks ifMatch.
-func existing(daemonID string, es []entry, ifMatch int64) (daemonRecord, error) {
-	if !es[0].exists() {
-		return daemonRecord{}, &DaemonError{DaemonID: daemonID, Detail: "no such daemon", Err: ErrNotFound}
+func existing(daemonID string, es []etcd.Entry, ifMatch int64) (schema.DaemonRecord, error) {
+	if !es[0].Exists() {
+		return schema.DaemonRecord{}, &DaemonError{DaemonID: daemonID, Detail: "no such daemon", Err: ErrNotFound}
 	}
-	if newest := max(es[0].mod, es[1].mod, es[2].mod); ifMatch != 0 && ifMatch != newest {
-		return daemonRecord{}, fmt.Errorf("daemon %s was changed: %w", daemonID, ErrPrecondition)
+	if newest := max(es[0].ModRevision, es[1].ModRevision, es[2].ModRevision); ifMatch != 0 && ifMatch != newest {
+		return schema.DaemonRecord{}, fmt.Errorf("daemon %s was changed: %w", daemonID, ErrPrecondition)
 	}
-	return decodeEntry[daemonRecord](es[0])
+	return decodeEntry[schema.DaemonRecord](es[0])
 }
 
 // DeleteDaemon deletes a daemon that is down and has no reserved or condemned bytes. ifMatch is the
@@ -225,13 +228,13 @@ func (s *Store) DeleteDaemon(ctx context.Context, daemonID string, lost bool, if
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("delete daemon %s: %w", daemonID, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("delete daemon %s: %w", daemonID, ErrConflict), func() (bool, error) {
 		return s.tryDeleteDaemon(ctx, daemonID, ifMatch)
 	})
 }
 
 func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (bool, error) {
-	es, rev, err := s.read(ctx, prefixDaemons+id, prefixLive+id, prefixSpace+id)
+	es, rev, err := s.read(ctx, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
 	if err != nil {
 		return false, err
 	}
@@ -243,11 +246,11 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 	busy := func(format string, args ...any) error {
 		return &DaemonError{DaemonID: id, Detail: fmt.Sprintf(format, args...), Err: ErrDaemonBusy}
 	}
-	if live.exists() {
+	if live.Exists() {
 		return false, busy("it is up; stop it first")
 	}
-	if space.exists() {
-		reserved, err := decodeEntry[spaceRecord](space)
+	if space.Exists() {
+		reserved, err := decodeEntry[schema.SpaceRecord](space)
 		if err != nil {
 			return false, err
 		}
@@ -259,7 +262,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 	if err != nil {
 		return false, err
 	}
-	lease, err := s.idemLease.get(ctx)
+	lease, err := s.idemLease.ID(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -267,16 +270,16 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 	if err != nil {
 		return false, err
 	}
-	condemned := prefixCondemned + id + "/"
+	condemned := schema.PrefixCondemned + id + "/"
 	_, ok, err := s.commit(ctx,
 		append(unused,
-			daemon.unchanged(), live.unchanged(), space.unchanged(),
+			daemon.Unchanged(), live.Unchanged(), space.Unchanged(),
 			clientv3.Compare(clientv3.CreateRevision(condemned).WithPrefix(), "=", 0),
 		),
 		append(noDisk,
-			clientv3.OpDelete(daemon.key), clientv3.OpDelete(space.key),
-			clientv3.OpDelete(prefixPools+rec.PoolID), told,
-			put(prefixGone+id, goneRecord{version: current(), At: time.Now().UTC()}, clientv3.WithLease(lease)),
+			clientv3.OpDelete(daemon.Key), clientv3.OpDelete(space.Key),
+			clientv3.OpDelete(schema.PrefixPools+rec.PoolID), told,
+			put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, clientv3.WithLease(lease)),
 		))
 	return ok, err
 }

@@ -7,6 +7,9 @@ import (
 	"strconv"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func checkAddresses(a Addresses) error {
@@ -51,12 +54,12 @@ type claim struct {
 // network if there is an RDMA address.
 func addressClaims(a Addresses) []claim {
 	tcp := claim{field: "tcp_addr", at: hostPort(a)}
-	tcp.key = prefixAddresses + tcp.at
+	tcp.key = schema.PrefixAddresses + tcp.at
 	if a.RNICAddr == "" || a.RNICPort == 0 {
 		return []claim{tcp}
 	}
 	rdma := claim{field: "rnic_addr", at: net.JoinHostPort(a.RNICAddr, strconv.Itoa(a.RNICPort))}
-	rdma.key = prefixAddresses + "rdma/" + rdma.at
+	rdma.key = schema.PrefixAddresses + "rdma/" + rdma.at
 	return []claim{tcp, rdma}
 }
 
@@ -73,7 +76,7 @@ func keysOf(cs []claim) []string {
 }
 
 // free returns an error if another daemon has the address.
-func (c claim) free(e entry, daemonID string) error {
+func (c claim) free(e etcd.Entry, daemonID string) error {
 	owner, err := ownerOf(e)
 	if err != nil || owner == "" || owner == daemonID {
 		return err
@@ -84,10 +87,10 @@ func (c claim) free(e entry, daemonID string) error {
 
 // claiming returns the comparisons and writes that reserve the addresses of these keys for the
 // daemon while its lease is valid.
-func claiming(es []entry, daemonID string, lease clientv3.LeaseID) (cmps []clientv3.Cmp, ops []clientv3.Op) {
+func claiming(es []etcd.Entry, daemonID string, lease clientv3.LeaseID) (cmps []clientv3.Cmp, ops []clientv3.Op) {
 	for _, e := range es {
-		cmps = append(cmps, e.unchanged())
-		ops = append(ops, put(e.key, ownerRecord{version: current(), DaemonID: daemonID}, clientv3.WithLease(lease)))
+		cmps = append(cmps, e.Unchanged())
+		ops = append(ops, put(e.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: daemonID}, clientv3.WithLease(lease)))
 	}
 	return cmps, ops
 }

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // markDown stores down_since in the records of daemons whose lease has expired, so that it survives
@@ -24,7 +27,7 @@ func (l *leader) markDown(ctx context.Context) {
 
 type downMark struct {
 	id       string
-	rec      daemonRecord
+	rec      schema.DaemonRecord
 	mod      int64
 	since    time.Time
 	lastSeen time.Time
@@ -51,12 +54,12 @@ func (v *View) unmarked() []downMark {
 func (l *leader) mark(ctx context.Context, m downMark) error {
 	ctx, cancel := l.s.call(ctx)
 	defer cancel()
-	key := prefixDaemons + m.id
+	key := schema.PrefixDaemons + m.id
 	m.rec.DownSince, m.rec.LastSeen = m.since, m.lastSeen
 	_, err := l.commit(ctx,
 		[]clientv3.Cmp{
 			clientv3.Compare(clientv3.ModRevision(key), "=", m.mod),
-			clientv3.Compare(clientv3.CreateRevision(prefixLive+m.id), "=", 0),
+			clientv3.Compare(clientv3.CreateRevision(schema.PrefixLive+m.id), "=", 0),
 		},
 		[]clientv3.Op{put(key, m.rec)})
 	return err
@@ -70,7 +73,7 @@ const maxNamed = 5
 // reserved and condemned bytes are forgotten. A record remains, which refuses the daemon if it
 // returns after all.
 func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, error) {
-	es, rev, err := s.read(ctx, prefixDaemons+id, prefixLive+id, prefixSpace+id)
+	es, rev, err := s.read(ctx, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
 	if err != nil {
 		return false, err
 	}
@@ -78,7 +81,7 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 	if err != nil {
 		return false, err
 	}
-	if es[1].exists() {
+	if es[1].Exists() {
 		return false, &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
 	}
 	unused, noDisk, err := s.endDisk(ctx, id, g, rev)
@@ -98,11 +101,11 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
-		append(unused, es[0].unchanged(), es[1].unchanged()),
+		append(unused, es[0].Unchanged(), es[1].Unchanged()),
 		append(noDisk,
-			clientv3.OpDelete(es[0].key), clientv3.OpDelete(es[2].key),
-			clientv3.OpDelete(prefixCondemned+id+"/", clientv3.WithPrefix()),
-			put(prefixGone+id, goneRecord{version: current(), At: time.Now().UTC(), PoolID: rec.PoolID, Lost: true}),
+			clientv3.OpDelete(es[0].Key), clientv3.OpDelete(es[2].Key),
+			clientv3.OpDelete(schema.PrefixCondemned+id+"/", clientv3.WithPrefix()),
+			put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC(), PoolID: rec.PoolID, Lost: true}),
 			entry,
 		))
 	return ok, err
@@ -120,29 +123,13 @@ func (v *View) without(id string) (logs, last []string) {
 	for _, logID := range d.replicas {
 		l := v.t.logs[logID]
 		logs = append(logs, l.rec.Name)
-		if v.t.opened(l.rec) && v.t.copies(l, id) < l.rec.needed() {
+		if v.t.opened(l.rec) && v.t.copies(l, id) < l.rec.OpenQuorum() {
 			last = append(last, l.rec.Name)
 		}
 	}
 	slices.Sort(logs)
 	slices.Sort(last)
 	return logs, last
-}
-
-// members returns the size of the log's replica set.
-func (l *logRecord) members() int {
-	n := len(l.Replicas)
-	if l.learner() != nil {
-		n--
-	}
-	return n
-}
-
-// needed returns how many replicas of the set must be available to open the log: enough to find
-// every acknowledged record, and an ack quorum to acknowledge new ones. To fill a replacement, the
-// log must be open, so a log whose ack quorum is all its replicas can't lose any.
-func (l *logRecord) needed() int {
-	return max(l.members()-l.AckQuorum+1, l.AckQuorum)
 }
 
 // named lists up to maxNamed of the names.
@@ -160,11 +147,11 @@ func named(names []string) string {
 // barred refuses a daemon that was removed as lost. The pool that it had is refused for ever.
 // Another pool is refused while logs still name replicas on the daemon, because these would be
 // looked for in the new pool.
-func (s *Store) barred(gone entry, r *RegisterRequest) error {
-	if !gone.exists() {
+func (s *Store) barred(gone etcd.Entry, r *RegisterRequest) error {
+	if !gone.Exists() {
 		return nil
 	}
-	rec, err := decodeEntry[goneRecord](gone)
+	rec, err := decodeEntry[schema.GoneRecord](gone)
 	if err != nil || !rec.Lost {
 		return err
 	}

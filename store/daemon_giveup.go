@@ -7,6 +7,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // auditsLast is for how long the audits count that a request has asked for and could not await. The next request goes on with them.
@@ -54,12 +57,12 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	conflict := fmt.Errorf("delete daemon %s: %w", daemonID, ErrConflict)
-	verdict := retry(ctx, conflict, func() (bool, error) { return s.tryGiveUp(ctx, daemonID, g) })
+	verdict := etcd.Retry(ctx, conflict, func() (bool, error) { return s.tryGiveUp(ctx, daemonID, g) })
 	ask := errors.Is(verdict, errUnaudited)
 	if !ask && !errors.Is(verdict, ErrLastCopies) {
 		return 0, verdict
 	}
-	err = retry(ctx, conflict, func() (done bool, err error) { // after a refusal, the next request has the copies audited anew
+	err = etcd.Retry(ctx, conflict, func() (done bool, err error) { // after a refusal, the next request has the copies audited anew
 		seen, done, err = s.tryAskAudits(ctx, daemonID, ask)
 		return done, err
 	})
@@ -71,23 +74,23 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 
 // tryAskAudits begins a round of audits in the record of the daemon's disk, unless one lasts, or ends it. The daemon is down, so it does not write that record.
 func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (seen int64, done bool, err error) {
-	es, _, err := s.read(ctx, prefixStores+daemonID, prefixLive+daemonID)
-	if err != nil || !es[0].exists() || es[1].exists() {
+	es, _, err := s.read(ctx, schema.PrefixDisks+daemonID, schema.PrefixLive+daemonID)
+	if err != nil || !es[0].Exists() || es[1].Exists() {
 		return 0, true, err
 	}
-	rec, err := decodeEntry[diskRecord](es[0])
+	rec, err := decodeEntry[schema.DiskRecord](es[0])
 	switch {
 	case err != nil, !ask && rec.AuditRound == 0:
 		return 0, true, err
 	case ask && answers(rec.AuditRound, rec.AuditRound):
-		return es[0].mod - 1, true, nil
+		return es[0].ModRevision - 1, true, nil
 	case ask:
 		rec.AuditRound = s.view.nextAuditRound()
 	default:
 		rec.AuditRound = 0
 	}
-	_, done, err = s.commit(ctx, []clientv3.Cmp{es[0].unchanged(), es[1].unchanged()}, []clientv3.Op{put(es[0].key, rec)})
-	return es[0].mod, done, err
+	_, done, err = s.commit(ctx, []clientv3.Cmp{es[0].Unchanged(), es[1].Unchanged()}, []clientv3.Op{put(es[0].Key, rec)})
+	return es[0].ModRevision, done, err
 }
 
 // nextAuditRound returns a round in which nothing has been audited, whatever the clocks of other servers have said.

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Heartbeat renews the daemon's lease, records what has changed, accepts the results of steps and
@@ -46,7 +49,7 @@ func (s *Store) Heartbeat(ctx context.Context, r HeartbeatRequest) (*HeartbeatAn
 	}
 	return &HeartbeatAnswer{
 		LeaseTTL: ttl, RenewEvery: ttl / 3, Grants: g.rules(s.opts.GrantPeriod, r.KeysVersion),
-		Steps: s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.rec.Life), Revision: s.view.revision,
+		Steps: s.view.t.tasksOf(r.DaemonID, s.opts.RecoverAfter), NewReplicas: s.view.t.newReplicas(r.DaemonID, live.rec.Generation), Revision: s.view.revision,
 		Mark: mark, Untried: s.view.t.untried(r.DaemonID, time.Now()), AuditRound: s.view.t.auditRound,
 	}, nil
 }
@@ -88,7 +91,7 @@ func (s *Store) renewDaemon(ctx context.Context, id string, incarnation uint64) 
 	// The daemon may have registered again, with a new lease that the view does not show yet: try
 	// again.
 	for range 2 {
-		ttl, err := s.etcd.renewLease(ctx, live.lease)
+		ttl, err := s.etcd.RenewLease(ctx, live.lease)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -113,18 +116,18 @@ func (v *View) live(id string) *liveRow {
 
 // readLive reads the live record of this incarnation from etcd, or returns why there is none.
 func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*liveRow, error) {
-	es, _, err := s.read(ctx, prefixDaemons+id, prefixLive+id, prefixGone+id)
+	es, _, err := s.read(ctx, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixGone+id)
 	if err != nil {
 		return nil, err
 	}
 	daemon, live, gone := es[0], es[1], es[2]
-	if !daemon.exists() {
-		if gone.exists() {
+	if !daemon.Exists() {
+		if gone.Exists() {
 			return nil, &DaemonError{DaemonID: id, Detail: "stop the daemon", Err: ErrGone}
 		}
 		return nil, &DaemonError{DaemonID: id, Detail: "it is not registered; register", Err: ErrLeaseExpired}
 	}
-	rec, err := decodeEntry[daemonRecord](daemon)
+	rec, err := decodeEntry[schema.DaemonRecord](daemon)
 	if err != nil {
 		return nil, err
 	}
@@ -137,10 +140,10 @@ func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*l
 			DaemonID: id, Err: ErrStaleIncarnation,
 			Detail: fmt.Sprintf("incarnation %d has registered since incarnation %d", rec.Incarnation, incarnation),
 		}
-	case incarnation > rec.Incarnation, !live.exists():
+	case incarnation > rec.Incarnation, !live.Exists():
 		return nil, &DaemonError{DaemonID: id, Detail: "register again", Err: ErrLeaseExpired}
 	}
-	liveRec, err := decodeEntry[liveRecord](live)
+	liveRec, err := decodeEntry[schema.LiveRecord](live)
 	if err != nil {
 		return nil, err
 	}
@@ -158,14 +161,14 @@ func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*l
 
 // formerLife says whether the daemon registered before etcd was rolled back. Then its record lacks
 // what the pool has received since.
-func (s *Store) formerLife(live *liveRecord) bool {
+func (s *Store) formerLife(live *schema.LiveRecord) bool {
 	id := s.known()
-	return id != nil && live.Life < id.life
+	return id != nil && live.Generation < id.life
 }
 
 // rewriteLive updates the live record if it has changed enough.
 func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *liveRow) error {
-	return retry(ctx, fmt.Errorf("heartbeat of %s: %w", r.DaemonID, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("heartbeat of %s: %w", r.DaemonID, ErrConflict), func() (bool, error) {
 		next, changed := s.nextLive(r, live)
 		if !changed {
 			return true, nil
@@ -180,8 +183,8 @@ func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *liveR
 }
 
 // writeLive replaces the live record and, if the addresses have changed, their claims.
-func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next liveRecord) (bool, error) {
-	key := prefixLive + id
+func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next schema.LiveRecord) (bool, error) {
+	key := schema.PrefixLive + id
 	cmps := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", old.mod)}
 	ops := []clientv3.Op{put(key, next, clientv3.WithLease(old.lease))}
 	if fresh := besides(addressClaims(next.Addresses), addressClaims(old.rec.Addresses)); len(fresh) > 0 {
@@ -204,7 +207,7 @@ func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next liv
 
 // nextLive returns the live record after this heartbeat, and whether it differs enough from the old
 // one to be written.
-func (s *Store) nextLive(r HeartbeatRequest, old *liveRow) (liveRecord, bool) {
+func (s *Store) nextLive(r HeartbeatRequest, old *liveRow) (schema.LiveRecord, bool) {
 	next := *old.rec
 	next.Health, next.FreeBytes, next.ReportedAt = r.Health, r.Free, time.Now().UTC()
 	if r.Addresses.TCPPort != 0 {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/etcd"
 )
 
 func TestHeartbeatRenewsWithoutAWrite(t *testing.T) {
@@ -19,18 +21,18 @@ func TestHeartbeatRenewsWithoutAWrite(t *testing.T) {
 	t.Cleanup(stop)
 	r := daemon(t, s)
 	h := HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free}
-	before, rev := serverOf(e).Server.KV().Rev(), etcdRevision(t, s)
-	applied := serverOf(e).Server.AppliedIndex()
+	before, rev := etcd.ServerOf(e).Server.KV().Rev(), etcdRevision(t, s)
+	applied := etcd.ServerOf(e).Server.AppliedIndex()
 	for range 100 {
 		a, err := s.Heartbeat(t.Context(), h)
 		if err != nil || a.LeaseTTL != time.Minute || a.RenewEvery != 20*time.Second {
 			t.Fatalf("Heartbeat = %+v, %v", a, err)
 		}
 	}
-	if after := serverOf(e).Server.KV().Rev(); after != before || etcdRevision(t, s) != rev {
+	if after := etcd.ServerOf(e).Server.KV().Rev(); after != before || etcdRevision(t, s) != rev {
 		t.Errorf("100 heartbeats moved the revision from %d to %d", before, after)
 	}
-	if after := serverOf(e).Server.AppliedIndex(); after != applied {
+	if after := etcd.ServerOf(e).Server.AppliedIndex(); after != applied {
 		t.Errorf("100 heartbeats made %d raft entries", after-applied)
 	}
 }
@@ -117,7 +119,7 @@ func TestHeartbeatThroughALaggingServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stop := runOnly(t, lagging.etcd.run)
+	stop := runOnly(t, lagging.etcd.Run)
 	defer stop()
 	if _, _, err := lagging.renewDaemon(t.Context(), r.DaemonID, 1); err != nil {
 		t.Errorf("a live daemon: %v", err)

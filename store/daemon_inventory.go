@@ -1,11 +1,6 @@
 package store
 
 import (
-	"bytes"
-	"compress/gzip"
-	"encoding/json"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
 )
@@ -17,10 +12,6 @@ import (
 const (
 	// damageBytes limits the total length of all damage descriptions of a daemon.
 	damageBytes = 256 << 10
-	// plainBytes is the size above which a live record is compressed.
-	plainBytes = 512 << 10
-	// inventoryBytes limits the size of a decompressed inventory.
-	inventoryBytes = 16 << 20
 )
 
 // cutDamage shortens the damage descriptions of an inventory to damageBytes in total, all to the
@@ -43,45 +34,4 @@ func cutDamage(replicas []ReplicaSummary) []ReplicaSummary {
 		}
 	}
 	return replicas
-}
-
-// MarshalJSON implements json.Marshaler.
-func (l liveRecord) MarshalJSON() ([]byte, error) {
-	type plain liveRecord
-	b, err := json.Marshal(plain(l))
-	if err != nil || len(b) <= plainBytes {
-		return b, err
-	}
-	all, err := json.Marshal(l.Replicas)
-	if err != nil {
-		return nil, err
-	}
-	var packed bytes.Buffer
-	z := gzip.NewWriter(&packed)
-	if _, err := z.Write(all); err != nil {
-		return nil, err
-	}
-	if err := z.Close(); err != nil {
-		return nil, err
-	}
-	l.Replicas, l.Packed = nil, packed.Bytes()
-	return json.Marshal(plain(l))
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (l *liveRecord) UnmarshalJSON(b []byte) error {
-	type plain liveRecord
-	if err := json.Unmarshal(b, (*plain)(l)); err != nil || l.Packed == nil {
-		return err
-	}
-	z, err := gzip.NewReader(bytes.NewReader(l.Packed))
-	if err != nil {
-		return fmt.Errorf("packed replicas: %w", err)
-	}
-	all, err := io.ReadAll(io.LimitReader(z, inventoryBytes))
-	if err != nil {
-		return fmt.Errorf("packed replicas: %w", err)
-	}
-	l.Packed = nil
-	return json.Unmarshal(all, &l.Replicas)
 }

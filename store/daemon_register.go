@@ -8,6 +8,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Register registers a new daemon, or a new incarnation of a known one, and returns what to do with
@@ -30,19 +33,19 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	lease, ttl, err := s.etcd.grantLease(ctx, r.LeaseTTL)
+	lease, ttl, err := s.etcd.GrantLease(ctx, r.LeaseTTL)
 	if err != nil {
 		return nil, err
 	}
 	var reg *Registration
-	err = retry(ctx, fmt.Errorf("register %s: %w", r.DaemonID, ErrConflict), func() (done bool, err error) {
+	err = etcd.Retry(ctx, fmt.Errorf("register %s: %w", r.DaemonID, ErrConflict), func() (done bool, err error) {
 		reg, err = s.tryRegister(ctx, r, lease, ttl)
 		return reg != nil, err
 	})
 	if err != nil {
 		s.noteRefusal(ctx, r.DaemonID, err)
 		if !errors.Is(err, ErrUnavailable) { // otherwise the daemon may be registered with this lease
-			s.etcd.revokeLease(ctx, lease)
+			s.etcd.RevokeLease(ctx, lease)
 		}
 		return nil, err
 	}
@@ -58,10 +61,10 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 // registering holds what the decision on a registration is based on.
 type registering struct {
 	req                             RegisterRequest
-	daemon, live, space, pool, gone entry
-	addresses                       []entry      // of the claims
-	rec                             daemonRecord // zero if the daemon is new
-	liveRec                         *liveRecord
+	daemon, live, space, pool, gone etcd.Entry
+	addresses                       []etcd.Entry        // of the claims
+	rec                             schema.DaemonRecord // zero if the daemon is new
+	liveRec                         *schema.LiveRecord
 }
 
 func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease clientv3.LeaseID, ttl time.Duration) (*Registration, error) {
@@ -90,29 +93,29 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 	if proved, err := s.detectRollback(ctx, r.DaemonID, r.Mark, ident, rev); proved || err != nil {
 		return nil, err // the next attempt reads again, in the new generation
 	}
-	cmps := []clientv3.Cmp{g.daemon.unchanged(), g.live.unchanged(), g.pool.unchanged(), g.gone.unchanged()}
+	cmps := []clientv3.Cmp{g.daemon.Unchanged(), g.live.Unchanged(), g.pool.Unchanged(), g.gone.Unchanged()}
 	rec := g.newRecord(name, found.verdicts)
 	told, err := s.noteArrival(ctx, g, &rec)
 	if err != nil {
 		return nil, err
 	}
 	ops := []clientv3.Op{
-		put(g.daemon.key, rec),
-		put(g.live.key, g.newLive(found, ttl, ident.life), clientv3.WithLease(lease)),
-		put(g.pool.key, ownerRecord{version: current(), DaemonID: r.DaemonID}),
-		clientv3.OpDelete(prefixGone + r.DaemonID),
+		put(g.daemon.Key, rec),
+		put(g.live.Key, g.newLive(found, ttl, ident.life), clientv3.WithLease(lease)),
+		put(g.pool.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: r.DaemonID}),
+		clientv3.OpDelete(schema.PrefixGone + r.DaemonID),
 	}
 	claimIf, claimOps := claiming(g.addresses, r.DaemonID, lease)
 	cmps, ops = append(cmps, claimIf...), slices.Concat(ops, claimOps, told)
-	if !g.space.exists() {
-		cmps = append(cmps, g.space.unchanged())
-		ops = append(ops, put(g.space.key, spaceRecord{version: current()}))
+	if !g.space.Exists() {
+		cmps = append(cmps, g.space.Unchanged())
+		ops = append(ops, put(g.space.Key, schema.SpaceRecord{Header: schema.NewHeader()}))
 	}
 	rev, ok, err := s.commit(ctx, cmps, ops)
 	if err != nil || !ok {
 		return nil, err
 	}
-	s.etcd.revokeLease(ctx, g.live.lease)
+	s.etcd.RevokeLease(ctx, g.live.Lease)
 	return &Registration{
 		LeaseTTL: ttl, RenewEvery: ttl / 3, Replicas: found.verdicts, Missing: found.missing, Revision: rev,
 	}, nil
@@ -120,7 +123,7 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 
 func (s *Store) readRegistering(ctx context.Context, r RegisterRequest) (*registering, int64, error) {
 	es, rev, err := s.read(ctx, append(keysOf(addressClaims(r.Addresses)),
-		prefixDaemons+r.DaemonID, prefixLive+r.DaemonID, prefixSpace+r.DaemonID, prefixPools+r.PoolID, prefixGone+r.DaemonID)...)
+		schema.PrefixDaemons+r.DaemonID, schema.PrefixLive+r.DaemonID, schema.PrefixSpace+r.DaemonID, schema.PrefixPools+r.PoolID, schema.PrefixGone+r.DaemonID)...)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -128,13 +131,13 @@ func (s *Store) readRegistering(ctx context.Context, r RegisterRequest) (*regist
 	g := &registering{
 		req: r, addresses: es[:n], daemon: es[n], live: es[n+1], space: es[n+2], pool: es[n+3], gone: es[n+4],
 	}
-	if g.daemon.exists() {
-		if g.rec, err = decodeEntry[daemonRecord](g.daemon); err != nil {
+	if g.daemon.Exists() {
+		if g.rec, err = decodeEntry[schema.DaemonRecord](g.daemon); err != nil {
 			return nil, 0, err
 		}
 	}
-	if g.live.exists() {
-		rec, err := decodeEntry[liveRecord](g.live)
+	if g.live.Exists() {
+		rec, err := decodeEntry[schema.LiveRecord](g.live)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -172,7 +175,7 @@ func (g *registering) guardPool(owner string) error {
 	switch {
 	case owner != "" && owner != g.req.DaemonID:
 		return g.refuse(ErrPoolMismatch, "pool %s belongs to daemon %s", g.req.PoolID, owner)
-	case g.daemon.exists() && g.rec.PoolID != g.req.PoolID:
+	case g.daemon.Exists() && g.rec.PoolID != g.req.PoolID:
 		return g.refuse(ErrPoolWiped, "it is registered with pool %s, not %s; a wiped or new pool needs a new daemon ID",
 			g.rec.PoolID, g.req.PoolID)
 	}
@@ -195,11 +198,11 @@ func (g *registering) guardIncarnation() error {
 	return nil
 }
 
-func ownerOf(e entry) (string, error) {
-	if !e.exists() {
+func ownerOf(e etcd.Entry) (string, error) {
+	if !e.Exists() {
 		return "", nil
 	}
-	rec, err := decodeEntry[ownerRecord](e)
+	rec, err := decodeEntry[schema.OwnerRecord](e)
 	return rec.DaemonID, err
 }
 
@@ -222,10 +225,10 @@ type findings struct {
 	ahead    []SealReport
 }
 
-func (g *registering) newRecord(name string, verdicts []ReplicaVerdict) daemonRecord {
+func (g *registering) newRecord(name string, verdicts []ReplicaVerdict) schema.DaemonRecord {
 	r := &g.req
-	rec := daemonRecord{
-		version: current(), PoolID: r.PoolID, Incarnation: r.Incarnation, Addresses: r.Addresses,
+	rec := schema.DaemonRecord{
+		Header: schema.NewHeader(), PoolID: r.PoolID, Incarnation: r.Incarnation, Addresses: r.Addresses,
 		CapacityBytes: r.Capacity, Media: r.Media, Transports: r.Transports, FlushModes: r.FlushModes,
 		Labels: r.Labels, Version: r.Version, Draining: g.rec.Draining, Identity: name, RegisteredAt: time.Now().UTC(),
 	}
@@ -238,11 +241,11 @@ func (g *registering) newRecord(name string, verdicts []ReplicaVerdict) daemonRe
 	return rec
 }
 
-func (g *registering) newLive(found findings, ttl time.Duration, life uint64) liveRecord {
+func (g *registering) newLive(found findings, ttl time.Duration, life uint64) schema.LiveRecord {
 	r := &g.req
-	return liveRecord{
-		version: current(), Incarnation: r.Incarnation, Addresses: r.Addresses, FreeBytes: r.Free,
+	return schema.LiveRecord{
+		Header: schema.NewHeader(), Incarnation: r.Incarnation, Addresses: r.Addresses, FreeBytes: r.Free,
 		Health: r.Health, Replicas: r.Replicas, Missing: found.missing, Seals: found.ahead, ReportedAt: time.Now().UTC(),
-		TTLSeconds: int64(ttl / time.Second), Life: life, KeysVersion: r.KeysVersion,
+		TTLSeconds: int64(ttl / time.Second), Generation: life, KeysVersion: r.KeysVersion,
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func TestRegisterShowsInTheView(t *testing.T) {
@@ -66,7 +68,7 @@ func TestRegisterGuards(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !tc.live {
-				expire(t, s, prefixLive+r.DaemonID)
+				expire(t, s, schema.PrefixLive+r.DaemonID)
 			}
 			tc.edit(&r)
 			if _, err := s.Register(t.Context(), r); !errors.Is(err, tc.want) {

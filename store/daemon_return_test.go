@@ -15,6 +15,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -75,7 +77,7 @@ func TestAThousandDaemonsReturn(t *testing.T) {
 	if after := lasting(t, f.etcd.Client); after != before {
 		t.Errorf("logs, books, tombstones or operators have changed:\n%s\nbefore:\n%s", after, before)
 	}
-	if w := changesOf(t, f.etcd.Client, prefixTasks, rev); len(w) != 0 {
+	if w := changesOf(t, f.etcd.Client, schema.PrefixTasks, rev); len(w) != 0 {
 		t.Errorf("operators were written %d times, first %s", len(w), w[0])
 	}
 }
@@ -288,7 +290,7 @@ func runOut(t *testing.T, c *clientv3.Client) {
 	t.Helper()
 	g, ctx := errgroup.WithContext(t.Context())
 	g.SetLimit(64)
-	for _, p := range []string{prefixLive, prefixWriters} {
+	for _, p := range []string{schema.PrefixLive, schema.PrefixWriters} {
 		resp, err := c.Get(ctx, p, clientv3.WithPrefix())
 		if err != nil {
 			t.Fatal(err)
@@ -327,7 +329,7 @@ func condemnOn(t *testing.T, s *Store, id string) {
 func lasting(t *testing.T, c *clientv3.Client) string {
 	t.Helper()
 	text := ""
-	for _, p := range []string{prefixLogs, prefixNames, prefixSpace, prefixCondemned, prefixTasks} {
+	for _, p := range []string{schema.PrefixLogs, schema.PrefixLogNames, schema.PrefixSpace, schema.PrefixCondemned, schema.PrefixTasks} {
 		resp, err := c.Get(context.WithoutCancel(t.Context()), p, clientv3.WithPrefix())
 		if err != nil {
 			t.Fatal(err)
@@ -383,7 +385,7 @@ func TestHeartbeatsWriteNothing(t *testing.T) {
 	writer := open(t, s, makeLog(t, s).Name)
 	var applied, committed uint64
 	eventually(t, "etcd has applied all that it has committed", func() bool { // its answers may come before it counts them
-		applied, committed = serverOf(e).Server.AppliedIndex(), serverOf(e).Server.CommittedIndex()
+		applied, committed = etcd.ServerOf(e).Server.AppliedIndex(), etcd.ServerOf(e).Server.CommittedIndex()
 		return applied == committed
 	})
 	const beats = 50
@@ -402,7 +404,7 @@ func TestHeartbeatsWriteNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if a, c := serverOf(e).Server.AppliedIndex(), serverOf(e).Server.CommittedIndex(); a != applied || c != committed {
+	if a, c := etcd.ServerOf(e).Server.AppliedIndex(), etcd.ServerOf(e).Server.CommittedIndex(); a != applied || c != committed {
 		t.Errorf("%d heartbeats and %d renewals: %d entries applied, %d committed", beats*len(fleet), beats, a-applied, c-committed)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A daemon comes and goes if it has come back FlapReturns times within FlapWindow, without having been stopped.
@@ -21,28 +23,22 @@ func flapping(returns []time.Time, now time.Time) bool {
 	return len(returns) >= FlapReturns && now.Sub(returns[len(returns)-FlapReturns]) < FlapWindow
 }
 
-// stoppedRecord says that an incarnation has left by itself. It is only shown to operators.
-type stoppedRecord struct {
-	version
-	Incarnation uint64 `json:"incarnation"`
-}
-
 // stoppedOp returns the write of that record, which lasts as long as the journal's entries.
 func (s *Store) stoppedOp(ctx context.Context, id string, incarnation uint64) (clientv3.Op, error) {
-	lease, err := s.journalLease.get(ctx)
-	return put(prefixStopped+id, stoppedRecord{current(), incarnation}, clientv3.WithLease(lease)), err
+	lease, err := s.journalLease.ID(ctx)
+	return put(schema.PrefixStopped+id, schema.StoppedRecord{Header: schema.NewHeader(), Incarnation: incarnation}, clientv3.WithLease(lease)), err
 }
 
-func (t *tables) wasStopped(id string, rec *daemonRecord) bool {
+func (t *tables) wasStopped(id string, rec *schema.DaemonRecord) bool {
 	incarnation, ok := t.stopped[id]
 	return ok && incarnation == rec.Incarnation
 }
 
 // noteArrival counts a return in the daemon's next record, and returns the writes of the journal's entries about a registration. That a daemon
 // is back after its lease has expired, the leader tells.
-func (s *Store) noteArrival(ctx context.Context, g *registering, next *daemonRecord) ([]clientv3.Op, error) {
+func (s *Store) noteArrival(ctx context.Context, g *registering, next *schema.DaemonRecord) ([]clientv3.Op, error) {
 	r := &g.req
-	if !g.daemon.exists() {
+	if !g.daemon.Exists() {
 		told, err := s.daemonEntry(ctx, JournalDaemonRegistered, r.DaemonID,
 			"for the first time, with pool %s of %d bytes on %s at %s", r.PoolID, r.Capacity, r.Media, hostPort(r.Addresses))
 		return []clientv3.Op{told}, err
@@ -51,11 +47,11 @@ func (s *Store) noteArrival(ctx context.Context, g *registering, next *daemonRec
 	s.view.mu.RLock()
 	stopped := s.view.t.wasStopped(r.DaemonID, &g.rec)
 	s.view.mu.RUnlock()
-	if stopped || g.live.exists() && r.Incarnation == g.rec.Incarnation {
+	if stopped || g.live.Exists() && r.Incarnation == g.rec.Incarnation {
 		return nil, nil
 	}
 	next.Returns = append(slices.Clone(g.rec.Returns[max(0, len(g.rec.Returns)-FlapReturns+1):]), next.RegisteredAt)
-	if !g.live.exists() || flapping(g.rec.Returns, next.RegisteredAt) {
+	if !g.live.Exists() || flapping(g.rec.Returns, next.RegisteredAt) {
 		return nil, nil
 	}
 	text := "its agent ended without being stopped, and is back"

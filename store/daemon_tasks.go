@@ -10,6 +10,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -62,8 +64,8 @@ func (t *tables) recoveries(d *daemonRow, after time.Duration) []Assignment {
 			break
 		}
 		if t.recoverable(t.logs[logID], after) {
-			learner := t.logs[logID].rec.replica(id)
-			tasks = append(tasks, Assignment{OperatorID: learner.taskID(logID), Kind: StepRecoverLog, LogID: logID, ReplicaID: id})
+			learner := t.logs[logID].rec.Replica(id)
+			tasks = append(tasks, Assignment{OperatorID: learner.TaskID(logID), Kind: StepRecoverLog, LogID: logID, ReplicaID: id})
 		}
 	}
 	return tasks
@@ -93,7 +95,7 @@ func (s *Store) takeTasks(ctx context.Context, daemonID string, results []TaskRe
 		if !s.view.worksOn(daemonID, r.OperatorID) {
 			continue
 		}
-		err := retry(ctx, fmt.Errorf("result of task %s: %w", r.OperatorID, ErrConflict), func() (bool, error) {
+		err := etcd.Retry(ctx, fmt.Errorf("result of task %s: %w", r.OperatorID, ErrConflict), func() (bool, error) {
 			return s.takeTask(ctx, daemonID, r)
 		})
 		if err != nil {
@@ -107,42 +109,34 @@ func (v *View) worksOn(daemonID, taskID string) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	o := v.t.tasks[taskID]
-	return o != nil && o.rec.worker(daemonID)
-}
-
-// worker says whether the task is running and the daemon carries it out.
-func (o *taskRecord) worker(daemonID string) bool {
-	if o.replaces() {
-		return o.State == planner.Running && o.To == daemonID
-	}
-	return o.assigned() && o.DaemonID == daemonID
+	return o != nil && o.rec.RunsOn(daemonID)
 }
 
 func (s *Store) takeTask(ctx context.Context, daemonID string, r TaskResult) (bool, error) {
-	es, _, err := s.read(ctx, prefixTasks+r.OperatorID)
-	if err != nil || !es[0].exists() {
+	es, _, err := s.read(ctx, schema.PrefixTasks+r.OperatorID)
+	if err != nil || !es[0].Exists() {
 		return err == nil, err
 	}
-	rec, err := decodeEntry[taskRecord](es[0])
-	if err != nil || !rec.worker(daemonID) {
+	rec, err := decodeEntry[schema.TaskRecord](es[0])
+	if err != nil || !rec.RunsOn(daemonID) {
 		return err == nil, err
 	}
-	op, changed, err := s.judgeTask(ctx, es[0].key, &rec, r)
+	op, changed, err := s.judgeTask(ctx, es[0].Key, &rec, r)
 	if err != nil || !changed {
 		return err == nil, err
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].unchanged()}, []clientv3.Op{op})
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{op})
 	return ok, err
 }
 
 // judgeTask returns the write that a result causes. A replacement ends when its log's record
 // changes, so only its error is recorded here.
-func (s *Store) judgeTask(ctx context.Context, key string, rec *taskRecord, r TaskResult) (clientv3.Op, bool, error) {
+func (s *Store) judgeTask(ctx context.Context, key string, rec *schema.TaskRecord, r TaskResult) (clientv3.Op, bool, error) {
 	switch {
-	case !rec.replaces() && r.Done:
+	case !rec.IsReplacement() && r.Done:
 		op, err := s.putEnded(ctx, key, rec, planner.Done, "")
 		return op, true, err
-	case !rec.replaces():
+	case !rec.IsReplacement():
 		op, err := s.putEnded(ctx, key, rec, planner.Failed, r.Error)
 		return op, true, err
 	case r.Done || rec.Error == clipText(r.Error):

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func TestDownSinceOutlivesTheServer(t *testing.T) {
@@ -16,13 +18,13 @@ func TestDownSinceOutlivesTheServer(t *testing.T) {
 	s := shared.store
 	other := second(t, Options{})
 	r := daemon(t, s)
-	expire(t, s, prefixLive+r.DaemonID)
+	expire(t, s, schema.PrefixLive+r.DaemonID)
 	eventually(t, "down_since is in the record", func() bool {
-		es, _, err := s.read(t.Context(), prefixDaemons+r.DaemonID)
+		es, _, err := s.read(t.Context(), schema.PrefixDaemons+r.DaemonID)
 		if err != nil {
 			t.Fatal(err)
 		}
-		rec, err := decodeEntry[daemonRecord](es[0])
+		rec, err := decodeEntry[schema.DaemonRecord](es[0])
 		return err == nil && !rec.DownSince.IsZero()
 	})
 	rev := etcdRevision(t, s)
@@ -64,8 +66,8 @@ func TestMarkDownLosesAgainstARegistration(t *testing.T) {
 	if d, _ := s.View().Daemon(r.DaemonID); d.ModRevision != mark.mod && !d.DownSince.IsZero() {
 		t.Error("a live daemon was marked down")
 	}
-	es, _, err := s.read(t.Context(), prefixDaemons+r.DaemonID)
-	if err != nil || es[0].mod != mark.mod {
+	es, _, err := s.read(t.Context(), schema.PrefixDaemons+r.DaemonID)
+	if err != nil || es[0].ModRevision != mark.mod {
 		t.Errorf("the record of a live daemon was written: %v", err)
 	}
 }
@@ -86,7 +88,7 @@ func TestDeleteDaemonGuards(t *testing.T) {
 		t.Errorf("unknown: %v", err)
 	}
 	busy("live, with a log")
-	expire(t, s, prefixLive+id)
+	expire(t, s, schema.PrefixLive+id)
 	busy("down, with a log")
 	w := open(t, s, l.LogID)
 	if err := s.CloseLog(t.Context(), ref(w)); err != nil {

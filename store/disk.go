@@ -2,45 +2,15 @@ package store
 
 import (
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Disk is what a daemon offers for copies of volumes.
-type Disk struct {
-	// DiskID is in the disk's marker, so another folder is another disk.
-	DiskID string `json:"disk_id"`
-	// Address is the host and port at which gateways reach it, and Dir its folder on the daemon's host.
-	Address string `json:"address"`
-	Dir     string `json:"dir,omitempty"`
-	// Place is the kind of its file system, for display. Volatile says that it is lost when the host restarts.
-	Place    string `json:"place,omitempty"`
-	Volatile bool   `json:"volatile,omitempty"`
-	// Untested says that other daemons need not be able to connect to it.
-	Untested bool `json:"untested,omitempty"`
-	// Audits says that the daemon audits copies: see [CopyAudit].
-	Audits bool `json:"audits,omitempty"`
-
-	SizeBytes int64 `json:"size_bytes"`
-	UsedBytes int64 `json:"used_bytes"`
-	FreeBytes int64 `json:"free_bytes"`
-	// SlowRate is how many bytes a second it moves while that is too slow; else 0.
-	SlowRate int64 `json:"slow_bytes_per_second,omitempty"`
-	// Error says why nothing can be stored there at present; "" if it can.
-	Error string `json:"error,omitempty"`
-}
+type Disk = schema.Disk
 
 // StoredCopy is a copy that a daemon has found on its disk.
-type StoredCopy struct {
-	CopyID   string `json:"copy_id"`
-	VolumeID string `json:"volume_id"`
-	Bytes    int64  `json:"bytes"`
-	// Damaged counts its damaged and missing objects, and Missing the latter.
-	Damaged int `json:"damaged,omitempty"`
-	Missing int `json:"missing,omitempty"`
-	// MissingSum is a checksum of the names of the missing objects.
-	MissingSum int64 `json:"missing_sum,omitempty"`
-	// Audited is the round of its last audit; 0 if one is due.
-	Audited int64 `json:"audited,omitempty"`
-}
+type StoredCopy = schema.StoredCopy
 
 // DaemonDisk is a daemon's disk in the view.
 type DaemonDisk struct {
@@ -59,24 +29,6 @@ type DaemonDisk struct {
 	Offered bool
 	// ReportedAt is when the daemon has first reported this: an unchanged report is not recorded again.
 	ReportedAt time.Time
-}
-
-// diskRecord is a daemon's last report about its disk.
-type diskRecord struct {
-	version
-	Disk
-	// Incarnation is that of the process that offers the disk. A later one may have another disk, or none.
-	Incarnation uint64       `json:"incarnation"`
-	Copies      []StoredCopy `json:"copies,omitempty"`
-	// Unreachable has the disks of other daemons to which this one can't connect.
-	Unreachable []UnreachableDisk `json:"unreachable,omitempty"`
-	ReportedAt  time.Time         `json:"reported_at"`
-	// FailingSince is when the daemon began to report an error; zero without one.
-	FailingSince time.Time `json:"failing_since,omitzero"`
-	// AuditRound is not 0 while the daemon is being given up: the other copies of its volumes are audited in this round or later.
-	AuditRound int64 `json:"audit_round,omitempty"`
-	// Leaving has the IDs of the copies that have to leave the disk because it is nearly full.
-	Leaving []string `json:"leaving,omitempty"`
 }
 
 // MaxStoredCopies is the maximum number of copies on a disk.

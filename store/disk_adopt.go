@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // UnlistedVolumes returns the IDs of the volumes that the cluster does not know and of which daemons have reported copies, and those of the deleted volumes
@@ -25,17 +27,17 @@ func (v *View) UnlistedVolumes() (unlisted, retired []string) {
 }
 
 // unlistedOf returns the copies of a volume that daemons have reported, and that it does not list.
-func (v *View) unlistedOf(volumeID string) (found []copyRecord) {
+func (v *View) unlistedOf(volumeID string) (found []schema.CopyRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	for diskID, daemonID := range v.t.diskOwners {
 		for _, c := range v.t.unlisted(daemonID) {
 			if c.VolumeID == volumeID {
-				found = append(found, copyRecord{CopyID: c.CopyID, DaemonID: daemonID, DiskID: diskID})
+				found = append(found, schema.CopyRecord{CopyID: c.CopyID, DaemonID: daemonID, DiskID: diskID})
 			}
 		}
 	}
-	slices.SortFunc(found, func(a, b copyRecord) int {
+	slices.SortFunc(found, func(a, b schema.CopyRecord) int {
 		return cmp.Or(cmp.Compare(a.DaemonID, b.DaemonID), cmp.Compare(a.CopyID, b.CopyID))
 	})
 	return found
@@ -55,7 +57,7 @@ func (s *Store) unlistedCopiesFor(ctx context.Context, id string, use *copyUse) 
 		return nil, fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
 	}
 	use.ident, use.volumeID = ident, id
-	return &copyChange{set: &copySetRecord{MinCopies: 1, Copies: found}}, nil
+	return &copyChange{set: &schema.CopySetRecord{MinCopies: 1, Copies: found}}, nil
 }
 
 // CopyVolume returns the volume that lists a copy, for the copy's description, and how many copies must have each write. Of a volume that was deleted before its
@@ -65,7 +67,7 @@ func (v *View) CopyVolume(volumeID, copyID string) (vol Volume, minCopies int, o
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	set := v.t.sets[volumeID]
-	if set == nil || set.find(copyID) == nil {
+	if set == nil || set.Find(copyID) == nil {
 		return vol, 0, false
 	}
 	if left := v.t.retired[volumeID]; left != nil {

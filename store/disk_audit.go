@@ -3,6 +3,8 @@ package store
 import (
 	"slices"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // CopyAudit asks a daemon to compare a complete copy with what its volume needs. The record says that the copy has got everything; only the disk
@@ -30,8 +32,8 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 		if t.sets[stored.VolumeID] == nil {
 			continue
 		}
-		set := t.sets[stored.VolumeID].in(t.life)
-		c := set.find(stored.CopyID)
+		set := t.sets[stored.VolumeID].InGeneration(t.life)
+		c := set.Find(stored.CopyID)
 		a, known := t.auditOf(stored.VolumeID)
 		// A copy that lacks something is audited again and again, also if it is incomplete by now: the volume may no longer need these objects.
 		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.askedRound(&set), t.pruneRound(stored.VolumeID, daemonID))) {
@@ -58,7 +60,7 @@ func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 }
 
 // askedRound returns the round in which a volume's copies have to be audited because one of them is being removed or given up; else 0.
-func (t *tables) askedRound(set *copySetRecord) int64 {
+func (t *tables) askedRound(set *schema.CopySetRecord) int64 {
 	round := set.AuditRound
 	for i := range set.Copies {
 		if row := t.disks[t.diskOwners[set.Copies[i].DiskID]]; row != nil {
@@ -113,7 +115,7 @@ func (t *tables) keptFor(volumeID string) *RetiredVolume {
 
 // differ says whether the complete copies of an idle volume take different space, and one of them may have lost something since the volume was last open.
 // An audit knows only what the gateway has reported; a gateway has the volume's log. Its report then ends the doubt.
-func (t *tables) differ(volumeID string, set *copySetRecord) bool {
+func (t *tables) differ(volumeID string, set *schema.CopySetRecord) bool {
 	report := t.volumes[volumeID].report
 	if report == nil {
 		return false

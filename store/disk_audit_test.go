@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // auditedVolume is an idle volume whose two daemons audit their copies.
@@ -98,12 +100,12 @@ func TestAudits(t *testing.T) {
 	})
 	t.Run("a volume that moves elsewhere still needs its copies", func(t *testing.T) {
 		a := newAuditedVolume(t, s, last)
-		rec, _ := recordIn[volumeRecord](t, s, prefixVolumes+a.v.VolumeID)
+		rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+a.v.VolumeID)
 		rec.Stores = append(rec.Stores, VolumeStore{StoreID: uuid.NewString(), URL: "file:///mnt/store"})
-		if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixVolumes+a.v.VolumeID, rec)}); err != nil || !ok {
+		if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixVolumes+a.v.VolumeID, rec)}); err != nil || !ok {
 			t.Fatal(err)
 		}
-		expire(t, s, prefixLive+a.ds[1].DaemonID)
+		expire(t, s, schema.PrefixLive+a.ds[1].DaemonID)
 		want(t, "before the audit", a.giveUp(false), ErrConflict)
 	})
 	t.Run("copies of different size are compared once", func(t *testing.T) {
@@ -117,7 +119,7 @@ func TestAudits(t *testing.T) {
 	})
 	t.Run("each attempt to give a daemon up has its own audit", func(t *testing.T) {
 		a := newAuditedVolume(t, s, last)
-		expire(t, s, prefixLive+a.ds[1].DaemonID)
+		expire(t, s, schema.PrefixLive+a.ds[1].DaemonID)
 		want(t, "before the audit", a.giveUp(false), ErrConflict)
 		a.audit(1, 24)
 		want(t, "an object is missing", a.giveUp(false), ErrLastCopies)
@@ -130,11 +132,11 @@ func TestAudits(t *testing.T) {
 		a := newAuditedVolume(t, s, last)
 		w := ref(open(t, s, a.v.Log.LogID, asGateway))
 		changed(t, s, a.v, ChangeCopiesRequest{Writer: w, Number: changed(t, s, a.v, ChangeCopiesRequest{}).Number, Incomplete: []string{a.v.Copies[1].CopyID}})
-		expire(t, s, prefixLive+a.ds[1].DaemonID)
+		expire(t, s, schema.PrefixLive+a.ds[1].DaemonID)
 		want(t, "before the audit", a.giveUp(false), ErrConflict)
 		a.audit(1, 24)
 		want(t, "an object is missing", a.giveUp(false), ErrLastCopies)
-		expire(t, s, prefixLive+a.ds[0].DaemonID)
+		expire(t, s, schema.PrefixLive+a.ds[0].DaemonID)
 		want(t, "the complete copy is down, too", a.giveUp(false), ErrLastCopies)
 		want(t, "the loss is accepted", a.giveUp(true), nil)
 	})
@@ -153,7 +155,7 @@ func TestAudits(t *testing.T) {
 	})
 	t.Run("a smaller copy is not enough without the last segment", func(t *testing.T) {
 		a := newAuditedVolume(t, s, VolumeReport{StoredBytes: 32})
-		expire(t, s, prefixLive+a.ds[1].DaemonID)
+		expire(t, s, schema.PrefixLive+a.ds[1].DaemonID)
 		want(t, "before the audit", a.giveUp(false), ErrConflict)
 		a.audit(0, 8)
 		want(t, "after the audit", a.giveUp(false), ErrLastCopies)

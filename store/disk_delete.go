@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // endDisk returns the change that deletes what is on record about a daemon's disk. The error is a DaemonError if volumes need it: if one has a copy
@@ -32,8 +34,8 @@ func (s *Store) endDisk(ctx context.Context, daemonID string, giveUp *GiveUp, re
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrDaemonBusy, Detail: fmt.Sprintf(
 			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost", named(on.all))}
 	}
-	return []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(prefixCopies).WithPrefix(), "<", on.seen+1)},
-		[]clientv3.Op{clientv3.OpDelete(prefixStores + daemonID), clientv3.OpDelete(unneededKey(daemonID, ""), clientv3.WithPrefix())}, nil
+	return []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixCopies).WithPrefix(), "<", on.seen+1)},
+		[]clientv3.Op{clientv3.OpDelete(schema.PrefixDisks + daemonID), clientv3.OpDelete(schema.UnneededKey(daemonID, ""), clientv3.WithPrefix())}, nil
 }
 
 // diskVolumes are the names of volumes with a copy on a disk.
@@ -56,7 +58,7 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 		return on
 	}
 	for id := range v.t.onDisk[row.rec.DiskID] {
-		name, set := v.t.titleOfVolume(id), v.t.sets[id].in(v.t.life)
+		name, set := v.t.titleOfVolume(id), v.t.sets[id].InGeneration(v.t.life)
 		on.all = append(on.all, name)
 		left := v.t.copiesBeside(id, &set, row)
 		if left.unaudited {
@@ -64,8 +66,8 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 		}
 		switch {
 		case left.intact:
-		case set.complete() == 0 && v.t.retired[id] != nil && left.atHand: // no log names its copies: those that are left are compared without this one
-		case set.complete() == 0 && v.t.mayHaveObjects(id):
+		case set.CompleteCopies() == 0 && v.t.retired[id] != nil && left.atHand: // no log names its copies: those that are left are compared without this one
+		case set.CompleteCopies() == 0 && v.t.mayHaveObjects(id):
 			on.unknown = append(on.unknown, name)
 		case left.damaged: // also an incomplete copy here has older objects
 			on.damaged = append(on.damaged, name)
@@ -87,8 +89,8 @@ type otherCopies struct {
 	intact, damaged, unaudited bool
 }
 
-func (t *tables) copiesBeside(volumeID string, set *copySetRecord, disk *diskRow) (o otherCopies) {
-	here := &set.Copies[slices.IndexFunc(set.Copies, func(c copyRecord) bool { return c.DiskID == disk.rec.DiskID })]
+func (t *tables) copiesBeside(volumeID string, set *schema.CopySetRecord, disk *diskRow) (o otherCopies) {
+	here := &set.Copies[slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.DiskID == disk.rec.DiskID })]
 	_, audited := t.auditOf(volumeID)
 	o.hereComplete = here.Complete
 	for i := range set.Copies {
@@ -116,7 +118,7 @@ func (t *tables) copiesBeside(volumeID string, set *copySetRecord, disk *diskRow
 
 // isSmaller says whether a copy takes less space than a complete one, which is on the disk, although the volume is idle. That
 // is all that is known if the audit can't tell: gateways of older releases don't report their last segment, and agents of older releases don't audit.
-func (t *tables) isSmaller(volumeID string, c, complete *copyRecord, disk *diskRow) bool {
+func (t *tables) isSmaller(volumeID string, c, complete *schema.CopyRecord, disk *diskRow) bool {
 	v, row := t.volumes[volumeID], t.disks[t.diskOwners[c.DiskID]]
 	if v == nil || v.rec == nil || v.report == nil || !complete.Complete || v.report.LastSegment != "" && row.rec.Audits {
 		return false
@@ -136,7 +138,7 @@ func (t *tables) mayHaveObjects(id string) bool {
 		return true // it was deleted before its clones
 	}
 	l := t.logs[v.rec.LogID]
-	return l == nil || l.rec.lastEpoch() > 0 || l.rec.Life < t.life
+	return l == nil || l.rec.LastEpoch() > 0 || l.rec.Generation < t.life
 }
 
 // titleOfVolume returns the name of a volume, which may have been deleted before its clones.

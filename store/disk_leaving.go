@@ -3,6 +3,8 @@ package store
 import (
 	"cmp"
 	"slices"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // maxLeaving is how many copies leave a nearly full disk at a time.
@@ -22,7 +24,7 @@ func (v *View) leaving(r *ReportDiskRequest, before []string) (ids []string) {
 	for _, c := range r.Copies {
 		set := t.sets[c.VolumeID]
 		switch {
-		case set == nil || set.find(c.CopyID) == nil:
+		case set == nil || set.Find(c.CopyID) == nil:
 			if _, removed := t.unneeded[r.DaemonID][c.CopyID]; removed {
 				lacking -= c.Bytes
 			}
@@ -59,23 +61,23 @@ func inOrderOfLeaving(all []StoredCopy, lacking int64) []StoredCopy {
 }
 
 // yields says whether another copy of the volume is to leave first. Two disks may have chosen the same volume at the same moment.
-func (t *tables) yields(set *copySetRecord, copyID string) bool {
-	return slices.ContainsFunc(set.Copies, func(o copyRecord) bool {
+func (t *tables) yields(set *schema.CopySetRecord, copyID string) bool {
+	return slices.ContainsFunc(set.Copies, func(o schema.CopyRecord) bool {
 		return o.CopyID < copyID && t.isLeaving(&o)
 	})
 }
 
-func (t *tables) isLeaving(c *copyRecord) bool {
+func (t *tables) isLeaving(c *schema.CopyRecord) bool {
 	row := t.disks[t.diskOwners[c.DiskID]]
 	return row != nil && slices.Contains(row.rec.Leaving, c.CopyID)
 }
 
 // canLeave says whether nothing else is to be done about a volume's copies, and a disk can take this one without becoming nearly full.
 func (t *tables) canLeave(stored StoredCopy) bool {
-	if v := t.volumes[stored.VolumeID]; v != nil && v.rec != nil && (v.rec.isMoving() || !v.rec.DeletingSince.IsZero()) {
+	if v := t.volumes[stored.VolumeID]; v != nil && v.rec != nil && (v.rec.IsMoving() || !v.rec.DeletingSince.IsZero()) {
 		return false
 	}
-	set := t.sets[stored.VolumeID].in(t.life)
+	set := t.sets[stored.VolumeID].InGeneration(t.life)
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, _ := t.copyState(c)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // fillingDisks is a cluster of its own, whose disks report the copies that are on record.
@@ -141,7 +143,7 @@ func TestPlacementCountsCopiesOnTheirWay(t *testing.T) {
 	for range 3 {
 		f.add(100 << 30)
 	}
-	set, _ := recordIn[copySetRecord](t, f.s, prefixCopies+volumes[3].VolumeID)
+	set, _ := recordIn[schema.CopySetRecord](t, f.s, schema.PrefixCopies+volumes[3].VolumeID)
 	_, early, err := f.s.view.placeCopies(set, 1, wishes{})
 	if err != nil {
 		t.Fatal(err)
@@ -175,9 +177,9 @@ func TestDeletedVolumeIsAuditedAgain(t *testing.T) {
 	if tasks := report(t, s, ds[0]); len(tasks.Audit) > 0 && time.Since(time.UnixMilli(ds[0].Copies[0].Audited)) < pruneAfter/2 {
 		t.Errorf("while the command prunes: %+v", tasks.Audit)
 	}
-	left, _ := recordIn[retiredRecord](t, s, prefixRetired+v.VolumeID)
+	left, _ := recordIn[schema.RetiredRecord](t, s, schema.PrefixRetired+v.VolumeID)
 	left.DeletedAt = time.UnixMilli(ds[0].Copies[0].Audited + 1).Add(-pruneAfter)
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixRetired+v.VolumeID, left)}); err != nil || !ok {
+	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+v.VolumeID, left)}); err != nil || !ok {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Until(left.DeletedAt.Add(pruneAfter))) // 2 ms at most: rounds are wall-clock milliseconds
@@ -185,7 +187,7 @@ func TestDeletedVolumeIsAuditedAgain(t *testing.T) {
 		t.Errorf("afterwards: %+v", tasks.Audit)
 	}
 	left.AllClones, ds[0].Copies[0].Audited = false, 0
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixRetired+v.VolumeID, left)}); err != nil || !ok {
+	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+v.VolumeID, left)}); err != nil || !ok {
 		t.Fatal(err)
 	}
 	if tasks := report(t, s, ds[0]); len(tasks.Audit) != 1 || tasks.Audit[0].Prune {

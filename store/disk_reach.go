@@ -3,6 +3,8 @@ package store
 import (
 	"fmt"
 	"slices"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // testedDisks is how many disks of other daemons each daemon tests, and how many test each disk.
@@ -15,11 +17,7 @@ const maxUnreachable = 16
 type DiskAddress struct{ DaemonID, DiskID, Address string }
 
 // UnreachableDisk is a disk of another daemon to which the reporting one could not connect.
-type UnreachableDisk struct {
-	DaemonID string `json:"daemon_id"`
-	Address  string `json:"address"`
-	Error    string `json:"error"`
-}
+type UnreachableDisk = schema.UnreachableDisk
 
 func checkUnreachable(ds []UnreachableDisk) error {
 	if len(ds) > maxUnreachable {
@@ -64,15 +62,6 @@ func (t *tables) testedChanged(daemonID string) {
 	}
 }
 
-// failure returns what the daemon's last report says about another one's disk, or nil if it says nothing.
-func (d *diskRecord) failure(daemonID, address string) *UnreachableDisk {
-	i := slices.IndexFunc(d.Unreachable, func(u UnreachableDisk) bool { return u.DaemonID == daemonID && u.Address == address })
-	if i < 0 {
-		return nil
-	}
-	return &d.Unreachable[i]
-}
-
 // unreachableFrom returns the daemons that can't connect to another one's disk. all says that these are all that have to test it.
 func (t *tables) unreachableFrom(daemonID string) (from []string, all bool) {
 	row, others := t.disks[daemonID], 0
@@ -84,7 +73,7 @@ func (t *tables) unreachableFrom(daemonID string) (from []string, all bool) {
 			continue
 		}
 		others++
-		if other.rec.failure(daemonID, row.rec.Address) != nil {
+		if other.rec.UnreachableDisk(daemonID, row.rec.Address) != nil {
 			from = append(from, id)
 		}
 	}
@@ -116,5 +105,5 @@ func (t *tables) unreachableText(daemonID string) string {
 		return ""
 	}
 	address := t.disks[daemonID].rec.Address
-	return fmt.Sprintf("%s can't connect to %s: %s", named(from), address, t.disks[from[0]].rec.failure(daemonID, address).Error)
+	return fmt.Sprintf("%s can't connect to %s: %s", named(from), address, t.disks[from[0]].rec.UnreachableDisk(daemonID, address).Error)
 }

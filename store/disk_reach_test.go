@@ -36,7 +36,7 @@ func TestUnreachableDisks(t *testing.T) {
 		if test := report(t, s, ds[i]).Test; len(test) != 3 || !slices.Contains(test, want) {
 			t.Errorf("%s tests %v", ds[i].DaemonID, test)
 		}
-		ds[i].Unreachable = []UnreachableDisk{{cut.DaemonID, cut.Address, "i/o timeout"}}
+		ds[i].Unreachable = []UnreachableDisk{{DaemonID: cut.DaemonID, Address: cut.Address, Error: "i/o timeout"}}
 		report(t, s, ds[i])
 		if text := shown(); !strings.Contains(text, ds[i].DaemonID) || !strings.HasSuffix(text, "can't connect to "+cut.Address+": i/o timeout") {
 			t.Errorf("shown: %q", text)

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // ReportDiskRequest is a daemon's report about its disk.
@@ -53,7 +56,7 @@ func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks
 	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b StoredCopy) int { return strings.Compare(a.CopyID, b.CopyID) })
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	err := retry(ctx, fmt.Errorf("disk of %s: %w", r.DaemonID, ErrConflict), func() (bool, error) { return s.tryReportDisk(ctx, &r) })
+	err := etcd.Retry(ctx, fmt.Errorf("disk of %s: %w", r.DaemonID, ErrConflict), func() (bool, error) { return s.tryReportDisk(ctx, &r) })
 	if err != nil {
 		return nil, err
 	}
@@ -68,30 +71,30 @@ func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, 
 	if other := s.view.otherHolder(r.DiskID, r.DaemonID); other != "" {
 		return false, &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, has the disk %s, too: give each daemon a folder of its own", other, r.DiskID)}
 	}
-	es, _, err := s.read(ctx, prefixStores+r.DaemonID)
+	es, _, err := s.read(ctx, schema.PrefixDisks+r.DaemonID)
 	if err != nil {
 		return false, err
 	}
-	before, err := decodeIf[diskRecord](es[0])
+	before, err := decodeIf[schema.DiskRecord](es[0])
 	if err != nil {
 		return false, err
 	}
-	gone, unsure := s.view.removedCopies(r, es[0].mod)
+	gone, unsure := s.view.removedCopies(r, es[0].ModRevision)
 	next := r.record(&before)
 	next.Leaving = s.view.leaving(r, before.Leaving)
-	if next.equal(&before) && !unsure && len(gone) == 0 {
+	if next.SameReport(&before) && !unsure && len(gone) == 0 {
 		return true, nil
 	}
-	ops := []clientv3.Op{put(es[0].key, next)}
+	ops := []clientv3.Op{put(es[0].Key, next)}
 	for _, id := range gone {
-		ops = append(ops, clientv3.OpDelete(unneededKey(r.DaemonID, id)))
+		ops = append(ops, clientv3.OpDelete(schema.UnneededKey(r.DaemonID, id)))
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(prefixLive+r.DaemonID), "=", live.mod)}, ops)
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixLive+r.DaemonID), "=", live.mod)}, ops)
 	return ok, err
 }
 
-func (r *ReportDiskRequest) record(before *diskRecord) diskRecord {
-	next := diskRecord{version: current(), Disk: r.Disk, Incarnation: r.Incarnation, Copies: r.Copies, Unreachable: r.Unreachable, ReportedAt: time.Now().UTC()}
+func (r *ReportDiskRequest) record(before *schema.DiskRecord) schema.DiskRecord {
+	next := schema.DiskRecord{Header: schema.NewHeader(), Disk: r.Disk, Incarnation: r.Incarnation, Copies: r.Copies, Unreachable: r.Unreachable, ReportedAt: time.Now().UTC()}
 	if r.Error != "" {
 		next.FailingSince = next.ReportedAt
 		if before.DiskID == r.DiskID && before.Error != "" {
@@ -99,12 +102,6 @@ func (r *ReportDiskRequest) record(before *diskRecord) diskRecord {
 		}
 	}
 	return next
-}
-
-// equal says whether both reports say the same.
-func (d *diskRecord) equal(o *diskRecord) bool {
-	return d.Disk == o.Disk && d.AuditRound == o.AuditRound && d.Incarnation == o.Incarnation && slices.Equal(d.Copies, o.Copies) && slices.Equal(d.Unreachable, o.Unreachable) &&
-		slices.Equal(d.Leaving, o.Leaving)
 }
 
 // removedCopies returns the copies that were no longer needed when the daemon's last report was recorded, with this revision, and that the

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/gravenio/graven/internal/headroom"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -12,14 +13,6 @@ const DefaultFullPercent = 80
 
 // diskReserve is how many bytes gateways leave free on the disk, because they need them to free space.
 func diskReserve(d *Disk) int64 { return headroom.Of(d.SizeBytes) }
-
-// Percent returns how much copies take of the room that they have, rounded down. What others take of a shared file system is not such room.
-func (d *Disk) Percent() int {
-	if d.UsedBytes+d.FreeBytes == 0 {
-		return 100
-	}
-	return int(100 * d.UsedBytes / (d.UsedBytes + d.FreeBytes))
-}
 
 // margin is the free space below which a disk is nearly full. On a small disk, writes fail before the percentage is reached.
 func (t *tables) margin(d *Disk) int64 {
@@ -61,7 +54,7 @@ func (t *tables) incoming(row *diskRow) (sum int64) {
 		for i := range set.Copies {
 			switch c := &set.Copies[i]; {
 			case c.DiskID != row.rec.DiskID:
-			case c.Complete && row.mod > c.mod:
+			case c.Complete && row.mod > c.SetRevision:
 				delete(arriving, volumeID)
 			default:
 				sum += t.largest(set) - t.reported(c).Bytes
@@ -72,7 +65,7 @@ func (t *tables) incoming(row *diskRow) (sum int64) {
 }
 
 // largest returns how many bytes the largest copy of a volume takes.
-func (t *tables) largest(set *copySetRecord) (most int64) {
+func (t *tables) largest(set *schema.CopySetRecord) (most int64) {
 	for i := range set.Copies {
 		most = max(most, t.reported(&set.Copies[i]).Bytes)
 	}

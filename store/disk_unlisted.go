@@ -3,6 +3,9 @@ package store
 import (
 	"context"
 	"fmt"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // unlisted returns the copies on a daemon's disk that no volume lists, and that are not to be removed. They come from a restore of etcd, or from a disk that was
@@ -14,7 +17,7 @@ func (t *tables) unlisted(daemonID string) (out []StoredCopy) {
 	}
 	for _, c := range row.rec.Copies {
 		_, removed := t.unneeded[daemonID][c.CopyID]
-		if set := t.sets[c.VolumeID]; !removed && (set == nil || set.find(c.CopyID) == nil) {
+		if set := t.sets[c.VolumeID]; !removed && (set == nil || set.Find(c.CopyID) == nil) {
 			out = append(out, c)
 		}
 	}
@@ -33,7 +36,7 @@ func (s *Store) RemoveCopy(ctx context.Context, daemonID, copyID string) error {
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("remove copy %s: %w", copyID, ErrConflict), func() (bool, error) { return s.tryRemoveCopy(ctx, daemonID, copyID) })
+	return etcd.Retry(ctx, fmt.Errorf("remove copy %s: %w", copyID, ErrConflict), func() (bool, error) { return s.tryRemoveCopy(ctx, daemonID, copyID) })
 }
 
 func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (bool, error) {
@@ -41,7 +44,7 @@ func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (boo
 	if c == nil {
 		return false, fmt.Errorf("daemon %s has no copy %s on its disk: %w", daemonID, copyID, ErrNotFound)
 	}
-	es, rev, err := s.read(ctx, prefixDaemons+daemonID, prefixCopies+c.VolumeID)
+	es, rev, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixCopies+c.VolumeID)
 	if err != nil {
 		return false, err
 	}
@@ -51,7 +54,7 @@ func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (boo
 	if removing, err := s.view.mayRemove(daemonID, c); removing || err != nil {
 		return removing, err
 	}
-	cmps, ops, err := s.discard(ctx, c.VolumeID, []copyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: s.view.diskOf(daemonID)}})
+	cmps, ops, err := s.discard(ctx, c.VolumeID, []schema.CopyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: s.view.diskOf(daemonID)}})
 	if err != nil {
 		return false, err
 	}
@@ -61,7 +64,7 @@ func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (boo
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, append(cmps, es[0].unchanged(), es[1].unchanged()), append(ops, told))
+	_, ok, err := s.commit(ctx, append(cmps, es[0].Unchanged(), es[1].Unchanged()), append(ops, told))
 	return ok, err
 }
 
@@ -94,10 +97,10 @@ func (v *View) mayRemove(daemonID string, c *StoredCopy) (removing bool, err err
 	if rec == nil {
 		return false, nil
 	}
-	if rec.find(c.CopyID) != nil {
+	if rec.Find(c.CopyID) != nil {
 		return false, fmt.Errorf("copy %s is one of %s: drain the daemon to move it: %w", c.CopyID, title, ErrConflict)
 	}
-	if set := rec.in(v.t.life); set.complete() == 0 && v.t.mayHaveObjects(c.VolumeID) {
+	if set := rec.InGeneration(v.t.life); set.CompleteCopies() == 0 && v.t.mayHaveObjects(c.VolumeID) {
 		return false, fmt.Errorf("copy %s may have the only data of %s: since etcd was restored, it is not known which copies are complete. Start all agents with copies, and wait until `graven volume show` lists a complete one: %w", c.CopyID, title, ErrConflict)
 	}
 	return false, nil

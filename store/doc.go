@@ -27,76 +27,46 @@
 // Store, View and Subscription are safe for concurrent use. Most calls need Run to be running:
 // it updates the view and renews leases.
 //
-// # In etcd
+// # Layers
 //
-// All values are JSON objects with a schema version "v". A server refuses a version that it does not know. The cluster's record has version 2 once
-// there are records that servers of releases without clones would mishandle, which stops these (servers_schema.go).
+// Package store/internal/etcd talks to etcd: it dials, fails over between members, retries and
+// renews leases. Package store/internal/schema defines the keys and the records, and lists them.
+// Neither package imports the other. This package has the transactions and the view. The
+// transactions stay in one package because they span daemons, logs and volumes: CreateVolume
+// reserves space on daemons, creates a log and places copies, all in one transaction.
 //
-//	key                                    value (Go type)                        lasts
-//	/graven/cluster                        cluster ID, etcd's ID, generation      for ever
-//	                                       (clusterRecord)
-//	/graven/keys/grant                     keys that sign grants, schema 2;       for ever
-//	                                       of schema 1, one seed (keyRing)
-//	/graven/keys/period                    the period of new grants               for ever
-//	                                       (periodRecord)
-//	/graven/keys/marks                     HMAC key of revision watermarks        for ever
-//	                                       (markKeyRecord)
-//	/graven/daemons/<id>                   pool, incarnation, facts, draining,    until deleted
-//	                                       down_since, its name (daemonRecord)
-//	/graven/live/<id>                      addresses, free, health, replica       on the daemon's lease
-//	                                       summaries (liveRecord)
-//	/graven/space/<id>                     bytes reserved on it (spaceRecord)     as the daemon
-//	/graven/pools/<pool_id>                daemon ID (ownerRecord)                as the daemon
-//	/graven/addresses/<host:port>          daemon ID (ownerRecord)                on the daemon's lease
-//	/graven/addresses/rdma/<host:port>     the same, in the RDMA network          on the daemon's lease
-//	/graven/gone/<id>                      the daemon was deleted (goneRecord)    IdempotencyTTL or longer;
-//	                                                                              for ever if it was lost
-//	/graven/stopped/<id>                   its last incarnation that was stopped  as a journal entry
-//	                                       (stoppedRecord)
-//	/graven/logs/<log_id>                  sizes, placement rules, replicas, set  until deleted
-//	                                       version, epoch, nonce, last writer, owner
-//	                                       (logRecord)
-//	/graven/lognames/<name>                log ID (nameRecord)                    as the log
-//	/graven/writers/<log_id>               its current writer (writerRecord)      on the writer's lease
-//	/graven/volumes/<volume_id>            size, store, log (volumeRecord)        until deleted
-//	/graven/volumenames/<name>             volume ID (volumeNameRecord)           as the volume
-//	/graven/blocksizes/<volume_id>         its block size (blockSizeRecord)       as the volume
-//	/graven/volumereports/<volume_id>      its gateway's last report              as the volume
-//	                                       (volumeReportRecord)
-//	/graven/snapshots/<volume_id>          its snapshots, as its gateway has      as the volume
-//	                                       last reported them (snapshotsRecord)
-//	/graven/snapshotchanges/<volume_id>    what has changed in a long list since  until the list is written
-//	                                       (snapshotChanges)                      whole
-//	/graven/snapshottasks/<volume>/<task>  a snapshot to take or to delete, or a  until nobody waits for it,
-//	                                       size (snapshotTaskRecord)              or snapshotTaskTTL or longer
-//	/graven/clones/<volume>/<clone>        which snapshot its gateway has to      until the clone is deleted and
-//	                                       keep for a clone (cloneRecord)         the gateway has let go
-//	/graven/hosts/<volume_id>              on which hosts it is (hostsRecord)     as the volume
-//	/graven/gateways/<volume>/<entry>      address and key of a gateway in a      a minute
-//	                                       live migration (gatewayRecord)
-//	/graven/retired/<volume_id>            a deleted volume whose objects its     until its last clone is deleted
-//	                                       clones need (retiredRecord)
-//	/graven/stores/<daemon>                its last report about its disk for     as the daemon
-//	                                       copies of volumes (diskRecord)
-//	/graven/copies/<volume_id>             the copies of its objects on the       as the volume, or its retired
-//	                                       daemons' disks (copySetRecord)         record
-//	/graven/placed                         its revision orders large placements  for ever
-//	/graven/unneeded/<daemon>/<copy>       a copy to be removed (unneededRecord)  until the daemon no longer
-//	                                                                              reports it
-//	/graven/condemned/<daemon>/<replica>   bytes still reserved (condemnedRecord) until the daemon confirms
-//	/graven/operators/<id>                 a task                                 until it ends, and
-//	                                       (taskRecord)                           OperatorTTL or longer
-//	/graven/planner                        paused, limits (plannerRecord)         for ever
-//	/graven/election/<lease>               a server's name; the oldest leads      on the server's lease
-//	/graven/servers/<lease>                what its release protects              on the server's lease
-//	                                       (serverRecord)
-//	/graven/idem/<key>                     a previous answer (idemRecord)         IdempotencyTTL or longer
-//	/graven/outages/<uuid>                 what the journal has called away, and  until all of it is back
-//	                                       since when (outageRecord)
-//	/graven/activity/<server>              appends that writers have reported to  activityTTL or longer
-//	                                       it (activityRecord)
-//	/graven/events/<UUIDv7>                an entry of the journal                JournalTTL to twice that,
-//	                                       (journalRecord)                        unless there are too many
+// Types that are both stored and returned to callers, such as [Snapshot], are declared in package
+// schema and published here as aliases.
+//
+// # Files
+//
+// The first word of a file's name is its subject.
+//
+//	store.go, options.go     Store, its goroutines and its options
+//	etcd.go, health.go       dialing and embedding etcd; etcd's alarms
+//	txn.go                   the read and the commit on which every transaction is built
+//	idempotency.go           stored responses to repeated requests
+//	model*.go, errors.go     what callers pass and receive
+//	check.go                 validation of IDs and names
+//	daemon*.go               registration, heartbeats, draining and deletion of daemons
+//	disk*.go                 the daemons' store disks: reports, audits, capacity, reachability
+//	log_*.go                 creating, opening and deleting logs; writers, owners, replacements
+//	volume.go, volume_*.go   creating, adopting, moving, resizing, renaming and deleting volumes
+//	volume_snapshot*.go      the list of snapshots, and the tasks for a volume's gateway
+//	volume_clone*.go         clones; volume_retire.go keeps a deleted origin for its clones
+//	volume_copies*.go        a volume's copies on store disks: placement, access, repair
+//	volume_hosts*.go         which host may serve a volume; live migration
+//	task*.go                 the elected leader, and the tasks that it plans and starts
+//	grant*.go                signing grants, and rotating their keys
+//	journal*.go, outage*.go  the journal, and its entries about outages
+//	restore_*.go             detecting that etcd was restored, and recovering from the restore
+//	servers*.go              API servers of different releases that share one etcd
+//	view*.go                 the copy of etcd in memory, and the watch that updates it
+//	event*.go                event streams
+//	activity.go              append rates, for the history
+//
+// To see how a transaction is written, read RenameVolume in volume_rename.go: it reads, decides,
+// and commits with comparisons, inside a retry loop.
 //
 // # Guards
 //

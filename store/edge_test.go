@@ -10,6 +10,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // plan is what happens at the edges of one call's transactions. It travels in
@@ -114,7 +117,7 @@ func (x *edgeTxn) writes(table string) bool {
 }
 
 func tableOf(key []byte) string {
-	table, _ := splitKey(string(key))
+	table, _ := schema.SplitKey(string(key))
 	return table
 }
 
@@ -290,22 +293,22 @@ func gone(ctx context.Context, key string) error {
 func handed(_ clientv3.OpResponse, err error) error { return err }
 
 // recordOf is a key's value as etcd has it, nil if there is none.
-func recordOf[T versioned](t *testing.T, key string) (*T, entry) {
+func recordOf[T schema.Record](t *testing.T, key string) (*T, etcd.Entry) {
 	t.Helper()
 	return recordIn[T](t, shared.store, key)
 }
 
 // recordIn is recordOf for a store on another etcd than the shared one.
-func recordIn[T versioned](t *testing.T, s *Store, key string) (*T, entry) {
+func recordIn[T schema.Record](t *testing.T, s *Store, key string) (*T, etcd.Entry) {
 	t.Helper()
 	es, _, err := s.read(context.WithoutCancel(t.Context()), key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !es[0].exists() {
+	if !es[0].Exists() {
 		return nil, es[0]
 	}
-	rec, err := decode[T](key, es[0].value)
+	rec, err := schema.Decode[T](key, es[0].Value)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,15 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/gravenio/graven/store/internal/etcd"
 )
 
 // Kinds of errors; test with errors.Is. The typed errors below unwrap to one of them.
 var (
 	// ErrUnavailable: etcd did not answer in time, or has no quorum or no space.
-	ErrUnavailable = errors.New("store: etcd is unavailable")
+	ErrUnavailable = etcd.ErrUnavailable
 	// ErrNoSpace: etcd has reached its quota and refuses writes. It is also ErrUnavailable: the
 	// write that reaches the quota takes effect although etcd returns an error.
-	ErrNoSpace = errors.New("store: etcd has no space left")
+	ErrNoSpace = etcd.ErrNoSpace
 	// ErrInvalid: a field of the request breaks a rule; see InvalidError.
 	ErrInvalid = errors.New("store: invalid request")
 	// ErrNotFound: no such daemon or log.
@@ -90,7 +92,7 @@ var (
 	ErrIdempotencyMismatch = errors.New("store: idempotency key was used for another request")
 	// ErrCompacted: etcd no longer has the revision. Read the objects again and continue from
 	// their revision.
-	ErrCompacted = errors.New("store: revision has been compacted")
+	ErrCompacted = etcd.ErrCompacted
 	// ErrSlow: the subscriber's buffer is full. Resume after the last revision that was read.
 	ErrSlow = errors.New("store: subscriber is too slow")
 )

@@ -3,19 +3,53 @@ package store
 import (
 	"context"
 	"errors"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
+
+// OldestEtcd is the oldest supported release of etcd. In older releases a watch may lose an event
+// after a compaction, or report progress beyond events that it has not delivered.
+const OldestEtcd = etcd.OldestEtcd
+
+// ErrFolderInUse means that another process runs etcd in the folder.
+var ErrFolderInUse = etcd.ErrFolderInUse
+
+// DialOptions are the options of Dial. The zero value is usable.
+type DialOptions = etcd.DialOptions
+
+// External is a connection to an etcd that this program does not run. Its Client is for New, and
+// its Lease for Options.Lease.
+type External = etcd.External
+
+// EmbeddedOptions configure StartEmbedded. The zero value uses the defaults.
+type EmbeddedOptions = etcd.EmbeddedOptions
+
+// Embedded is an etcd with a single member in this process. Its Client is for New, and its Lease
+// for Options.Lease.
+type Embedded = etcd.Embedded
+
+// EtcdHealth is the state of the databases of etcd's members.
+type EtcdHealth = etcd.Health
+
+// StartEmbedded starts etcd in the folder, which it creates if necessary, and returns when etcd
+// serves. Without TLS, any local process that can connect to its loopback ports can read and write
+// all data.
+func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedded, error) {
+	return etcd.StartEmbedded(ctx, dir, o)
+}
 
 // Dial connects to etcd and checks that it responds. Otherwise the error wraps ErrUnavailable and
 // names the endpoints. It is ErrInvalid if a member is older than OldestEtcd.
 func Dial(ctx context.Context, endpoints []string, o DialOptions) (*External, error) {
-	x, err := dial(ctx, endpoints, keyCluster, o)
-	if e, ok := errors.AsType[*endpointError](err); ok {
+	x, err := etcd.Dial(ctx, endpoints, schema.KeyCluster, o)
+	if e, ok := errors.AsType[*etcd.EndpointError](err); ok {
 		return nil, &InvalidError{Field: "etcd-endpoints", Rule: e.Rule}
 	}
 	return x, err
 }
 
 // etcdOptions returns the options of the store's etcd client.
-func (o *Options) etcdOptions() clientOptions {
-	return clientOptions{Lease: o.Lease, CallTimeout: o.CallTimeout, UniquePrefix: prefixEvents, Logger: o.Logger}
+func (o *Options) etcdOptions() etcd.Options {
+	return etcd.Options{Lease: o.Lease, CallTimeout: o.CallTimeout, UniquePrefix: schema.PrefixJournal, Logger: o.Logger}
 }

@@ -11,17 +11,19 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
+
+	"github.com/gravenio/graven/store/internal/etcd"
 )
 
 // followedLease counts the streams of a lease client that follows the leader.
 type followedLease struct {
-	*leaderLease
+	*etcd.LeaderLease
 	streams atomic.Int32
 }
 
 func (l *followedLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOption) (pb.Lease_LeaseKeepAliveClient, error) {
 	l.streams.Add(1)
-	return l.leaderLease.LeaseKeepAlive(ctx, opts...)
+	return l.LeaderLease.LeaseKeepAlive(ctx, opts...)
 }
 
 // threeMembers is a store on three etcd members whose leader can be moved.
@@ -42,7 +44,7 @@ func newThreeMembers(t *testing.T) *threeMembers {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { x.Close() })
-	c.lease = &followedLease{leaderLease: x.Lease.(*leaderLease)}
+	c.lease = &followedLease{LeaderLease: x.Lease.(*etcd.LeaderLease)}
 	if c.s, err = New(edgeClient(x.Client, nil), Options{Lease: c.lease, Logger: quiet(), CallTimeout: 20 * time.Second}); err != nil {
 		t.Fatal(err)
 	}
@@ -107,14 +109,14 @@ func (c *threeMembers) renewalsFollow(t *testing.T) {
 		}
 	}
 	beat()
-	if at := c.lease.at(); at != c.endpoints[c.leader()] {
+	if at := c.lease.Endpoint(); at != c.endpoints[c.leader()] {
 		t.Fatalf("the stream goes to %s, the leader is member %d of %v", at, c.leader(), c.endpoints)
 	}
 	streams := c.lease.streams.Load()
 	c.move(t)
 	eventually(t, "the stream has followed", func() bool {
 		beat()
-		return c.lease.at() == c.endpoints[c.leader()] && c.lease.streams.Load() > streams
+		return c.lease.Endpoint() == c.endpoints[c.leader()] && c.lease.streams.Load() > streams
 	})
 	for range 100 {
 		beat()

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -13,6 +12,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
@@ -133,7 +133,7 @@ func TestAnotherServerAnswersForAMember(t *testing.T) {
 	other.Config.Protocols.SetUnencryptedHTTP2(true)
 	other.Start()
 	defer other.Close()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{other.URL, shared.etcd.Endpoint()}, Logger: bridge(quiet())})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{other.URL, shared.etcd.Endpoint()}, Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,47 +262,5 @@ func TestLivingLeasesDoNotWaitForThoseThatAreOver(t *testing.T) {
 	close(l.release)
 	if err := <-late; err != nil {
 		t.Error(err)
-	}
-}
-
-func TestOldEtcdIsRefused(t *testing.T) {
-	t.Parallel()
-	for version, good := range map[string]bool{
-		"3.4.23": false, "3.4.38": false, "3.5.12": false, "2.3.8": false,
-		"3.5.13": true, "3.5.16": true, "3.6.0-rc.0": true, "3.7.3": true, "4.0.0": true, "": true, "Not set": true,
-	} {
-		if err := checkVersion("http://etcd1:2379", version); (err == nil) != good || err != nil && !errors.As(err, new(*endpointError)) {
-			t.Errorf("etcd %q: %v", version, err)
-		}
-	}
-}
-
-// What became of a write whose answer was lost is known although others have changed
-// since what it wrote.
-func TestWroteAlthoughOthersWroteSince(t *testing.T) {
-	t.Parallel()
-	s := shared.store
-	key, entry := prefixSpace+logName(t), prefixEvents+logName(t)
-	ops := []clientv3.Op{put(key, spaceRecord{version: current(), ReservedBytes: 7}), put(entry, journalRecord{version: current()})}
-	look := func() (int64, bool) {
-		resp, err := s.client.Txn(t.Context()).Then(clientv3.OpGet(key), clientv3.OpGet(entry)).Commit()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return wrote(ops, resp, prefixEvents)
-	}
-	if made, certain := look(); made != 0 || !certain {
-		t.Errorf("before it: %d, %t", made, certain)
-	}
-	rev, _, err := s.commit(t.Context(), nil, ops)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = gone(context.WithoutCancel(t.Context()), key) })
-	if err := byHand(t.Context(), key, spaceRecord{version: current(), ReservedBytes: 8}); err != nil {
-		t.Fatal(err)
-	}
-	if made, certain := look(); made != rev || !certain {
-		t.Errorf("after it, and another: %d, %t; want %d", made, certain, rev)
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"sync"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // EventKind is the kind of object that an event is about.
@@ -109,6 +112,6 @@ func (s *Store) Events(ctx context.Context, after int64) (*Subscription, error) 
 func (s *Store) checkHistory(ctx context.Context, after int64) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	_, err := s.etcd.get(ctx, keyCluster, clientv3.WithRev(after), clientv3.WithKeysOnly())
-	return fail(ctx, fmt.Sprintf("events after revision %d", after), err)
+	_, err := s.etcd.Get(ctx, schema.KeyCluster, clientv3.WithRev(after), clientv3.WithKeysOnly())
+	return etcd.WrapError(ctx, fmt.Sprintf("events after revision %d", after), err)
 }

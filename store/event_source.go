@@ -11,6 +11,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // stream sends events to a subscriber until the stream ends. It reads the watch concurrently, to
@@ -63,7 +66,7 @@ func (s *Store) pump(ctx context.Context, after int64, c chan<- Event, ended <-c
 			patience = stallAfter
 		case !errors.Is(err, rpctypes.ErrNoLeader):
 			return err
-		case sleep(ctx, retryPause(watch)) != nil:
+		case etcd.Sleep(ctx, etcd.FailoverPause(watch)) != nil:
 			return context.Cause(ctx)
 		}
 		s.log.Info("an event stream's watch of etcd has stopped and is restarted", "revision", after+1, "error", err)
@@ -75,7 +78,7 @@ func (s *Store) pump(ctx context.Context, after int64, c chan<- Event, ended <-c
 func (s *Store) pumpWatch(ctx context.Context, patience time.Duration, after *int64, c chan<- Event, ended <-chan struct{}) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watch := s.client.Watch(clientv3.WithRequireLeader(ctx), prefix, clientv3.WithPrefix(),
+	watch := s.client.Watch(clientv3.WithRequireLeader(ctx), schema.Prefix, clientv3.WithPrefix(),
 		clientv3.WithRev(*after+1), clientv3.WithFragment(), clientv3.WithPrevKV())
 	check := time.NewTicker(patience)
 	defer check.Stop()
@@ -161,32 +164,32 @@ func written(ch *clientv3.Event) *JournalEntry {
 	if ch.Type != clientv3.EventTypePut {
 		return nil
 	}
-	rec, err := decode[journalRecord](string(ch.Kv.Key), ch.Kv.Value)
+	rec, err := schema.Decode[schema.JournalRecord](string(ch.Kv.Key), ch.Kv.Value)
 	if err != nil {
 		return nil
 	}
-	_, rec.EntryID = splitKey(string(ch.Kv.Key))
+	_, rec.EntryID = schema.SplitKey(string(ch.Kv.Key))
 	rec.Revision = ch.Kv.ModRevision
 	return &rec.JournalEntry
 }
 
 func subjectOf(key string) subject {
-	switch table, id := splitKey(key); table {
-	case tableDaemons, tableLive, tableSpace, tableStores:
+	switch table, id := schema.SplitKey(key); table {
+	case schema.TableDaemons, schema.TableLive, schema.TableSpace, schema.TableDisks:
 		return subject{kind: EventDaemon, id: id}
-	case tableLogs, tableWriters:
+	case schema.TableLogs, schema.TableWriters:
 		return subject{kind: EventLog, id: id}
-	case tableVolumes, tableVolumeReports, tableSnapshots, tableSnapshotChanges, tableCopies, tableHosts:
+	case schema.TableVolumes, schema.TableVolumeReports, schema.TableSnapshots, schema.TableSnapshotChanges, schema.TableCopies, schema.TableHosts:
 		return subject{kind: EventVolume, id: id}
-	case tableClones:
+	case schema.TableClones:
 		volumeID, _, _ := strings.Cut(id, "/")
 		return subject{kind: EventVolume, id: volumeID}
-	case tableTasks:
+	case schema.TableTasks:
 		return subject{kind: EventOperator, id: id}
-	case tableCondemned:
+	case schema.TableCondemned:
 		daemonID, replicaID, _ := strings.Cut(id, "/")
 		return subject{kind: EventOperator, id: removalID(replicaID), on: daemonID}
-	case tableEvents:
+	case schema.TableJournal:
 		return subject{kind: EventJournal, id: id}
 	}
 	return subject{}

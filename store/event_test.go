@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -61,7 +62,7 @@ func TestEventsTellWhatChanged(t *testing.T) {
 	if ev := next(t, sub, l.LogID); ev.Kind != EventLog || ev.Log.State != LogOpen || ev.Log.Writer.WriterID != w.WriterID {
 		t.Errorf("opened: %+v", ev)
 	}
-	expire(t, s, prefixLive+r.DaemonID)
+	expire(t, s, schema.PrefixLive+r.DaemonID)
 	if ev := next(t, sub, r.DaemonID); ev.Daemon.State != DaemonDown {
 		t.Errorf("down: %+v", ev.Daemon)
 	}
@@ -217,7 +218,7 @@ func TestEventsOfALogWhoseDaemonsChange(t *testing.T) {
 			t.Errorf("%s: %+v", what, ev)
 		}
 	}
-	expire(t, s, prefixLive+reqs[0].DaemonID)
+	expire(t, s, schema.PrefixLive+reqs[0].DaemonID)
 	is("down", LogDegraded)
 	reqs[0].Incarnation++
 	reqs[0].Replicas = []ReplicaSummary{{ReplicaID: l.Replicas[0].ReplicaID, LogID: l.LogID, Bytes: l.ReplicaBytes}}
@@ -278,7 +279,7 @@ func TestEventsOfAllLogsOfADaemon(t *testing.T) {
 		t.Fatal(err)
 	}
 	after := s.View().Revision()
-	expire(t, s, prefixLive+r.DaemonID)
+	expire(t, s, schema.PrefixLive+r.DaemonID)
 	eventually(t, "it is down", func() bool { d, _ := s.View().Daemon(r.DaemonID); return d.State == DaemonDown })
 	for range 2 { // they come again, whoever has read a part of them
 		sub, err := s.Events(t.Context(), after)
@@ -314,7 +315,7 @@ func TestEventsOfARemovalWhoseDaemonChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer sub.Close()
-	expire(t, s, prefixLive+c.r.DaemonID)
+	expire(t, s, schema.PrefixLive+c.r.DaemonID)
 	if ev := next(t, sub, removalID(c.replica)); ev.Operator == nil || ev.Operator.State != planner.Planned || ev.Operator.WaitsFor == "" {
 		t.Errorf("down: %+v", ev)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // turn says which of a daemon's replicas have become available or unavailable by a change of its
@@ -20,9 +22,9 @@ type turn struct {
 
 // take adds the effect of a key's change.
 func (t *turn) take(ch *clientv3.Event) {
-	switch table, _ := splitKey(string(ch.Kv.Key)); table {
-	case tableLive:
-	case tableDaemons, tableStores:
+	switch table, _ := schema.SplitKey(string(ch.Kv.Key)); table {
+	case schema.TableLive:
+	case schema.TableDaemons, schema.TableDisks:
 		t.disk = t.disk || usableIn(ch.PrevKv) != usableIn(ch.Kv)
 		return
 	default:

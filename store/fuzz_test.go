@@ -3,6 +3,9 @@ package store
 import (
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // FuzzTables: whatever is in etcd, the view either shows it or refuses it; it
@@ -26,18 +29,18 @@ func FuzzTables(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key, value string) {
 		v, now := newView(time.Second), time.Now()
-		keys := []string{prefix + key}
-		for _, e := range []entry{
-			{key: prefix + key, value: []byte(value), mod: 5},
-			{key: prefixDaemons + "d1", value: []byte(`{"v":1,"pool_id":"p","capacity_bytes":1}`), mod: 6},
-			{key: prefixLive + "d1", value: []byte(`{"v":1}`), mod: 7},
-			{key: prefixLogs + "l1", value: []byte(`{"v":1,"name":"n","replicas":[{"replica_id":"r1","daemon_id":"d1","state":"present"}]}`), mod: 8},
-			{key: prefix + key, value: []byte(value), mod: 9},
+		keys := []string{schema.Prefix + key}
+		for _, e := range []etcd.Entry{
+			{Key: schema.Prefix + key, Value: []byte(value), ModRevision: 5},
+			{Key: schema.PrefixDaemons + "d1", Value: []byte(`{"v":1,"pool_id":"p","capacity_bytes":1}`), ModRevision: 6},
+			{Key: schema.PrefixLive + "d1", Value: []byte(`{"v":1}`), ModRevision: 7},
+			{Key: schema.PrefixLogs + "l1", Value: []byte(`{"v":1,"name":"n","replicas":[{"replica_id":"r1","daemon_id":"d1","state":"present"}]}`), ModRevision: 8},
+			{Key: schema.Prefix + key, Value: []byte(value), ModRevision: 9},
 		} {
-			if err := v.t.set(e, now); err != nil && e.mod != 5 && e.mod != 9 {
-				t.Fatalf("%s: %v", e.key, err)
+			if err := v.t.set(e, now); err != nil && e.ModRevision != 5 && e.ModRevision != 9 {
+				t.Fatalf("%s: %v", e.Key, err)
 			}
-			keys = append(keys, e.key)
+			keys = append(keys, e.Key)
 		}
 		v.Daemons()
 		v.Logs()

@@ -9,6 +9,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // GrantRules are the rules by which a daemon checks grants; see package grant.
@@ -20,11 +22,6 @@ type GrantRules struct {
 	PeriodLength  time.Duration
 }
 
-type periodRecord struct {
-	version
-	Period uint64 `json:"period"`
-}
-
 // periodRow is the present grant period, and when this server saw it start, by its monotonic clock.
 type periodRow struct {
 	n   uint64
@@ -34,7 +31,7 @@ type periodRow struct {
 
 // rules returns the rules for a daemon that registers, read from etcd.
 func (s *Store) rules(ctx context.Context) (GrantRules, error) {
-	es, _, err := s.read(ctx, keyGrantKey, keyPeriod)
+	es, _, err := s.read(ctx, schema.KeyGrantKeys, schema.KeyPeriod)
 	if err != nil {
 		return GrantRules{}, err
 	}
@@ -47,20 +44,20 @@ func (s *Store) rules(ctx context.Context) (GrantRules, error) {
 
 // granting holds the keys and the period with which grants are made.
 type granting struct {
-	ring   *keyRing
+	ring   *schema.KeyRingRecord
 	period uint64
 }
 
 // grantsOf decodes the keys and the period.
-func grantsOf(ring, period entry) (*granting, error) {
-	if !ring.exists() || !period.exists() {
+func grantsOf(ring, period etcd.Entry) (*granting, error) {
+	if !ring.Exists() || !period.Exists() {
 		return nil, fmt.Errorf("%w: the grant keys have not been read yet", ErrUnavailable)
 	}
-	r, err := decodeRing(ring.key, ring.value)
+	r, err := schema.DecodeKeyRing(ring.Key, ring.Value)
 	if err != nil {
 		return nil, err
 	}
-	p, err := decodeEntry[periodRecord](period)
+	p, err := decodeEntry[schema.PeriodRecord](period)
 	return &granting{&r, p.Period}, err
 }
 
@@ -88,20 +85,20 @@ func (g *granting) rules(length time.Duration, has uint64) GrantRules {
 }
 
 // write returns a grant to write the log in its newest epoch. key is the client's, or "".
-func (g *granting) write(cluster, logID string, rec *logRecord, key string) (string, error) {
+func (g *granting) write(cluster, logID string, rec *schema.LogRecord, key string) (string, error) {
 	c := claimsOf(cluster, logID, rec, key)
 	c.Rights, c.Epoch, c.Nonce = grant.RightWrite, rec.Epoch, rec.Nonce
 	return g.sign(c)
 }
 
 // read returns a grant to read the log's replicas.
-func (g *granting) read(cluster, logID string, rec *logRecord, key string) (string, error) {
+func (g *granting) read(cluster, logID string, rec *schema.LogRecord, key string) (string, error) {
 	c := claimsOf(cluster, logID, rec, key)
 	c.Rights = grant.RightRead
 	return g.sign(c)
 }
 
-func claimsOf(cluster, logID string, rec *logRecord, key string) grant.Claims {
+func claimsOf(cluster, logID string, rec *schema.LogRecord, key string) grant.Claims {
 	c := grant.Claims{Cluster: cluster, LogID: logID, ClientKey: key}
 	for _, r := range rec.Replicas {
 		c.Replicas = append(c.Replicas, grant.Replica{ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: string(r.State)})
@@ -157,7 +154,7 @@ func (s *Store) GrantRead(ctx context.Context, log, key string) (*ReadGrant, err
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	l, err := s.readLog(ctx, log, keyGrantKey, keyPeriod)
+	l, err := s.readLog(ctx, log, schema.KeyGrantKeys, schema.KeyPeriod)
 	if err != nil {
 		return nil, err
 	}
@@ -190,7 +187,7 @@ func (s *Store) keepPeriods(ctx context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			s.log.Debug("could not start the next period of grants; retrying", "error", err)
 		}
-		if err := sleep(ctx, wait); err != nil {
+		if err := etcd.Sleep(ctx, wait); err != nil {
 			return err
 		}
 	}
@@ -210,8 +207,8 @@ func (s *Store) turnPeriod(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	_, _, err := s.commit(ctx,
-		[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(keyPeriod), "=", p.mod)},
-		[]clientv3.Op{put(keyPeriod, periodRecord{version: current(), Period: p.n + 1})})
+		[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.KeyPeriod), "=", p.mod)},
+		[]clientv3.Op{put(schema.KeyPeriod, schema.PeriodRecord{Header: schema.NewHeader(), Period: p.n + 1})})
 	return again, err
 }
 

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Key is the public half of a grant key.
@@ -42,20 +45,20 @@ func (s *Store) KeyRing(ctx context.Context) (*KeyRing, error) {
 
 // ringEntry is the key ring as read from etcd.
 type ringEntry struct {
-	keyRing
-	entry entry
+	schema.KeyRingRecord
+	entry etcd.Entry
 	rev   int64
 }
 
 func (s *Store) readRing(ctx context.Context) (*ringEntry, error) {
-	es, rev, err := s.read(ctx, keyGrantKey)
+	es, rev, err := s.read(ctx, schema.KeyGrantKeys)
 	if err != nil {
 		return nil, err
 	}
-	if !es[0].exists() {
+	if !es[0].Exists() {
 		return nil, fmt.Errorf("%w: the grant keys have not been read yet", ErrUnavailable)
 	}
-	ring, err := decodeRing(es[0].key, es[0].value)
+	ring, err := schema.DecodeKeyRing(es[0].Key, es[0].Value)
 	return &ringEntry{ring, es[0], rev}, err
 }
 
@@ -64,7 +67,7 @@ func (s *Store) describe(ctx context.Context, r *ringEntry) (*KeyRing, error) {
 		return nil, err
 	}
 	out := &KeyRing{KeysVersion: r.KeysVersion}
-	keys, retired := publicKeys(&r.keyRing)
+	keys, retired := publicKeys(&r.KeyRingRecord)
 	for _, k := range r.Keys {
 		public := keys[k.ID]
 		if k.State == KeyRetired {
@@ -72,7 +75,7 @@ func (s *Store) describe(ctx context.Context, r *ringEntry) (*KeyRing, error) {
 		}
 		out.Keys = append(out.Keys, Key{KeyID: k.ID, State: k.State, Public: public, CreatedAt: k.CreatedAt})
 	}
-	if p := r.in(KeyPublished); p != nil {
+	if p := r.Newest(KeyPublished); p != nil {
 		out.Waiting, _ = s.view.withoutKeys(p.Since)
 	}
 	return out, nil
@@ -103,8 +106,8 @@ func (v *View) withoutKeys(keysVersion uint64) ([]string, int64) {
 func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	if err := s.changeRing(ctx, func(r *keyRing, life uint64) (bool, error) {
-		if r.in(KeyPublished) != nil {
+	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, life uint64) (bool, error) {
+		if r.Newest(KeyPublished) != nil {
 			return false, nil
 		}
 		return true, publishKey(r, life)
@@ -128,7 +131,7 @@ func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
 func (s *Store) RetireKey(ctx context.Context, id string) (*KeyRing, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	if err := s.changeRing(ctx, func(r *keyRing, life uint64) (bool, error) { return retireKey(r, id, life) }); err != nil {
+	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, life uint64) (bool, error) { return retireKey(r, id, life) }); err != nil {
 		return nil, err
 	}
 	r, err := s.readRing(ctx)
@@ -139,8 +142,8 @@ func (s *Store) RetireKey(ctx context.Context, id string) (*KeyRing, error) {
 }
 
 // changeRing applies a change to the key ring, if the cluster generation is still the same.
-func (s *Store) changeRing(ctx context.Context, change func(r *keyRing, life uint64) (bool, error)) error {
-	return retry(ctx, fmt.Errorf("change the grant keys: %w", ErrConflict), func() (bool, error) {
+func (s *Store) changeRing(ctx context.Context, change func(r *schema.KeyRingRecord, life uint64) (bool, error)) error {
+	return etcd.Retry(ctx, fmt.Errorf("change the grant keys: %w", ErrConflict), func() (bool, error) {
 		r, err := s.readRing(ctx)
 		if err != nil {
 			return false, err
@@ -149,15 +152,15 @@ func (s *Store) changeRing(ctx context.Context, change func(r *keyRing, life uin
 		if err != nil {
 			return false, err
 		}
-		next := r.clone()
+		next := r.Clone()
 		if changed, err := change(&next, ident.life); err != nil || !changed {
 			return err == nil, err
 		}
-		told, err := s.ringEntryOf(ctx, &r.keyRing, &next)
+		told, err := s.ringEntryOf(ctx, &r.KeyRingRecord, &next)
 		if err != nil {
 			return false, err
 		}
-		_, ok, err := s.commit(ctx, []clientv3.Cmp{r.entry.unchanged()}, []clientv3.Op{put(keyGrantKey, next), told})
+		_, ok, err := s.commit(ctx, []clientv3.Cmp{r.entry.Unchanged()}, []clientv3.Op{put(schema.KeyGrantKeys, next), told})
 		return ok, err
 	})
 }
@@ -166,12 +169,12 @@ func (s *Store) changeRing(ctx context.Context, change func(r *keyRing, life uin
 // it. The transaction compares the key ring, and that no daemon has registered or changed since the
 // view's revision. A daemon that registers later gets the key then.
 func (s *Store) promoteKey(ctx context.Context) error {
-	return retry(ctx, fmt.Errorf("promote the published key: %w", ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("promote the published key: %w", ErrConflict), func() (bool, error) {
 		r, err := s.readRing(ctx)
 		if err != nil {
 			return false, err
 		}
-		p := r.in(KeyPublished)
+		p := r.Newest(KeyPublished)
 		if p == nil {
 			return true, nil
 		}
@@ -186,13 +189,13 @@ func (s *Store) promoteKey(ctx context.Context) error {
 		if err != nil {
 			return false, err
 		}
-		next := r.clone()
+		next := r.Clone()
 		promotePublishedKey(&next, ident.life)
-		told, err := s.ringEntryOf(ctx, &r.keyRing, &next)
+		told, err := s.ringEntryOf(ctx, &r.KeyRingRecord, &next)
 		if err != nil {
 			return false, err
 		}
-		_, ok, err := s.commit(ctx, r.promotion(seen), []clientv3.Op{put(keyGrantKey, next), told})
+		_, ok, err := s.commit(ctx, r.promotion(seen), []clientv3.Op{put(schema.KeyGrantKeys, next), told})
 		if ok {
 			s.log.Info("grants are signed with a new key", "key", p.ID, "keys_version", next.KeysVersion)
 		}
@@ -204,8 +207,8 @@ func (s *Store) promoteKey(ctx context.Context) error {
 // has registered or changed since this revision.
 func (r *ringEntry) promotion(seen int64) []clientv3.Cmp {
 	return []clientv3.Cmp{
-		r.entry.unchanged(),
-		clientv3.Compare(clientv3.ModRevision(prefixLive), "<", seen+1).WithPrefix(),
+		r.entry.Unchanged(),
+		clientv3.Compare(clientv3.ModRevision(schema.PrefixLive), "<", seen+1).WithPrefix(),
 	}
 }
 
@@ -224,11 +227,11 @@ func (s *Store) keysHeard(ctx context.Context, keysVersion uint64) {
 	}
 }
 
-func (v *View) publishedKey() *ringKey {
+func (v *View) publishedKey() *schema.RingKey {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	if v.t.ring == nil {
 		return nil
 	}
-	return v.t.ring.in(KeyPublished)
+	return v.t.ring.Newest(KeyPublished)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 const someKey = "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
@@ -115,7 +116,7 @@ func TestAKeySignsOnceAllKeepIt(t *testing.T) {
 	t.Parallel()
 	s := rotating(t)
 	one, two, gone := daemon(t, s), daemon(t, s), daemon(t, s)
-	expire(t, s, prefixLive+gone.DaemonID)
+	expire(t, s, schema.PrefixLive+gone.DaemonID)
 	for range 2 { // asking again makes no other key
 		r, err := s.RotateKeys(t.Context())
 		if err != nil || !slices.Equal(states(r), []KeyState{KeySigning, KeyPublished}) ||
@@ -205,7 +206,7 @@ func TestTheOnlyKeyIsCarriedOver(t *testing.T) {
 	t.Parallel()
 	e := own(t, t.TempDir())
 	seed := bytes.Repeat([]byte{7}, ed25519.SeedSize)
-	if _, err := e.Client.Put(t.Context(), keyGrantKey, encode(keyRecord{version: current(), Seed: seed})); err != nil {
+	if _, err := e.Client.Put(t.Context(), schema.KeyGrantKeys, schema.Encode(schema.SingleKeyRecord{Header: schema.NewHeader(), Seed: seed})); err != nil {
 		t.Fatal(err)
 	}
 	s := startOwn(t, e, Options{})
@@ -220,11 +221,11 @@ func TestTheOnlyKeyIsCarriedOver(t *testing.T) {
 	if r, err = s.RotateKeys(t.Context()); err != nil || !slices.Equal(states(r), []KeyState{KeyVerifying, KeySigning}) {
 		t.Fatalf("without a daemon to wait for: %+v, %v", r, err)
 	}
-	es, _, err := s.read(t.Context(), keyGrantKey)
+	es, _, err := s.read(t.Context(), schema.KeyGrantKeys)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := decode[keyRecord](keyGrantKey, es[0].value); err == nil {
+	if _, err := schema.Decode[schema.SingleKeyRecord](schema.KeyGrantKeys, es[0].Value); err == nil {
 		t.Error("a server that knows one key reads the ring")
 	}
 }
@@ -254,11 +255,11 @@ func TestPeriodsGoOn(t *testing.T) {
 	if c := claimsIn(t, s, open(t, s, l.Name, func(r *OpenLogRequest) { r.Takeover = true }).Grant); c.CheckFresh(now) != nil {
 		t.Errorf("a new grant is of period %d, now is %d", c.Period, now)
 	}
-	resp, err := s.client.Get(t.Context(), keyPeriod)
+	resp, err := s.client.Get(t.Context(), schema.KeyPeriod)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := decode[periodRecord](keyPeriod, resp.Kvs[0].Value)
+	p, err := schema.Decode[schema.PeriodRecord](schema.KeyPeriod, resp.Kvs[0].Value)
 	if writes := resp.Kvs[0].Version; err != nil || uint64(writes) != p.Period {
 		t.Errorf("%d writes have made period %d: %v", writes, p.Period, err)
 	}
@@ -282,7 +283,7 @@ func TestKeysAreBounded(t *testing.T) {
 	if changed, err := retireKey(&r, oldest, 0); err != nil || !changed {
 		t.Fatal(err)
 	}
-	if err := publishKey(&r, 3); err != nil || len(r.Keys) != MaxKeys || r.find(oldest) != nil || r.KeysVersion != 3<<generationShift {
+	if err := publishKey(&r, 3); err != nil || len(r.Keys) != MaxKeys || r.Find(oldest) != nil || r.KeysVersion != 3<<generationShift {
 		t.Errorf("%d keys of version %d, %v", len(r.Keys), r.KeysVersion, err)
 	}
 }
@@ -294,15 +295,15 @@ func FuzzRing(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(good)
-	f.Add([]byte(encode(keyRecord{version: current(), Seed: make([]byte, 32)})))
+	f.Add([]byte(schema.Encode(schema.SingleKeyRecord{Header: schema.NewHeader(), Seed: make([]byte, 32)})))
 	f.Add([]byte(`{"v":2,"keys":[{"state":"signing"}]}`))
 	f.Add([]byte(`{"v":1,"seed":"AA=="}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r, err := decodeRing(keyGrantKey, b)
+		r, err := schema.DecodeKeyRing(schema.KeyGrantKeys, b)
 		if err != nil {
 			return
 		}
-		if r.in(KeySigning) == nil {
+		if r.Newest(KeySigning) == nil {
 			t.Error("no key signs")
 		}
 		publicKeys(&r)

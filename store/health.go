@@ -51,7 +51,7 @@ func (s *Store) watchHealth(ctx context.Context) error {
 
 // lookAtHealth gets the status of all members concurrently. Without any answer the state stays.
 func (s *Store) lookAtHealth(ctx context.Context) {
-	h, ok := s.etcd.health(ctx)
+	h, ok := s.etcd.Health(ctx)
 	if !ok {
 		return
 	}

@@ -8,6 +8,9 @@ import (
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // requestHash tells a repetition from another request, or another caller's,
@@ -23,11 +26,11 @@ func requestHash(ctx context.Context, action string, request any) string {
 
 // replay returns the answer given under the key, if there is one; it is an
 // error if that was another request's.
-func replay[T any](e entry, hash string) (*T, error) {
-	if !e.exists() {
+func replay[T any](e etcd.Entry, hash string) (*T, error) {
+	if !e.Exists() {
 		return nil, nil
 	}
-	rec, err := decodeEntry[idemRecord](e)
+	rec, err := decodeEntry[schema.IdempotencyRecord](e)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +39,7 @@ func replay[T any](e entry, hash string) (*T, error) {
 	}
 	var answer T
 	if err := json.Unmarshal(rec.Answer, &answer); err != nil {
-		return nil, fmt.Errorf("store: answer of %s: %w", e.key, err)
+		return nil, fmt.Errorf("store: answer of %s: %w", e.Key, err)
 	}
 	return &answer, nil
 }
@@ -47,12 +50,12 @@ func (s *Store) remember(ctx context.Context, key, hash string, answer any) ([]c
 	if key == "" {
 		return nil, nil, nil
 	}
-	lease, err := s.idemLease.get(ctx)
+	lease, err := s.idemLease.ID(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	rec := idemRecord{version: current(), Hash: hash, Answer: json.RawMessage(encode(answer))}
-	k := prefixIdem + key
+	rec := schema.IdempotencyRecord{Header: schema.NewHeader(), Hash: hash, Answer: json.RawMessage(schema.Encode(answer))}
+	k := schema.PrefixIdem + key
 	return []clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(k), "=", 0)},
 		[]clientv3.Op{put(k, rec, clientv3.WithLease(lease))}, nil
 }
@@ -68,7 +71,7 @@ func (s *Store) CreatedLog(ctx context.Context, key, hash string) (*Log, error) 
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	es, _, err := s.read(ctx, prefixIdem+key)
+	es, _, err := s.read(ctx, schema.PrefixIdem+key)
 	if err != nil {
 		return nil, err
 	}
@@ -78,10 +81,10 @@ func (s *Store) CreatedLog(ctx context.Context, key, hash string) (*Log, error) 
 
 // replayLog returns the log as it was made. The answer is of the same
 // transaction and so has the log's revision.
-func replayLog(e entry, hash string) (*Log, error) {
+func replayLog(e etcd.Entry, hash string) (*Log, error) {
 	log, err := replay[Log](e, hash)
 	if log != nil {
-		log.ModRevision = e.mod
+		log.ModRevision = e.ModRevision
 	}
 	return log, err
 }

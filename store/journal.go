@@ -11,6 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Limits on the events that a writer may record.
@@ -21,47 +23,13 @@ const (
 )
 
 // JournalEntry records an event for later inspection. No decision depends on it.
-type JournalEntry struct {
-	EntryID string `json:"-"` // a UUIDv7, with the time of the server that wrote it; part of the key
-	// Revision is the etcd revision of the transaction that wrote the entry. The journal is sorted
-	// by it, because the servers' clocks may differ.
-	Revision int64       `json:"-"`
-	At       time.Time   `json:"at"`
-	Kind     JournalKind `json:"kind"`
-	LogID    string      `json:"log_id,omitempty"`
-	LogName  string      `json:"log_name,omitempty"`
-	// Volume is the name of the volume that the log belongs to, or "".
-	Volume string `json:"volume,omitempty"`
-	// DaemonID and ReplicaID are the subject; for replacements, the learner's.
-	DaemonID  string    `json:"daemon_id,omitempty"`
-	ReplicaID string    `json:"replica_id,omitempty"`
-	Epoch     uint64    `json:"epoch,omitempty"`
-	Detail    string    `json:"detail"`
-	GivenUp   []GivenUp `json:"given_up,omitempty"`
-	// Daemons, Volumes and Logs name the first subjects of an entry that has several.
-	Daemons []string `json:"daemons,omitempty"`
-	Volumes []string `json:"volumes,omitempty"`
-	Logs    []string `json:"logs,omitempty"`
-	// Who requested it, how the caller was authenticated, from where, and in which request; empty
-	// for what the control plane does on its own.
-	Who       string `json:"who,omitempty"`
-	Via       string `json:"via,omitempty"`
-	From      string `json:"from,omitempty"`
-	RequestID string `json:"request_id,omitempty"`
-	// Problem and Count are set for refusals: the type of the error without its prefix, and the
-	// number of refusals that the entry covers.
-	Problem string `json:"problem,omitempty"`
-	Count   int    `json:"count,omitempty"`
-}
+type JournalEntry = schema.JournalEntry
 
 // GivenUp is a replica that was unavailable when the log was opened with data loss accepted.
-type GivenUp struct {
-	ReplicaID string `json:"replica_id"`
-	Detail    string `json:"detail"`
-}
+type GivenUp = schema.GivenUp
 
 // note returns the write of an entry about a learner, for the transaction that changes it.
-func (s *Store) note(ctx context.Context, l *logEntries, kind JournalKind, learner replicaRecord, detail string) (clientv3.Op, error) {
+func (s *Store) note(ctx context.Context, l *logEntries, kind JournalKind, learner schema.ReplicaRecord, detail string) (clientv3.Op, error) {
 	return s.journal(ctx, l, JournalEntry{
 		Kind: kind, DaemonID: learner.DaemonID, ReplicaID: learner.ReplicaID, Detail: detail,
 	})
@@ -102,7 +70,7 @@ func signed(ctx context.Context, e JournalEntry) JournalEntry {
 // entry returns the write of an entry, for the transaction that it describes. The key is unique, so
 // no comparison is needed.
 func (s *Store) entry(ctx context.Context, e JournalEntry) (clientv3.Op, error) {
-	lease, err := s.journalLease.get(ctx)
+	lease, err := s.journalLease.ID(ctx)
 	if err != nil {
 		return clientv3.Op{}, err
 	}
@@ -110,7 +78,7 @@ func (s *Store) entry(ctx context.Context, e JournalEntry) (clientv3.Op, error) 
 	if err != nil {
 		return clientv3.Op{}, fmt.Errorf("store: make an ID for the journal: %w", err)
 	}
-	return put(prefixEvents+id.String(), journalRecord{version: current(), JournalEntry: e}, clientv3.WithLease(lease)), nil
+	return put(schema.PrefixJournal+id.String(), schema.JournalRecord{Header: schema.NewHeader(), JournalEntry: e}, clientv3.WithLease(lease)), nil
 }
 
 // clipDetail shortens an entry's text to its limit.
@@ -133,7 +101,7 @@ func (s *Store) RecordLogEvent(ctx context.Context, r LogEventRequest) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	hash := requestHash(ctx, "event", r)
-	err := retry(ctx, fmt.Errorf("record an event of log %s: %w", r.Writer.Log, ErrConflict), func() (bool, error) {
+	err := etcd.Retry(ctx, fmt.Errorf("record an event of log %s: %w", r.Writer.Log, ErrConflict), func() (bool, error) {
 		return s.tryRecord(ctx, r, hash)
 	})
 	return err
@@ -162,11 +130,11 @@ func (r *LogEventRequest) check() error {
 }
 
 func (s *Store) tryRecord(ctx context.Context, r LogEventRequest, hash string) (bool, error) {
-	l, err := s.readLog(ctx, r.Writer.Log, prefixIdem+r.IdempotencyKey)
+	l, err := s.readLog(ctx, r.Writer.Log, schema.PrefixIdem+r.IdempotencyKey)
 	if err != nil {
 		return false, err
 	}
-	if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+	if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 		return false, err
 	}
 	if answer, err := replay[struct{}](l.extra[0], hash); answer != nil || err != nil {
@@ -184,7 +152,7 @@ func (s *Store) tryRecord(ctx context.Context, r LogEventRequest, hash string) (
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
-		append([]clientv3.Cmp{l.log.unchanged()}, rememberIf...),
+		append([]clientv3.Cmp{l.log.Unchanged()}, rememberIf...),
 		append([]clientv3.Op{entry}, rememberOp...))
 	return ok, err
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // journalUntil waits until the view's journal is as wanted.
@@ -42,7 +44,7 @@ func TestTheJournalIsBounded(t *testing.T) {
 	l := makeLog(t, s)
 	for range 20 {
 		open(t, s, l.Name, func(r *OpenLogRequest) { r.Recovering = true; r.Takeover = true })
-		if _, err := s.client.Delete(t.Context(), prefixWriters+l.LogID); err != nil {
+		if _, err := s.client.Delete(t.Context(), schema.PrefixWriters+l.LogID); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -68,10 +70,10 @@ func TestTheJournalsBytes(t *testing.T) {
 	t.Parallel()
 	table := journalTable{rows: make(map[string]*journalRow)}
 	for i := range 10 {
-		rec := journalRecord{version: current(), JournalEntry: JournalEntry{Kind: JournalLogOpened, Detail: strings.Repeat("x", 1000)}}
-		table.set(fmt.Sprint(i), entry{key: "k", value: []byte(encode(rec))})
+		rec := schema.JournalRecord{Header: schema.NewHeader(), JournalEntry: JournalEntry{Kind: JournalLogOpened, Detail: strings.Repeat("x", 1000)}}
+		table.set(fmt.Sprint(i), etcd.Entry{Key: "k", Value: []byte(schema.Encode(rec))})
 	}
-	table.set("x", entry{key: "k", value: []byte(`{"v":7}`)})
+	table.set("x", etcd.Entry{Key: "k", Value: []byte(`{"v":7}`)})
 	if n := len(table.rows); n != 10 {
 		t.Errorf("%d rows: what another version wrote is not shown", n)
 	}
@@ -96,8 +98,8 @@ func TestTheJournalsOrder(t *testing.T) {
 	table := journalTable{rows: make(map[string]*journalRow)}
 	day := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	put := func(id string, at time.Time, mod int64) {
-		rec := journalRecord{version: current(), JournalEntry: JournalEntry{Kind: JournalLogOpened, At: at}}
-		table.set(id, entry{key: "k", value: []byte(encode(rec)), mod: mod})
+		rec := schema.JournalRecord{Header: schema.NewHeader(), JournalEntry: JournalEntry{Kind: JournalLogOpened, At: at}}
+		table.set(id, etcd.Entry{Key: "k", Value: []byte(schema.Encode(rec)), ModRevision: mod})
 	}
 	put("2-by-the-one-ahead", day.Add(24*time.Hour), 7)
 	put("1-a", day, 8)
@@ -197,7 +199,7 @@ func TestTheJournalTellsOfOpens(t *testing.T) {
 	for range 2 {
 		open(t, s, l.Name, func(r *OpenLogRequest) { r.Host, r.Takeover, r.MinEpoch = "h1", true, 9 })
 	}
-	if _, err := s.client.Delete(t.Context(), prefixWriters+l.LogID); err != nil {
+	if _, err := s.client.Delete(t.Context(), schema.PrefixWriters+l.LogID); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.DeleteLog(t.Context(), l.Name, 0); err != nil {

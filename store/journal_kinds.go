@@ -6,10 +6,12 @@ import (
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // JournalKind is the kind of a journal entry.
-type JournalKind string
+type JournalKind = schema.JournalKind
 
 // The kinds of entries; the API's contract describes them.
 const (
@@ -99,7 +101,7 @@ func (s *Store) journalBounds(c journalClass) (entries, bytes int) {
 }
 
 // describeLog summarizes the log in one line.
-func describeLog(l *logRecord) string {
+func describeLog(l *schema.LogRecord) string {
 	daemons := make([]string, len(l.Replicas))
 	for i, r := range l.Replicas {
 		daemons[i] = r.DaemonID
@@ -112,7 +114,7 @@ func describeLog(l *logRecord) string {
 }
 
 // tell returns the entry about an open; l is the log before it, and rec the record after it.
-func (o *opening) tell(l *logEntries, rec *logRecord) JournalEntry {
+func (o *opening) tell(l *logEntries, rec *schema.LogRecord) JournalEntry {
 	e := JournalEntry{Kind: JournalLogOpened, Detail: fmt.Sprintf("epoch %d for %s", rec.Epoch, describeWriter(rec.Writer))}
 	if o.req.Recovering {
 		e.Kind = JournalLogRecovering
@@ -143,10 +145,10 @@ func describeWriter(w *Writer) string {
 }
 
 // ringEntryOf returns the write of the entry about a change of the grant keys.
-func (s *Store) ringEntryOf(ctx context.Context, before, after *keyRing) (clientv3.Op, error) {
+func (s *Store) ringEntryOf(ctx context.Context, before, after *schema.KeyRingRecord) (clientv3.Op, error) {
 	var texts []string
 	for _, k := range after.Keys {
-		if old := before.find(k.ID); old == nil || old.State != k.State {
+		if old := before.Find(k.ID); old == nil || old.State != k.State {
 			texts = append(texts, fmt.Sprintf("key %s is now %s", k.ID, k.State))
 		}
 	}

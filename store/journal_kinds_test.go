@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -110,7 +111,7 @@ func tellingsOfDaemons() []telling {
 	goes := func(lost bool) func(t *testing.T, s *Store) (acts, string) {
 		return func(t *testing.T, s *Store) (acts, string) {
 			r := daemon(t, s)
-			expire(t, s, prefixLive+r.DaemonID)
+			expire(t, s, schema.PrefixLive+r.DaemonID)
 			return func(ctx context.Context) error { return s.DeleteDaemon(ctx, r.DaemonID, lost, 0) }, r.DaemonID
 		}
 	}
@@ -153,7 +154,7 @@ func tellingsOfTheCluster() []telling {
 		}},
 		{kind: JournalOperatorCancelled, stage: func(t *testing.T, s *Store) (acts, string) {
 			o := recovery(makeLog(t, s), planner.Running)
-			if err := handed(s.client.Do(t.Context(), put(prefixTasks+o.OperatorID, taskRecord{version: current(), Operator: o}))); err != nil {
+			if err := handed(s.client.Do(t.Context(), put(schema.PrefixTasks+o.OperatorID, schema.TaskRecord{Header: schema.NewHeader(), Operator: o}))); err != nil {
 				t.Fatal(err)
 			}
 			return func(ctx context.Context) error { return s.CancelOperator(ctx, o.OperatorID) }, o.LogID

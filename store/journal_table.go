@@ -1,7 +1,6 @@
 package store
 
 import (
-	"fmt"
 	"iter"
 	"math"
 	"slices"
@@ -9,6 +8,9 @@ import (
 
 	"github.com/tidwall/btree"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // journalTable is the journal in the view, by entry ID.
@@ -27,14 +29,14 @@ type journalSum struct{ entries, bytes int }
 
 // set adds an entry. Entries with another schema version are skipped, so that the view continues to
 // work.
-func (t *journalTable) set(id string, e entry) {
-	rec, err := decodeEntry[journalRecord](e)
+func (t *journalTable) set(id string, e etcd.Entry) {
+	rec, err := decodeEntry[schema.JournalRecord](e)
 	if err != nil {
 		return
 	}
 	t.remove(id)
-	rec.EntryID, rec.Revision = id, e.mod
-	row := &journalRow{rec.JournalEntry, len(e.value)}
+	rec.EntryID, rec.Revision = id, e.ModRevision
+	row := &journalRow{rec.JournalEntry, len(e.Value)}
 	t.rows[id] = row
 	t.places.Set(row.entry.Place(), row)
 	sum := &t.sums[classOf(row.entry.Kind)]
@@ -53,10 +55,6 @@ func (t *journalTable) remove(id string) {
 	sum.entries--
 	sum.bytes -= row.bytes
 }
-
-// Place returns the key by which the journal is sorted: the etcd revision, not a clock, and
-// the entry ID for entries of one transaction.
-func (e *JournalEntry) Place() string { return fmt.Sprintf("%016x/%s", e.Revision, e.EntryID) }
 
 // newest iterates over the rows that are older than the place last, or all rows if last is "",
 // the newest first.
@@ -154,7 +152,7 @@ const trimOps = 100
 func trimOp(ids []string) []clientv3.Op {
 	ops := make([]clientv3.Op, len(ids))
 	for i, id := range ids {
-		ops[i] = clientv3.OpDelete(prefixEvents + id)
+		ops[i] = clientv3.OpDelete(schema.PrefixJournal + id)
 	}
 	return ops
 }

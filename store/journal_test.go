@@ -9,17 +9,20 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // entries are the journal's of one log, in the order of their keys.
 func entries(t *testing.T, s *Store, logID string) (kinds []JournalKind, keys []string) {
 	t.Helper()
-	resp, err := s.client.Get(t.Context(), prefixEvents, clientv3.WithPrefix())
+	resp, err := s.client.Get(t.Context(), schema.PrefixJournal, clientv3.WithPrefix())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, kv := range resp.Kvs {
-		rec, err := decode[journalRecord](string(kv.Key), kv.Value)
+		rec, err := schema.Decode[schema.JournalRecord](string(kv.Key), kv.Value)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +65,7 @@ func TestTheJournalTellsOfReplacements(t *testing.T) {
 	}
 	ids := make([]string, len(keys))
 	for i, k := range keys {
-		ids[i] = strings.TrimPrefix(k, prefixEvents)
+		ids[i] = strings.TrimPrefix(k, schema.PrefixJournal)
 	}
 	first := next(t, sub, ids...)
 	if j := first.Journal; first.Kind != EventJournal || first.Revision != started.ModRevision || j == nil || j.Kind != want[0] ||
@@ -75,11 +78,11 @@ func TestTheJournalTellsOfReplacements(t *testing.T) {
 		}
 	}
 	// All are on one lease, which lasts as long as the options say.
-	resp, err := s.client.Get(t.Context(), prefixEvents, clientv3.WithPrefix())
+	resp, err := s.client.Get(t.Context(), schema.PrefixJournal, clientv3.WithPrefix())
 	if err != nil {
 		t.Fatal(err)
 	}
-	lease := entryOf(resp.Kvs[0]).lease
+	lease := etcd.EntryOf(resp.Kvs[0]).Lease
 	ttl, err := s.client.TimeToLive(t.Context(), lease, clientv3.WithAttachedKeys())
 	if err != nil || len(ttl.Keys) != len(resp.Kvs) || ttl.GrantedTTL != 2*3600 {
 		t.Errorf("lease %+v, %v", ttl, err)
@@ -178,7 +181,7 @@ func TestForeignEntriesAreNotShown(t *testing.T) {
 	}
 	defer sub.Close()
 	id := "0-" + uuid.NewString()
-	if _, err := s.client.Put(t.Context(), prefixEvents+id, `{"v":2}`); err != nil {
+	if _, err := s.client.Put(t.Context(), schema.PrefixJournal+id, `{"v":2}`); err != nil {
 		t.Fatal(err)
 	}
 	last := daemon(t, s).DaemonID

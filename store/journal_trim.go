@@ -7,6 +7,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // trimPatience is the longest time that a server waits before it trims the journal, in case another
@@ -23,7 +26,7 @@ func (s *Store) tendJournal(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-s.view.grown:
-			if err := sleep(ctx, rand.N(trimPatience)); err != nil {
+			if err := etcd.Sleep(ctx, rand.N(trimPatience)); err != nil {
 				return err
 			}
 			s.trimJournal(ctx)
@@ -61,7 +64,7 @@ func (s *Store) excess(c journalClass) []string {
 func (s *Store) removeEntries(ctx context.Context, ids []string) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	here := clientv3.Compare(clientv3.CreateRevision(prefixEvents+ids[0]), ">", 0)
+	here := clientv3.Compare(clientv3.CreateRevision(schema.PrefixJournal+ids[0]), ">", 0)
 	_, _, err := s.commit(ctx, []clientv3.Cmp{here}, trimOp(ids))
 	return err
 }

@@ -1,6 +1,10 @@
 package store
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/gravenio/graven/store/internal/schema"
+)
 
 // Lack is the reason why a replica does not hold all acknowledged records. A complete copy has
 // none.
@@ -82,12 +86,12 @@ func (t *tables) lacks(l *logRow) []Lack {
 
 // told says whether the record's Behind fields are current: reported by the present writer, or
 // known when it opened the log.
-func (l *logRow) told() bool { return l.writer != nil || l.rec.ToldEpoch == l.rec.Epoch }
+func (l *logRow) told() bool { return l.writer != nil || l.rec.ReportedEpoch == l.rec.Epoch }
 
 // compared says whether the daemons' reports must be compared: the log has no writer, and the last
 // one ended without a final report.
 func (l *logRow) compared() bool {
-	return l.writer == nil && (l.rec.ClosedEpoch != l.rec.Epoch || l.rec.ToldEpoch != l.rec.Epoch)
+	return l.writer == nil && (l.rec.ClosedEpoch != l.rec.Epoch || l.rec.ReportedEpoch != l.rec.Epoch)
 }
 
 // compares says whether one of these reports has changed and belongs to a log whose replicas are
@@ -113,8 +117,8 @@ type trace struct {
 
 // evidence returns what is known about each replica. restored says that replicas have a higher
 // epoch than the record, which was restored from a backup: replicas in state allocated may hold
-// records. See enterGeneration.
-func (t *tables) evidence(rec *logRecord) (seen []trace, restored bool) {
+// records. See EnterGeneration.
+func (t *tables) evidence(rec *schema.LogRecord) (seen []trace, restored bool) {
 	seen = make([]trace, len(rec.Replicas))
 	for i, r := range rec.Replicas {
 		s := &seen[i]
@@ -171,12 +175,12 @@ func floor(seen []trace, ackQuorum int) (epoch, lsn uint64) {
 
 // applyCopyReport records which replicas hold all that the writer has committed, as it reports, and says
 // whether the record changes. A replica that was never filled needs no report.
-func applyCopyReport(l *logRecord, w *WriterRef) bool {
+func applyCopyReport(l *schema.LogRecord, w *WriterRef) bool {
 	if w.Copies == nil {
 		return false
 	}
 	changed, behind := false, false
-	known := w.Untouched && l.ClosedEpoch == w.Epoch-1 && l.ToldEpoch >= w.Epoch-1
+	known := w.Untouched && l.ClosedEpoch == w.Epoch-1 && l.ReportedEpoch >= w.Epoch-1
 	l.Replicas = slices.Clone(l.Replicas)
 	for i := range l.Replicas {
 		r := &l.Replicas[i]
@@ -184,14 +188,14 @@ func applyCopyReport(l *logRecord, w *WriterRef) bool {
 		changed, behind = changed || is != r.Behind, behind || is
 		r.Behind = is
 	}
-	changed = changed || behind && l.ToldEpoch != w.Epoch // otherwise the epoch of the report does not matter
-	l.ToldEpoch = w.Epoch
+	changed = changed || behind && l.ReportedEpoch != w.Epoch // otherwise the epoch of the report does not matter
+	l.ReportedEpoch = w.Epoch
 	return changed
 }
 
 // handOn copies what is known about the replicas into the record of a new epoch, where it holds
 // until the new writer reports.
-func (v *View) handOn(logID string, rec *logRecord) {
+func (v *View) handOn(logID string, rec *schema.LogRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	l := v.t.logs[logID]
@@ -200,14 +204,14 @@ func (v *View) handOn(logID string, rec *logRecord) {
 	}
 	lacks := v.t.lacks(l)
 	for i, r := range l.rec.Replicas {
-		if now := rec.replica(r.ReplicaID); now != nil {
+		if now := rec.Replica(r.ReplicaID); now != nil {
 			now.Behind = lacks[i] == LackNewest || l.told() && r.Behind
 		}
 	}
 }
 
 // opened says whether a writer may have acknowledged records.
-func (t *tables) opened(rec *logRecord) bool {
+func (t *tables) opened(rec *schema.LogRecord) bool {
 	_, restored := t.evidence(rec)
 	return rec.Epoch > 0 || restored
 }

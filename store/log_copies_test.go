@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"testing"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // acked is a log that a writer has opened, with these of its replicas made present, so
@@ -23,7 +25,7 @@ func acked(t *testing.T, s *Store, present ...int) (*Log, *OpenAnswer) {
 
 func giveUp(t *testing.T, s *Store, id string) error {
 	t.Helper()
-	expire(t, s, prefixLive+id)
+	expire(t, s, schema.PrefixLive+id)
 	return s.DeleteDaemon(t.Context(), id, true, 0)
 }
 
@@ -94,8 +96,8 @@ func TestWhatAReplicaLacks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	vanishes := func(t *testing.T, l *Log) { expire(t, s, prefixWriters+l.LogID) }
-	dies := func(t *testing.T, l *Log, i int) { expire(t, s, prefixLive+l.Replicas[i].DaemonID) }
+	vanishes := func(t *testing.T, l *Log) { expire(t, s, schema.PrefixWriters+l.LogID) }
+	dies := func(t *testing.T, l *Log, i int) { expire(t, s, schema.PrefixLive+l.Replicas[i].DaemonID) }
 	for _, tc := range []struct {
 		name    string
 		present []int
@@ -225,7 +227,7 @@ func TestReportsThatAreComparedAreRecordedAtOnce(t *testing.T) {
 	if got := at(); got != 100 {
 		t.Errorf("durable to %d is recorded while a writer lives, want 100", got)
 	}
-	expire(t, s, prefixWriters+l.LogID)
+	expire(t, s, schema.PrefixWriters+l.LogID)
 	tellsOf(t, s, l, 0, durable(200))
 	if got := at(); got != 200 {
 		t.Errorf("durable to %d is recorded after it has vanished, want 200", got)

@@ -10,6 +10,8 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -32,7 +34,7 @@ func (s *Store) createLog(ctx context.Context, c creation) (*Log, error) {
 	defer cancel()
 	c.hash, c.id = r.hash(ctx), uuid.NewString()
 	var log *Log
-	err := retry(ctx, &UnfitError{DaemonID: r.Daemons[0], Rule: "contention"}, func() (done bool, err error) {
+	err := etcd.Retry(ctx, &UnfitError{DaemonID: r.Daemons[0], Rule: "contention"}, func() (done bool, err error) {
 		log, err = s.tryCreate(ctx, &c)
 		return log != nil, err
 	})
@@ -107,19 +109,19 @@ type creation struct {
 
 // creationEntries is what a creation is decided on.
 type creationEntries struct {
-	name, idem entry
-	volumeName entry   // only with a volume
-	daemons    []entry // of each: its record, live and space
+	name, idem etcd.Entry
+	volumeName etcd.Entry   // only with a volume
+	daemons    []etcd.Entry // of each: its record, live and space
 }
 
 func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at moment, err error) {
-	keys := []string{prefixNames + c.req.Name, prefixIdem + c.req.IdempotencyKey}
+	keys := []string{schema.PrefixLogNames + c.req.Name, schema.PrefixIdem + c.req.IdempotencyKey}
 	for _, id := range c.req.Daemons {
-		keys = append(keys, prefixDaemons+id, prefixLive+id, prefixSpace+id)
+		keys = append(keys, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
 	}
 	ofLog := len(keys)
 	if c.volume != nil {
-		keys = append(keys, prefixVolumeNames+c.volume.rec.Name)
+		keys = append(keys, schema.PrefixVolumeNames+c.volume.rec.Name)
 	}
 	es, at, err := s.readAt(ctx, keys...)
 	if err != nil {
@@ -149,7 +151,7 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	switch {
 	case c.replaces != nil:
 		change, err = c.replaces.add(ctx, s, c.id, &rec)
-	case read.name.exists():
+	case read.name.Exists():
 		err = fmt.Errorf("log %s: %w", c.req.Name, ErrNameTaken)
 	}
 	if change == nil || err != nil {
@@ -177,9 +179,9 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmps = append(append(cmps, read.name.unchanged(), at.cluster.unchanged()), rememberIf...)
-	ops = append(append(ops, put(prefixLogs+c.id, rec),
-		put(read.name.key, nameRecord{version: current(), LogID: c.id}), told), rememberOp...)
+	cmps = append(append(cmps, read.name.Unchanged(), at.cluster.Unchanged()), rememberIf...)
+	ops = append(append(ops, put(schema.PrefixLogs+c.id, rec),
+		put(read.name.Key, schema.LogNameRecord{Header: schema.NewHeader(), LogID: c.id}), told), rememberOp...)
 	rev, ok, err := s.commit(ctx, cmps, ops)
 	if err != nil || !ok {
 		return nil, err
@@ -192,7 +194,7 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 }
 
 // entry returns what the journal gets.
-func (c *creation) entry(rec *logRecord) JournalEntry {
+func (c *creation) entry(rec *schema.LogRecord) JournalEntry {
 	switch {
 	case c.volume != nil:
 		return JournalEntry{Kind: JournalVolumeCreated, Volume: c.volume.rec.Name, Detail: describeVolume(&c.volume.rec) + "; its log: " + describeLog(rec)}
@@ -202,18 +204,18 @@ func (c *creation) entry(rec *logRecord) JournalEntry {
 	return JournalEntry{Kind: JournalLogCreated, Detail: describeLog(rec)}
 }
 
-func (c *creation) record(ctx context.Context) logRecord {
-	rec := logRecord{
-		version: current(), Name: c.req.Name, AckQuorum: c.req.AckQuorum,
+func (c *creation) record(ctx context.Context) schema.LogRecord {
+	rec := schema.LogRecord{
+		Header: schema.NewHeader(), Name: c.req.Name, AckQuorum: c.req.AckQuorum,
 		CapacityBytes: c.req.CapacityBytes, ReplicaBytes: c.req.CapacityBytes + ReplicaOverheadBytes,
-		SetVersion: 1, CreatedAt: time.Now().UTC(), Placement: c.req.Placement, Life: c.life,
+		SetVersion: 1, CreatedAt: time.Now().UTC(), Placement: c.req.Placement, Generation: c.life,
 	}
 	rec.Owner, rec.Groups = ownerOfNew(ctx)
 	if c.volume != nil && c.volume.adopt != nil {
 		c.volume.adopt.complete(&rec)
 	}
 	for _, id := range c.req.Daemons {
-		rec.Replicas = append(rec.Replicas, replicaRecord{
+		rec.Replicas = append(rec.Replicas, schema.ReplicaRecord{
 			ReplicaID: uuid.NewString(), DaemonID: id, State: ReplicaAllocated,
 		})
 	}
@@ -222,7 +224,7 @@ func (c *creation) record(ctx context.Context) logRecord {
 
 // reserve returns the writes that reserve bytes on each daemon, and the comparisons that guard
 // them. es has three entries for each daemon: its record, live record and space record.
-func reserve(daemons []string, es []entry, bytes int64) ([]clientv3.Cmp, []clientv3.Op, error) {
+func reserve(daemons []string, es []etcd.Entry, bytes int64) ([]clientv3.Cmp, []clientv3.Op, error) {
 	var cmps []clientv3.Cmp
 	var ops []clientv3.Op
 	for i, id := range daemons {
@@ -231,51 +233,51 @@ func reserve(daemons []string, es []entry, bytes int64) ([]clientv3.Cmp, []clien
 		if err != nil {
 			return nil, nil, err
 		}
-		cmps = append(cmps, daemon.unchanged(), live.unchanged(), space.unchanged())
-		ops = append(ops, put(space.key, next))
+		cmps = append(cmps, daemon.Unchanged(), live.Unchanged(), space.Unchanged())
+		ops = append(ops, put(space.Key, next))
 	}
 	return cmps, ops, nil
 }
 
 // fit returns the daemon's space record with the bytes reserved, or an UnfitError.
-func fit(id string, daemon, live, space entry, bytes int64) (spaceRecord, error) {
+func fit(id string, daemon, live, space etcd.Entry, bytes int64) (schema.SpaceRecord, error) {
 	unfit := func(rule string) error { return &UnfitError{DaemonID: id, Rule: rule} }
-	if !daemon.exists() || !space.exists() {
-		return spaceRecord{}, unfit("unknown")
+	if !daemon.Exists() || !space.Exists() {
+		return schema.SpaceRecord{}, unfit("unknown")
 	}
-	if !live.exists() {
-		return spaceRecord{}, unfit("down")
+	if !live.Exists() {
+		return schema.SpaceRecord{}, unfit("down")
 	}
-	rec, err := decodeEntry[daemonRecord](daemon)
+	rec, err := decodeEntry[schema.DaemonRecord](daemon)
 	if err != nil {
-		return spaceRecord{}, err
+		return schema.SpaceRecord{}, err
 	}
-	liveRec, err := decodeEntry[liveRecord](live)
+	liveRec, err := decodeEntry[schema.LiveRecord](live)
 	if err != nil {
-		return spaceRecord{}, err
+		return schema.SpaceRecord{}, err
 	}
-	books, err := decodeEntry[spaceRecord](space)
+	books, err := decodeEntry[schema.SpaceRecord](space)
 	if err != nil {
-		return spaceRecord{}, err
+		return schema.SpaceRecord{}, err
 	}
 	if rec.Draining {
-		return spaceRecord{}, unfit("draining")
+		return schema.SpaceRecord{}, unfit("draining")
 	}
 	if isUnreachable(liveRec.Health) {
-		return spaceRecord{}, unfit("unreachable")
+		return schema.SpaceRecord{}, unfit("unreachable")
 	}
 	if isReadOnly(liveRec.Health) {
-		return spaceRecord{}, unfit("read-only")
+		return schema.SpaceRecord{}, unfit("read-only")
 	}
 	if free := min(unreserved(&rec, books.ReservedBytes), liveRec.FreeBytes); free < bytes {
-		return spaceRecord{}, &UnfitError{DaemonID: id, Rule: "space", NeedBytes: bytes, FreeBytes: max(0, free)}
+		return schema.SpaceRecord{}, &UnfitError{DaemonID: id, Rule: "space", NeedBytes: bytes, FreeBytes: max(0, free)}
 	}
 	books.ReservedBytes += bytes
 	return books, nil
 }
 
 // publicLog returns the public form of a log from its record alone.
-func publicLog(id string, rec *logRecord) Log {
+func publicLog(id string, rec *schema.LogRecord) Log {
 	t := newTables()
 	out := t.log(id, &logRow{rec: rec})
 	out.State = LogClosed
@@ -291,8 +293,8 @@ func (s *Store) unlessDeleted(ctx context.Context, l *Log, err error) (*Log, err
 	if l == nil || err != nil {
 		return nil, err
 	}
-	es, _, err := s.read(ctx, prefixLogs+l.LogID)
-	if err == nil && !es[0].exists() {
+	es, _, err := s.read(ctx, schema.PrefixLogs+l.LogID)
+	if err == nil && !es[0].Exists() {
 		err = fmt.Errorf("%w: log %s, which was created with this key, has been deleted; use a new key for a new log", ErrIdempotencyMismatch, l.Name)
 	}
 	if err != nil {
@@ -310,7 +312,7 @@ type NewReplica struct {
 
 // newReplicas returns the daemon's allocated replicas that it has not reported as completely
 // created. It leaves out logs of an earlier cluster generation than life: their replicas may have
-// held records, see enterGeneration, and an empty one would count at the next open.
+// held records, see EnterGeneration, and an empty one would count at the next open.
 func (t *tables) newReplicas(daemonID string, life uint64) []NewReplica {
 	d := t.daemons[daemonID]
 	if d == nil || d.live == nil {
@@ -319,7 +321,7 @@ func (t *tables) newReplicas(daemonID string, life uint64) []NewReplica {
 	var out []NewReplica
 	for id, logID := range d.replicas {
 		log, reported := t.logs[logID].rec, d.live.summaries[id]
-		allocated := log.replica(id).State == ReplicaAllocated && log.Life >= life // rule: a present replica is never created again
+		allocated := log.Replica(id).State == ReplicaAllocated && log.Generation >= life // rule: a present replica is never created again
 		if allocated && (reported == nil || reported.Unwritten > 0) {
 			out = append(out, NewReplica{ReplicaID: id, LogID: logID, CapacityBytes: log.CapacityBytes})
 		}

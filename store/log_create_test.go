@@ -12,15 +12,16 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func reserved(t *testing.T, s *Store, id string) int64 {
 	t.Helper()
-	es, _, err := s.read(t.Context(), prefixSpace+id)
+	es, _, err := s.read(t.Context(), schema.PrefixSpace+id)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, err := decodeEntry[spaceRecord](es[0])
+	rec, err := decodeEntry[schema.SpaceRecord](es[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +88,7 @@ func TestCreateGuards(t *testing.T) {
 		{"far too many bytes", func(r *CreateLogRequest) { r.CapacityBytes = 1 << 62 }, ErrInvalid, "capacity_bytes"},
 		{"bad key", func(r *CreateLogRequest) { r.IdempotencyKey = "a/b" }, ErrInvalid, "Idempotency-Key"},
 		{"unknown daemon", func(r *CreateLogRequest) { r.Daemons[1] = "nobody" }, ErrConflict, "unknown"},
-		{"daemon down", func(r *CreateLogRequest) { expire(t, s, prefixLive+r.Daemons[2]) }, ErrConflict, "down"},
+		{"daemon down", func(r *CreateLogRequest) { expire(t, s, schema.PrefixLive+r.Daemons[2]) }, ErrConflict, "down"},
 		{"no room", func(r *CreateLogRequest) { r.CapacityBytes = 1<<30 - ReplicaOverheadBytes + 1 }, ErrConflict, "space"},
 		{"just enough room", func(r *CreateLogRequest) { r.CapacityBytes = 1<<30 - ReplicaOverheadBytes }, nil, ""},
 	} {

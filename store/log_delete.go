@@ -8,6 +8,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -25,7 +27,7 @@ func (s *Store) DeleteLog(ctx context.Context, idOrName string, ifMatch int64) e
 	if err != nil {
 		return err
 	}
-	return retry(ctx, fmt.Errorf("delete log %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("delete log %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		return s.tryDeleteLog(ctx, id, ifMatch, nil)
 	})
 }
@@ -49,7 +51,7 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 		}
 	}
 	switch {
-	case ifMatch != 0 && ifMatch != l.log.mod:
+	case ifMatch != 0 && ifMatch != l.log.ModRevision:
 		return false, fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
 	case l.writerRec != nil:
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
@@ -67,7 +69,7 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, end.cmps, append(end.ops, told, clientv3.OpDelete(prefixNames+l.rec.Name)))
+	_, ok, err := s.commit(ctx, end.cmps, append(end.ops, told, clientv3.OpDelete(schema.PrefixLogNames+l.rec.Name)))
 	return ok, err
 }
 
@@ -82,19 +84,19 @@ func (s *Store) end(ctx context.Context, l *logEntries) (*setChange, error) {
 	if err != nil {
 		return nil, err
 	}
-	if learner := l.rec.learner(); learner != nil {
+	if learner := l.rec.Learner(); learner != nil {
 		settled, err := s.settle(ctx, *learner, outcome{planner.Cancelled, "the log was deleted"})
 		if err != nil {
 			return nil, err
 		}
 		ops = append(ops, settled...)
 	}
-	return &setChange{append(cmps, l.log.unchanged(), l.writer.unchanged()), append(ops, clientv3.OpDelete(l.log.key))}, nil
+	return &setChange{append(cmps, l.log.Unchanged(), l.writer.Unchanged()), append(ops, clientv3.OpDelete(l.log.Key))}, nil
 }
 
 // condemn returns the writes that keep the bytes reserved until each daemon has removed its
 // replica. Daemons that were deleted have no reservations any more.
-func (s *Store) condemn(ctx context.Context, l *logEntries, gone ...replicaRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
+func (s *Store) condemn(ctx context.Context, l *logEntries, gone ...schema.ReplicaRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
 	daemons, err := s.daemonsOf(ctx, gone)
 	if err != nil {
 		return nil, nil, err
@@ -102,22 +104,22 @@ func (s *Store) condemn(ctx context.Context, l *logEntries, gone ...replicaRecor
 	var cmps []clientv3.Cmp
 	var ops []clientv3.Op
 	for i, r := range gone {
-		cmps = append(cmps, daemons[i].notRecreated())
-		if !daemons[i].exists() {
+		cmps = append(cmps, daemons[i].NotRecreated())
+		if !daemons[i].Exists() {
 			continue
 		}
-		ops = append(ops, put(condemnedKey(r.DaemonID, r.ReplicaID), condemnedRecord{
-			version: current(), LogID: l.id, Bytes: l.rec.ReplicaBytes, Since: time.Now().UTC(), SetVersion: l.rec.SetVersion,
+		ops = append(ops, put(schema.CondemnedKey(r.DaemonID, r.ReplicaID), schema.CondemnedRecord{
+			Header: schema.NewHeader(), LogID: l.id, Bytes: l.rec.ReplicaBytes, Since: time.Now().UTC(), SetVersion: l.rec.SetVersion,
 		}))
 	}
 	return cmps, ops, nil
 }
 
 // daemonsOf reads the records of the replicas' daemons.
-func (s *Store) daemonsOf(ctx context.Context, replicas []replicaRecord) ([]entry, error) {
+func (s *Store) daemonsOf(ctx context.Context, replicas []schema.ReplicaRecord) ([]etcd.Entry, error) {
 	keys := make([]string, len(replicas))
 	for i, r := range replicas {
-		keys[i] = prefixDaemons + r.DaemonID
+		keys[i] = schema.PrefixDaemons + r.DaemonID
 	}
 	es, _, err := s.read(ctx, keys...)
 	return es, err

@@ -3,6 +3,8 @@ package store
 import (
 	"fmt"
 	"strings"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A log's epoch only grows, and a replica never accepts a lower epoch than it has seen. A client
@@ -30,12 +32,12 @@ type promises struct {
 }
 
 // promises considers reports of this cluster generation only.
-func (t *tables) promises(rec *logRecord, life uint64) promises {
+func (t *tables) promises(rec *schema.LogRecord, life uint64) promises {
 	var p promises
 	for _, r := range rec.Replicas {
 		var told *ReplicaSummary
 		d := t.daemons[r.DaemonID]
-		here := d != nil && d.live != nil && d.live.rec.Life == life
+		here := d != nil && d.live != nil && d.live.rec.Generation == life
 		if here {
 			told = d.live.summaries[r.ReplicaID]
 		}
@@ -49,18 +51,15 @@ func (t *tables) promises(rec *logRecord, life uint64) promises {
 	return p
 }
 
-func (v *View) promises(rec *logRecord, life uint64) promises {
+func (v *View) promises(rec *schema.LogRecord, life uint64) promises {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.t.promises(rec, life)
 }
 
-// lastEpoch returns the highest epoch of the log's writers, and of the log's in whose place it came.
-func (l *logRecord) lastEpoch() uint64 { return max(l.Epoch, l.EpochsFrom) }
-
 // nextEpoch returns the epoch after the record's, in this cluster generation, and at least least.
-func nextEpoch(rec *logRecord, life, least uint64, p *promises) (uint64, error) {
-	from := rec.lastEpoch()
+func nextEpoch(rec *schema.LogRecord, life, least uint64, p *promises) (uint64, error) {
+	from := rec.LastEpoch()
 	if from >= MaxLife<<generationShift && life < MaxLife {
 		back := max(p.epoch, rec.EpochsFrom, life<<generationShift) + unfencedEpochs
 		switch {

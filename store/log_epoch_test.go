@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A number that a client sends can't use up a log's epochs: neither one that is out
@@ -38,9 +40,9 @@ func TestMinEpochIsBounded(t *testing.T) {
 // atTheEnd makes a log's record that of one whose epochs were used up.
 func atTheEnd(t *testing.T, s *Store, logID string, epoch uint64) {
 	t.Helper()
-	rec, _ := recordIn[logRecord](t, s, prefixLogs+logID)
+	rec, _ := recordIn[schema.LogRecord](t, s, schema.PrefixLogs+logID)
 	rec.Epoch = epoch
-	if _, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixLogs+logID, rec)}); err != nil {
+	if _, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixLogs+logID, rec)}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -99,7 +101,7 @@ func TestNextEpoch(t *testing.T) {
 		{name: "the last life", recorded: last + 5, life: MaxLife, want: last + 6},
 		{name: "no life is left", recorded: 7, life: MaxLife + 1, kind: ErrConflict},
 	} {
-		got, err := nextEpoch(&logRecord{Name: "l1", Epoch: c.recorded, AckQuorum: 2}, c.life, c.least, &c.promised)
+		got, err := nextEpoch(&schema.LogRecord{Name: "l1", Epoch: c.recorded, AckQuorum: 2}, c.life, c.least, &c.promised)
 		if got != c.want || !errors.Is(err, c.kind) {
 			t.Errorf("%s: epoch %d, %v; want %d, %v", c.name, got, err, c.want, c.kind)
 		}

@@ -8,6 +8,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Ownership says to whom a log belongs.
@@ -53,7 +55,7 @@ func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, 
 	if err != nil {
 		return err
 	}
-	return retry(ctx, fmt.Errorf("change the owner of log %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("change the owner of log %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		l, err := s.readLog(ctx, id)
 		if err != nil {
 			return false, err
@@ -61,7 +63,7 @@ func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, 
 		if err := l.mayGiveAway(ctx); err != nil {
 			return false, err
 		}
-		if ifMatch != 0 && ifMatch != l.log.mod {
+		if ifMatch != 0 && ifMatch != l.log.ModRevision {
 			return false, fmt.Errorf("log %s was changed: %w", l.rec.Name, ErrPrecondition)
 		}
 		return s.trySetLogOwner(ctx, l, to)
@@ -79,24 +81,19 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 	if next.Owner == l.rec.Owner && slices.Equal(next.Groups, l.rec.Groups) {
 		return true, nil
 	}
-	if l.writerRec != nil && !next.includes(&l.rec) { // it would go on writing, and could not renew its lease
+	if l.writerRec != nil && !next.KeepsRightsOf(&l.rec) { // it would go on writing, and could not renew its lease
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
 	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.unchanged(), l.writer.unchanged()}, []clientv3.Op{put(l.log.key, next), told})
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged()}, []clientv3.Op{put(l.log.Key, next), told})
 	return ok, err
 }
 
-// includes reports whether all to whom the log belonged before still have their rights.
-func (l *logRecord) includes(before *logRecord) bool {
-	return l.Owner == before.Owner && !slices.ContainsFunc(before.Groups, func(g string) bool { return !slices.Contains(l.Groups, g) })
-}
-
 // describeOwnership describes to whom the log belongs.
-func describeOwnership(l *logRecord) string {
+func describeOwnership(l *schema.LogRecord) string {
 	return fmt.Sprintf("owner %q, groups %q", l.Owner, l.Groups)
 }
 

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Renew renews a writer's lease and returns the present addresses of the replicas. If the lease has
@@ -38,7 +41,7 @@ func (s *Store) recordCopies(ctx context.Context, w WriterRef) error {
 	if !s.view.reportsChange(&w) {
 		return nil
 	}
-	return retry(ctx, fmt.Errorf("copies of log %s: %w", w.Log, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("copies of log %s: %w", w.Log, ErrConflict), func() (bool, error) {
 		l, err := s.readLog(ctx, w.Log)
 		if err != nil {
 			return false, err
@@ -49,7 +52,7 @@ func (s *Store) recordCopies(ctx context.Context, w WriterRef) error {
 		if !applyCopyReport(&l.rec, &w) {
 			return true, nil
 		}
-		_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.unchanged()}, []clientv3.Op{put(l.log.key, l.rec)})
+		_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged()}, []clientv3.Op{put(l.log.Key, l.rec)})
 		return ok, err
 	})
 }
@@ -72,7 +75,7 @@ func (v *View) reportsChange(w *WriterRef) bool {
 func (s *Store) renewed(w WriterRef, ttl time.Duration, read *logEntries) (*RenewAnswer, error) {
 	a, logID, rec := s.view.renewal(w)
 	a.LeaseTTL, a.RenewEvery = ttl, ttl/3
-	if read != nil && a.Revision < read.log.mod {
+	if read != nil && a.Revision < read.log.ModRevision {
 		logID, rec = read.id, &read.rec
 		a.SetVersion, a.Replicas = rec.SetVersion, s.view.endpoints(rec.Replicas)
 	}
@@ -95,7 +98,7 @@ func (s *Store) renewed(w WriterRef, ttl time.Duration, read *logEntries) (*Rene
 
 // renewal returns what the view shows of the writer's log, with the log's ID and record, or nil if
 // the log was deleted.
-func (v *View) renewal(w WriterRef) (*RenewAnswer, string, *logRecord) {
+func (v *View) renewal(w WriterRef) (*RenewAnswer, string, *schema.LogRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	a := &RenewAnswer{Revision: v.revision}
@@ -124,16 +127,16 @@ func (t *tables) find(idOrName string) *logRow {
 // renewWriter renews the lease. It also returns the log if it had to read it from etcd.
 func (s *Store) renewWriter(ctx context.Context, w WriterRef) (ttl time.Duration, l *logEntries, err error) {
 	if lease, ok := s.view.writerLease(w); ok && s.view.mayRenew(ctx, w) {
-		ttl, err := s.etcd.renewLease(ctx, lease)
+		ttl, err := s.etcd.RenewLease(ctx, lease)
 		if err != nil || ttl > 0 {
 			return ttl, nil, err
 		}
 	}
-	err = retry(ctx, fmt.Errorf("renew log %s: %w", w.Log, ErrConflict), func() (bool, error) {
+	err = etcd.Retry(ctx, fmt.Errorf("renew log %s: %w", w.Log, ErrConflict), func() (bool, error) {
 		if l, err = s.readLog(ctx, w.Log); err != nil {
 			return false, err
 		}
-		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 			return false, err
 		}
 		if err := l.checkWriter(w); err != nil {
@@ -142,7 +145,7 @@ func (s *Store) renewWriter(ctx context.Context, w WriterRef) (ttl time.Duration
 		if l.writerRec == nil {
 			ttl, err = s.restoreWriter(ctx, l)
 		} else {
-			ttl, err = s.etcd.renewLease(ctx, l.writer.lease)
+			ttl, err = s.etcd.RenewLease(ctx, l.writer.Lease)
 		}
 		return ttl > 0, err
 	})
@@ -163,7 +166,7 @@ func (v *View) writerLease(w WriterRef) (clientv3.LeaseID, bool) {
 // checkWriter returns nil if w is the log's newest writer and has not closed.
 func (l *logEntries) checkWriter(w WriterRef) error {
 	switch {
-	case w.Epoch > l.rec.lastEpoch():
+	case w.Epoch > l.rec.LastEpoch():
 		return fmt.Errorf("log %s is in epoch %d, not %d: %w", l.id, l.rec.Epoch, w.Epoch, ErrEpochAhead)
 	case w.Epoch < l.rec.Epoch, l.rec.Writer == nil, l.rec.Writer.WriterID != w.WriterID,
 		w.Nonce != "" && l.rec.Nonce != w.Nonce:
@@ -177,16 +180,16 @@ func (l *logEntries) checkWriter(w WriterRef) error {
 // restoreWriter gives the newest writer a new lease. It returns zero if the log has changed
 // meanwhile.
 func (s *Store) restoreWriter(ctx context.Context, l *logEntries) (time.Duration, error) {
-	lease, ttl, err := s.etcd.grantLease(ctx, time.Duration(l.rec.TTLSeconds)*time.Second)
+	lease, ttl, err := s.etcd.GrantLease(ctx, time.Duration(l.rec.TTLSeconds)*time.Second)
 	if err != nil {
 		return 0, err
 	}
-	writer := writerRecord{version: current(), Writer: *l.rec.Writer, TTLSeconds: l.rec.TTLSeconds}
+	writer := schema.WriterRecord{Header: schema.NewHeader(), Writer: *l.rec.Writer, TTLSeconds: l.rec.TTLSeconds}
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{l.log.unchanged(), l.writer.unchanged()},
-		[]clientv3.Op{put(l.writer.key, writer, clientv3.WithLease(lease))})
+		[]clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged()},
+		[]clientv3.Op{put(l.writer.Key, writer, clientv3.WithLease(lease))})
 	if !ok {
-		s.etcd.revokeLease(ctx, lease)
+		s.etcd.RevokeLease(ctx, lease)
 		return 0, err
 	}
 	return ttl, nil
@@ -197,12 +200,12 @@ func (s *Store) restoreWriter(ctx context.Context, l *logEntries) (time.Duration
 func (s *Store) CloseLog(ctx context.Context, w WriterRef) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("close log %s: %w", w.Log, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("close log %s: %w", w.Log, ErrConflict), func() (bool, error) {
 		l, err := s.readLog(ctx, w.Log)
 		if err != nil {
 			return false, err
 		}
-		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 			return false, err
 		}
 		switch err := l.checkWriter(w); {
@@ -214,11 +217,11 @@ func (s *Store) CloseLog(ctx context.Context, w WriterRef) error {
 		applyCopyReport(&l.rec, &w) // must come first, because it reads ClosedEpoch
 		l.rec.ClosedEpoch = w.Epoch
 		_, ok, err := s.commit(ctx,
-			[]clientv3.Cmp{l.log.unchanged(), l.writer.unchanged()},
-			[]clientv3.Op{put(l.log.key, l.rec), clientv3.OpDelete(l.writer.key)})
+			[]clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged()},
+			[]clientv3.Op{put(l.log.Key, l.rec), clientv3.OpDelete(l.writer.Key)})
 		if ok {
 			s.noteActivity(&w)
-			s.etcd.revokeLease(ctx, l.writer.lease)
+			s.etcd.RevokeLease(ctx, l.writer.Lease)
 		}
 		return ok, err
 	})

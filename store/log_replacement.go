@@ -9,6 +9,8 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -41,7 +43,7 @@ func (s *Store) start(ctx context.Context, st *starting) (*Log, error) {
 		return nil, err
 	}
 	st.req.Log = id
-	err = retry(ctx, fmt.Errorf("replace %s of log %s: %w", r.Replica, r.Log, ErrConflict), func() (done bool, err error) {
+	err = etcd.Retry(ctx, fmt.Errorf("replace %s of log %s: %w", r.Replica, r.Log, ErrConflict), func() (done bool, err error) {
 		log, err = s.tryStart(ctx, st)
 		if errors.As(err, &unfit) {
 			return false, nil // the view was outdated: place again
@@ -77,7 +79,7 @@ type starting struct {
 }
 
 func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
-	l, err := s.readLog(ctx, st.req.Log, prefixIdem+st.req.IdempotencyKey)
+	l, err := s.readLog(ctx, st.req.Log, schema.PrefixIdem+st.req.IdempotencyKey)
 	if err != nil {
 		return nil, err
 	}
@@ -90,14 +92,14 @@ func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
 		return nil, again(err)
 	}
-	old := l.rec.member(st.req.Replica)
+	old := l.rec.Member(st.req.Replica)
 	if old == nil {
 		return nil, fmt.Errorf("log %s has no replica %s to replace; `graven log show` lists them: %w",
 			l.rec.Name, st.req.Replica, ErrNotFound)
 	}
-	if learner := l.rec.learner(); learner != nil {
+	if learner := l.rec.Learner(); learner != nil {
 		if learner.Replaces == old.ReplicaID && (st.req.To == "" || st.req.To == learner.DaemonID) {
-			return s.shown(ctx, l, l.log.mod), nil
+			return s.shown(ctx, l, l.log.ModRevision), nil
 		}
 		return nil, l.replacing(learner)
 	}
@@ -116,9 +118,9 @@ func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
 	return s.shown(ctx, l, rev), nil
 }
 
-func (l *logEntries) replacing(learner *replicaRecord) error {
+func (l *logEntries) replacing(learner *schema.ReplicaRecord) error {
 	e := &ReplacingError{LogID: l.id, To: learner.DaemonID}
-	if old := l.rec.replica(learner.Replaces); old != nil {
+	if old := l.rec.Replica(learner.Replaces); old != nil {
 		e.From = old.DaemonID
 	}
 	return e
@@ -126,7 +128,7 @@ func (l *logEntries) replacing(learner *replicaRecord) error {
 
 // placeLearner chooses the learner's daemon, or checks the requested one by the same rules. The
 // learner may be in the failure domain of the replaced replica, but not on its daemon.
-func (s *Store) placeLearner(rec *logRecord, old *replicaRecord, to string) (string, error) {
+func (s *Store) placeLearner(rec *schema.LogRecord, old *schema.ReplicaRecord, to string) (string, error) {
 	if to == old.DaemonID {
 		return "", invalid("to", "must be another daemon than %s, which holds the replica to be replaced", to)
 	}
@@ -152,9 +154,9 @@ func (s *Store) placeLearner(rec *logRecord, old *replicaRecord, to string) (str
 }
 
 // addLearner returns the change that reserves the learner's bytes and adds it to the log's record.
-func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old replicaRecord, to string) (*setChange, error) {
+func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old schema.ReplicaRecord, to string) (*setChange, error) {
 	opID := replacingTask(st.reason, old.ReplicaID)
-	es, _, err := s.read(ctx, prefixDaemons+to, prefixLive+to, prefixSpace+to, prefixTasks+opID)
+	es, _, err := s.read(ctx, schema.PrefixDaemons+to, schema.PrefixLive+to, schema.PrefixSpace+to, schema.PrefixTasks+opID)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +164,7 @@ func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old
 	if err != nil {
 		return nil, err
 	}
-	learner := replicaRecord{ReplicaID: st.id, DaemonID: to, State: ReplicaLearner, Replaces: old.ReplicaID, Operator: opID}
+	learner := schema.ReplicaRecord{ReplicaID: st.id, DaemonID: to, State: ReplicaLearner, Replaces: old.ReplicaID, Operator: opID}
 	operator, err := l.began(es[3], st, &old, &learner)
 	if err != nil {
 		return nil, err
@@ -178,8 +180,8 @@ func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old
 		return nil, err
 	}
 	return &setChange{
-		cmps: append(append(append(cmps, l.log.unchanged()), rememberIf...), st.planned...),
-		ops:  append(append(ops, put(l.log.key, l.rec), entry, operator), rememberOp...),
+		cmps: append(append(append(cmps, l.log.Unchanged()), rememberIf...), st.planned...),
+		ops:  append(append(ops, put(l.log.Key, l.rec), entry, operator), rememberOp...),
 	}, nil
 }
 
@@ -192,8 +194,8 @@ func replacingTask(reason planner.Reason, replicaID string) string {
 }
 
 // began returns the write of the task's record when its learner is added.
-func (l *logEntries) began(e entry, st *starting, old, learner *replicaRecord) (clientv3.Op, error) {
-	rec := taskRecord{version: current(), Operator: Operator{
+func (l *logEntries) began(e etcd.Entry, st *starting, old, learner *schema.ReplicaRecord) (clientv3.Op, error) {
+	rec := schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
 		OperatorID: learner.Operator, Kind: planner.Replace, Reason: st.reason, State: planner.Running, LogID: l.id, LogName: l.rec.Name,
 		ReplicaID: old.ReplicaID, DaemonID: old.DaemonID, LearnerID: learner.ReplicaID, To: learner.DaemonID,
 	}}
@@ -203,7 +205,7 @@ func (l *logEntries) began(e entry, st *starting, old, learner *replicaRecord) (
 	if err := beginTask(&rec, e); err != nil {
 		return clientv3.Op{}, err
 	}
-	return put(e.key, rec), nil
+	return put(e.Key, rec), nil
 }
 
 // AbandonReplacement removes the learner from the log, at an operator's request. ifMatch is the
@@ -217,7 +219,7 @@ func (s *Store) AbandonReplacement(ctx context.Context, idOrName string, ifMatch
 	if err != nil {
 		return err
 	}
-	err = retry(ctx, fmt.Errorf("abandon the replacement of log %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err = etcd.Retry(ctx, fmt.Errorf("abandon the replacement of log %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		return s.tryAbandon(ctx, id, ifMatch)
 	})
 	return err
@@ -231,10 +233,10 @@ func (s *Store) tryAbandon(ctx context.Context, id string, ifMatch int64) (bool,
 	if err := l.mayOwn(ctx); err != nil {
 		return false, err
 	}
-	if ifMatch != 0 && ifMatch != l.log.mod {
+	if ifMatch != 0 && ifMatch != l.log.ModRevision {
 		return false, fmt.Errorf("log %s was changed: %w", l.id, ErrPrecondition)
 	}
-	learner := l.rec.learner()
+	learner := l.rec.Learner()
 	if learner == nil {
 		return false, fmt.Errorf("log %s has no replacement under way: %w", l.rec.Name, ErrNotFound)
 	}
@@ -254,18 +256,18 @@ type setChange struct {
 
 // abandon returns the change that removes the learner from the log.
 func (s *Store) abandon(ctx context.Context, l *logEntries, learnerID string, how outcome) (*setChange, error) {
-	learner := l.rec.drop(learnerID)
+	learner := l.rec.RemoveReplica(learnerID)
 	return s.retire(ctx, l, learner, JournalReplacementAbandoned, learner, how,
 		fmt.Sprintf("the replica on %s leaves without having counted: %s", learner.DaemonID, how.why))
 }
 
 // promote returns the change that replaces a replica with its learner.
-func (s *Store) promote(ctx context.Context, l *logEntries, learner *replicaRecord) (*setChange, error) {
+func (s *Store) promote(ctx context.Context, l *logEntries, learner *schema.ReplicaRecord) (*setChange, error) {
 	l.rec.SetVersion++
 	replaces := learner.Replaces
 	promoted := *learner // including its task's ID
 	learner.State, learner.Replaces, learner.Operator, learner.JoinedSet = ReplicaPresent, "", "", l.rec.SetVersion
-	old := l.rec.drop(replaces)
+	old := l.rec.RemoveReplica(replaces)
 	if old.ReplicaID == "" {
 		return nil, fmt.Errorf("store: log %s: learner %s replaces %s, which is not in the record",
 			l.id, promoted.ReplicaID, replaces)
@@ -276,7 +278,7 @@ func (s *Store) promote(ctx context.Context, l *logEntries, learner *replicaReco
 
 // retire returns the writes for a log that has lost a replica: its record, the condemned replica,
 // and the journal entry about the learner.
-func (s *Store) retire(ctx context.Context, l *logEntries, gone replicaRecord, kind JournalKind, learner replicaRecord, how outcome, detail string) (*setChange, error) {
+func (s *Store) retire(ctx context.Context, l *logEntries, gone schema.ReplicaRecord, kind JournalKind, learner schema.ReplicaRecord, how outcome, detail string) (*setChange, error) {
 	entry, err := s.note(ctx, l, kind, learner, detail)
 	if err != nil {
 		return nil, err
@@ -290,7 +292,7 @@ func (s *Store) retire(ctx context.Context, l *logEntries, gone replicaRecord, k
 		return nil, err
 	}
 	return &setChange{
-		cmps: append(cmps, l.log.unchanged()),
-		ops:  append(append(ops, put(l.log.key, l.rec), entry), settled...),
+		cmps: append(cmps, l.log.Unchanged()),
+		ops:  append(append(ops, put(l.log.Key, l.rec), entry), settled...),
 	}, nil
 }

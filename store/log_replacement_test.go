@@ -14,6 +14,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -198,7 +199,7 @@ func TestStartReplacementGuards(t *testing.T) {
 	if err := drain(t.Context(), s, at["draining"], true, 0); err != nil {
 		t.Fatal(err)
 	}
-	expire(t, s, prefixLive+at["down"])
+	expire(t, s, schema.PrefixLive+at["down"])
 	for _, tc := range []struct {
 		name string
 		edit func(r *StartReplacementRequest)
@@ -545,7 +546,7 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 			return drain(t.Context(), s, w.p.spare[0], true, 0)
 		}},
 		{"start, target down", false, start, func(t *testing.T, w *world) error {
-			expire(t, s, prefixLive+w.p.spare[0])
+			expire(t, s, schema.PrefixLive+w.p.spare[0])
 			return nil
 		}},
 		{"start, target's bytes taken", false, start, func(t *testing.T, w *world) error {
@@ -626,7 +627,7 @@ func TestRacingReplacementsKeepTheBooks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	set := slices.DeleteFunc(slices.Clone(l.rec.Replicas), func(r replicaRecord) bool { return r.State == ReplicaLearner })
+	set := slices.DeleteFunc(slices.Clone(l.rec.Replicas), func(r schema.ReplicaRecord) bool { return r.State == ReplicaLearner })
 	if len(set) != 3 || len(l.rec.Replicas) > 4 || l.rec.SetVersion < 2 || l.rec.SetVersion > uint64(1+did["promote"]) {
 		t.Errorf("the record: %+v", l.rec)
 	}
@@ -716,7 +717,7 @@ func TestRecoverLogIsAsked(t *testing.T) {
 		t.Errorf("epoch %d", client.Epoch)
 	}
 	asked("with a writer", false)
-	expire(t, s, prefixWriters+p.LogID)
+	expire(t, s, schema.PrefixWriters+p.LogID)
 	asked("when its lease is gone, since it may go on writing", false)
 	if err := s.CloseLog(t.Context(), ref(client)); err != nil {
 		t.Fatal(err)
@@ -735,7 +736,7 @@ func TestRecoveriesAreBounded(t *testing.T) {
 	t.Parallel()
 	tab := newTables()
 	for i := range recoveriesPerAnswer + 5 {
-		tab.setLog(fmt.Sprint("l", i), &logRecord{Name: fmt.Sprint("n", i), Replicas: []replicaRecord{
+		tab.setLog(fmt.Sprint("l", i), &schema.LogRecord{Name: fmt.Sprint("n", i), Replicas: []schema.ReplicaRecord{
 			{ReplicaID: fmt.Sprintf("r%02d", i), DaemonID: "d", State: ReplicaLearner},
 		}}, 1)
 	}
@@ -758,8 +759,8 @@ func TestRecoveriesAreBounded(t *testing.T) {
 func TestRecoveryWaitsForAWriterThatIsCutOff(t *testing.T) {
 	t.Parallel()
 	tab := newTables()
-	crashed, recovering := &logRow{rec: &logRecord{Epoch: 3, ClosedEpoch: 2, Writer: &Writer{}}}, &logRow{rec: &logRecord{Epoch: 3, Writer: &Writer{Recovering: true}}}
-	closed := &logRow{rec: &logRecord{Epoch: 3, ClosedEpoch: 3, Writer: &Writer{}}}
+	crashed, recovering := &logRow{rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 2, Writer: &Writer{}}}, &logRow{rec: &schema.LogRecord{Epoch: 3, Writer: &Writer{Recovering: true}}}
+	closed := &logRow{rec: &schema.LogRecord{Epoch: 3, ClosedEpoch: 3, Writer: &Writer{}}}
 	for name, c := range map[string]struct {
 		row   *logRow
 		after time.Duration
@@ -805,11 +806,11 @@ func TestALearnerDegradesNothing(t *testing.T) {
 	if got, err := s.Register(t.Context(), spare); err != nil || len(got.Replicas) != 1 || got.Replicas[0].Verdict != VerdictKeep {
 		t.Errorf("registered with its region: %+v, %v", got, err)
 	}
-	expire(t, s, prefixLive+spare.DaemonID)
+	expire(t, s, schema.PrefixLive+spare.DaemonID)
 	if got, _ := s.View().Log(p.Name); got.State != LogClosed {
 		t.Errorf("with the learner's daemon down the log is %s", got.State)
 	}
-	expire(t, s, prefixLive+p.Replicas[1].DaemonID)
+	expire(t, s, schema.PrefixLive+p.Replicas[1].DaemonID)
 	if got, _ := s.View().Log(p.Name); got.State != LogDegraded {
 		t.Errorf("with a replica's daemon down the log is %s", got.State)
 	}
@@ -818,7 +819,7 @@ func TestALearnerDegradesNothing(t *testing.T) {
 // Records from before the rules were kept mean the defaults.
 func TestOldRecordsHaveDefaultRules(t *testing.T) {
 	t.Parallel()
-	rec, err := decode[logRecord]("k", []byte(`{"v":1,"name":"n","replicas":[{"replica_id":"r","daemon_id":"d","state":"present"}]}`))
+	rec, err := schema.Decode[schema.LogRecord]("k", []byte(`{"v":1,"name":"n","replicas":[{"replica_id":"r","daemon_id":"d","state":"present"}]}`))
 	if err != nil || !reflect.DeepEqual(rec.Placement, PlacementRules{}) {
 		t.Errorf("%+v, %v", rec, err)
 	}

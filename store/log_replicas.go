@@ -6,6 +6,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -32,7 +34,7 @@ func (s *Store) SetReplicas(ctx context.Context, r SetReplicasRequest) (*Log, er
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	var log *Log
-	err := retry(ctx, fmt.Errorf("set replicas of %s: %w", r.Log, ErrConflict), func() (done bool, err error) {
+	err := etcd.Retry(ctx, fmt.Errorf("set replicas of %s: %w", r.Log, ErrConflict), func() (done bool, err error) {
 		log, err = s.trySetReplicas(ctx, r)
 		return log != nil, err
 	})
@@ -57,14 +59,14 @@ func (s *Store) trySetReplicas(ctx context.Context, r SetReplicasRequest) (*Log,
 	if err != nil {
 		return nil, err
 	}
-	if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+	if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 		return nil, err
 	}
 	c, err := s.decide(ctx, l, r)
 	if err != nil {
 		return nil, err
 	}
-	rev := l.log.mod
+	rev := l.log.ModRevision
 	if c != nil {
 		var ok bool
 		if rev, ok, err = s.commit(ctx, c.cmps, c.ops); err != nil || !ok {
@@ -95,16 +97,16 @@ func (s *Store) decide(ctx context.Context, l *logEntries, r SetReplicasRequest)
 
 // isRepeatedPromotion says whether the request is the repetition of a promotion that succeeded. Only this
 // writer can change the set in this epoch, so nothing else has changed it since.
-func isRepeatedPromotion(l *logRecord, r SetReplicasRequest) bool {
+func isRepeatedPromotion(l *schema.LogRecord, r SetReplicasRequest) bool {
 	if len(r.Present) != 1 || l.SetVersion != r.SetVersion+1 {
 		return false
 	}
-	rep := l.replica(r.Present[0])
+	rep := l.Replica(r.Present[0])
 	return rep != nil && rep.State == ReplicaPresent && rep.JoinedSet == l.SetVersion
 }
 
 func (s *Store) makeOnePresent(ctx context.Context, l *logEntries, id string) (*setChange, error) {
-	rep := l.rec.replica(id)
+	rep := l.rec.Replica(id)
 	switch {
 	case rep == nil:
 		return nil, fmt.Errorf("log %s, replica %q: %w", l.id, clip(id), ErrAbandoned)
@@ -115,7 +117,7 @@ func (s *Store) makeOnePresent(ctx context.Context, l *logEntries, id string) (*
 }
 
 func (s *Store) condemnLearner(ctx context.Context, l *logEntries, id string) (*setChange, error) {
-	rep := l.rec.replica(id)
+	rep := l.rec.Replica(id)
 	switch {
 	case rep == nil:
 		return nil, nil // it was removed already
@@ -131,7 +133,7 @@ func (s *Store) condemnLearner(ctx context.Context, l *logEntries, id string) (*
 func (l *logEntries) makePresent(ids []string) (*setChange, error) {
 	changed := false
 	for _, id := range ids {
-		rep := l.rec.replica(id)
+		rep := l.rec.Replica(id)
 		switch {
 		case rep == nil:
 			return nil, invalid("replicas", "log %s has no replica %q", l.id, clip(id))
@@ -145,8 +147,8 @@ func (l *logEntries) makePresent(ids []string) (*setChange, error) {
 		return nil, nil
 	}
 	return &setChange{
-		cmps: []clientv3.Cmp{l.log.unchanged()},
-		ops:  []clientv3.Op{put(l.log.key, l.rec)},
+		cmps: []clientv3.Cmp{l.log.Unchanged()},
+		ops:  []clientv3.Op{put(l.log.Key, l.rec)},
 	}, nil
 }
 

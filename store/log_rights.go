@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // The caller's identity is in the context. The server adds it to each authenticated request; a call
@@ -43,7 +44,7 @@ func (l *logEntries) foreign(p caller.Principal) error {
 }
 
 // isOwnedBy says whether the caller has all rights on the log.
-func isOwnedBy(l *logRecord, p caller.Principal) bool {
+func isOwnedBy(l *schema.LogRecord, p caller.Principal) bool {
 	switch {
 	case p.Is(caller.RoleAdmin):
 		return true
@@ -69,32 +70,29 @@ func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) er
 	}
 	keys := make([]string, len(l.rec.Replicas))
 	for i, r := range l.rec.Replicas {
-		keys[i] = prefixDaemons + r.DaemonID
+		keys[i] = schema.PrefixDaemons + r.DaemonID
 	}
 	for _, id := range s.view.copyHolders(l.id, &l.rec) {
-		keys = append(keys, prefixDaemons+id)
+		keys = append(keys, schema.PrefixDaemons+id)
 	}
 	es, _, err := s.read(ctx, keys...)
 	if err != nil {
 		return err
 	}
 	for _, e := range es {
-		if !e.exists() {
+		if !e.Exists() {
 			continue
 		}
-		rec, err := decodeEntry[daemonRecord](e)
+		rec, err := decodeEntry[schema.DaemonRecord](e)
 		if err != nil {
 			return err
 		}
-		if rec.isBoundTo(p.Name) {
+		if rec.IsBoundTo(p.Name) {
 			return nil
 		}
 	}
 	return fmt.Errorf("%w: no replica of log %s, and no copy of its volume, is on a daemon of %s", ErrForeignLog, l.rec.Name, p)
 }
-
-// recovering says whether the log's newest writer is an agent that recovers it.
-func (l *logRecord) recovering() bool { return l.Writer != nil && l.Writer.Recovering }
 
 // mayRenew is mayWrite for the log's present writer, by the view. If it returns false, etcd must be
 // read.
@@ -111,19 +109,17 @@ func (v *View) mayRenew(ctx context.Context, w WriterRef) bool {
 	}
 	is := func(daemonID string) bool {
 		d := v.t.daemons[daemonID]
-		return d != nil && d.rec != nil && d.rec.isBoundTo(p.Name)
+		return d != nil && d.rec != nil && d.rec.IsBoundTo(p.Name)
 	}
-	return isOwnedBy(l.rec, p) || p.Is(caller.RoleDaemon) && l.rec.recovering() &&
-		(slices.ContainsFunc(l.rec.Replicas, func(r replicaRecord) bool { return is(r.DaemonID) }) ||
+	return isOwnedBy(l.rec, p) || p.Is(caller.RoleDaemon) && l.rec.IsRecovering() &&
+		(slices.ContainsFunc(l.rec.Replicas, func(r schema.ReplicaRecord) bool { return is(r.DaemonID) }) ||
 			slices.ContainsFunc(v.t.copyHolders(v.t.idOf(w.Log), l.rec), is))
 }
-
-func (d *daemonRecord) isBoundTo(name string) bool { return name != "" && d.Identity == name }
 
 // boundName returns the certificate name to which the daemon's ID must be bound, or
 // ErrForeignDaemon if it is bound to another name. Without authentication the binding is not
 // changed.
-func boundName(ctx context.Context, d *daemonRecord, id string) (string, error) {
+func boundName(ctx context.Context, d *schema.DaemonRecord, id string) (string, error) {
 	p, ok := caller.In(ctx)
 	if !ok || p.Via == caller.ViaNothing {
 		return d.Identity, nil
@@ -139,7 +135,7 @@ func boundName(ctx context.Context, d *daemonRecord, id string) (string, error) 
 
 // checkDaemonCaller returns an error if the caller is not this daemon. A daemon that registered without a
 // name is bound to one when it registers again.
-func checkDaemonCaller(ctx context.Context, d *daemonRecord, id string) error {
+func checkDaemonCaller(ctx context.Context, d *schema.DaemonRecord, id string) error {
 	name, err := boundName(ctx, d, id)
 	if err == nil && name != d.Identity {
 		return &DaemonError{DaemonID: id, Detail: "it registered without a certificate name; register again", Err: ErrLeaseExpired}

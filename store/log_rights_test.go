@@ -7,6 +7,7 @@ import (
 	"time"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func as(t *testing.T, name string, role caller.Role, groups ...string) context.Context {
@@ -106,11 +107,11 @@ func TestLogsBelongToTheirMakers(t *testing.T) {
 
 func logRevision(t *testing.T, s *Store, id string) int64 {
 	t.Helper()
-	es, _, err := s.read(t.Context(), prefixLogs+id)
+	es, _, err := s.read(t.Context(), schema.PrefixLogs+id)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return es[0].mod
+	return es[0].ModRevision
 }
 
 // A daemon does a writer's work for a log only where it has a replica, and only
@@ -198,8 +199,8 @@ func TestDaemonIDsAreBoundToNames(t *testing.T) {
 				t.Errorf("%s, %s: got %v, want ErrForeignDaemon", name, what, err)
 			}
 		}
-		es, _, err := s.read(t.Context(), prefixDaemons+r.DaemonID, prefixLive+r.DaemonID)
-		if err != nil || es[0].mod > before || es[1].mod > before {
+		es, _, err := s.read(t.Context(), schema.PrefixDaemons+r.DaemonID, schema.PrefixLive+r.DaemonID)
+		if err != nil || es[0].ModRevision > before || es[1].ModRevision > before {
 			t.Errorf("%s: the daemon has changed, %v", name, err)
 		}
 	}

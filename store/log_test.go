@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -18,9 +19,9 @@ func TestALostLeaseDeletesNothing(t *testing.T) {
 	l := makeLog(t, s)
 	open(t, s, l.Name)
 	for _, r := range l.Replicas {
-		expire(t, s, prefixLive+r.DaemonID)
+		expire(t, s, schema.PrefixLive+r.DaemonID)
 	}
-	expire(t, s, prefixWriters+l.LogID)
+	expire(t, s, schema.PrefixWriters+l.LogID)
 	got, ok := s.View().Log(l.Name)
 	if !ok || got.State != LogUnavailable || len(got.Replicas) != 3 || got.Replicas[0].DaemonState != DaemonDown {
 		t.Errorf("the log: %+v", got)
@@ -116,7 +117,7 @@ func TestPlacementFollowsTheView(t *testing.T) {
 	if got, err := place(); err != nil || !slices.Equal(got, ids) {
 		t.Errorf("after the delete: %v, %v", got, err)
 	}
-	expire(t, s, prefixLive+ids[1])
+	expire(t, s, schema.PrefixLive+ids[1])
 	fails(placement.RuleDown)
 }
 

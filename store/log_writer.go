@@ -13,15 +13,17 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // logEntries holds a log's record and its writer's, as read from etcd.
 type logEntries struct {
 	id          string
-	log, writer entry
-	extra       []entry
-	rec         logRecord
-	writerRec   *writerRecord // nil if no writer has a valid lease
+	log, writer etcd.Entry
+	extra       []etcd.Entry
+	rec         schema.LogRecord
+	writerRec   *schema.WriterRecord // nil if no writer has a valid lease
 	asOf        moment
 }
 
@@ -31,19 +33,19 @@ func (s *Store) readLog(ctx context.Context, idOrName string, more ...string) (*
 	if err != nil {
 		return nil, err
 	}
-	es, at, err := s.readAt(ctx, append([]string{prefixLogs + id, prefixWriters + id}, more...)...)
+	es, at, err := s.readAt(ctx, append([]string{schema.PrefixLogs + id, schema.PrefixWriters + id}, more...)...)
 	if err != nil {
 		return nil, err
 	}
 	l := &logEntries{id: id, log: es[0], writer: es[1], extra: es[2:], asOf: at}
-	if !l.log.exists() {
+	if !l.log.Exists() {
 		return nil, fmt.Errorf("log %s: %w", clip(idOrName), ErrNotFound)
 	}
-	if l.rec, err = decodeEntry[logRecord](l.log); err != nil {
+	if l.rec, err = decodeEntry[schema.LogRecord](l.log); err != nil {
 		return nil, err
 	}
-	if l.writer.exists() {
-		w, err := decodeEntry[writerRecord](l.writer)
+	if l.writer.Exists() {
+		w, err := decodeEntry[schema.WriterRecord](l.writer)
 		if err != nil {
 			return nil, err
 		}
@@ -59,14 +61,14 @@ func (s *Store) resolve(ctx context.Context, idOrName string) (string, error) {
 	if err := checkID("log", idOrName); err != nil {
 		return "", err
 	}
-	es, _, err := s.read(ctx, prefixNames+idOrName)
+	es, _, err := s.read(ctx, schema.PrefixLogNames+idOrName)
 	if err != nil {
 		return "", err
 	}
-	if !es[0].exists() {
+	if !es[0].Exists() {
 		return "", fmt.Errorf("log %s: %w", idOrName, ErrNotFound)
 	}
-	rec, err := decodeEntry[nameRecord](es[0])
+	rec, err := decodeEntry[schema.LogNameRecord](es[0])
 	return rec.LogID, err
 }
 
@@ -87,7 +89,7 @@ func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, err
 	defer cancel()
 	o := opening{req: r, hash: requestHash(ctx, "open", r)}
 	var answer *OpenAnswer
-	err := retry(ctx, fmt.Errorf("open log %s: %w", r.Log, ErrConflict), func() (done bool, err error) {
+	err := etcd.Retry(ctx, fmt.Errorf("open log %s: %w", r.Log, ErrConflict), func() (done bool, err error) {
 		answer, err = s.tryOpen(ctx, &o)
 		return answer != nil, err
 	})
@@ -95,7 +97,7 @@ func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, err
 	// repetition finds the answer and continues with this lease. Without one, a repetition is
 	// another open, which this lease must not block.
 	if !o.leaseTaken && (r.IdempotencyKey == "" || !errors.Is(err, ErrUnavailable)) {
-		s.etcd.revokeLease(ctx, o.lease)
+		s.etcd.RevokeLease(ctx, o.lease)
 	}
 	return answer, err
 }
@@ -145,7 +147,7 @@ type opening struct {
 }
 
 func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
-	l, err := s.readLog(ctx, o.req.Log, prefixIdem+o.req.IdempotencyKey, keyGrantKey, keyPeriod)
+	l, err := s.readLog(ctx, o.req.Log, schema.PrefixIdem+o.req.IdempotencyKey, schema.KeyGrantKeys, schema.KeyPeriod)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +187,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	}
 	o.promised = s.view.promises(&l.rec, o.ident.life)
 	if o.lease == 0 {
-		if o.lease, o.ttl, err = s.etcd.grantLease(ctx, o.req.LeaseTTL); err != nil {
+		if o.lease, o.ttl, err = s.etcd.GrantLease(ctx, o.req.LeaseTTL); err != nil {
 			return nil, err
 		}
 	}
@@ -193,7 +195,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 }
 
 // mayFence reports whether the open goes before a writer whose lease is valid.
-func (o *opening) mayFence(w *writerRecord) bool {
+func (o *opening) mayFence(w *schema.WriterRecord) bool {
 	return o.req.Takeover || w.WriterID == o.req.TakeoverFrom || w.Recovering && !o.req.Recovering || o.host != nil && o.host.fences
 }
 
@@ -228,34 +230,34 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 	}
 	_, ok, err := s.commit(ctx,
 		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, rememberIf),
-		slices.Concat([]clientv3.Op{told, put(l.log.key, rec), put(l.writer.key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
-	if errors.Is(err, errLeaseLost) {
-		s.etcd.revokeLease(ctx, o.lease) // it may be the lost one
+		slices.Concat([]clientv3.Op{told, put(l.log.Key, rec), put(l.writer.Key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
+	if errors.Is(err, etcd.ErrLeaseLost) {
+		s.etcd.RevokeLease(ctx, o.lease) // it may be the lost one
 		o.lease = 0
 	}
 	if err != nil || !ok {
 		return nil, err
 	}
 	o.leaseTaken = true
-	s.etcd.revokeLease(ctx, l.writer.lease)
+	s.etcd.RevokeLease(ctx, l.writer.Lease)
 	return answer, nil
 }
 
 // unchanged compares all that the open is based on: the log, its writer, the grant keys and the
 // cluster's record.
 func (*opening) unchanged(l *logEntries) []clientv3.Cmp {
-	return []clientv3.Cmp{l.log.unchanged(), l.writer.unchanged(), l.extra[1].unchanged(), l.asOf.cluster.unchanged()}
+	return []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged(), l.extra[1].Unchanged(), l.asOf.cluster.Unchanged()}
 }
 
 // next returns the log's record in the new epoch, and its writer's. Each cluster generation has its
 // own range of epochs, because an etcd that was restored does not know the epochs that were
 // assigned after the backup.
-func (o *opening) next(l *logEntries) (logRecord, writerRecord, error) {
+func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, error) {
 	rec := l.rec
-	rec.enterGeneration(o.ident.life)
+	rec.EnterGeneration(o.ident.life)
 	var err error
 	if rec.Epoch, err = nextEpoch(&rec, o.ident.life, o.req.MinEpoch, &o.promised); err != nil {
-		return rec, writerRecord{}, err
+		return rec, schema.WriterRecord{}, err
 	}
 	nonce := make([]byte, grant.NonceDigits/2)
 	rand.Read(nonce) // never fails
@@ -266,29 +268,13 @@ func (o *opening) next(l *logEntries) (logRecord, writerRecord, error) {
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten = o.req.ClientKey, nil, false
 	if o.host == nil {
-		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.rewrittenIn(o.ident.life)
+		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.RewrittenIn(o.ident.life)
 	}
 	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
-	return rec, writerRecord{version: current(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
+	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
 }
 
-// enterGeneration updates a record to the present cluster generation. After a restore, a replica
-// that the record calls allocated may hold records, so it becomes present and is never created
-// again.
-func (l *logRecord) enterGeneration(life uint64) {
-	if l.Life >= life {
-		return
-	}
-	l.Life = life
-	l.Replicas = slices.Clone(l.Replicas)
-	for i := range l.Replicas {
-		if r := &l.Replicas[i]; r.State == ReplicaAllocated {
-			r.State = ReplicaPresent
-		}
-	}
-}
-
-func (s *Store) openAnswer(o *opening, g *granting, logID string, rec *logRecord) (*OpenAnswer, error) {
+func (s *Store) openAnswer(o *opening, g *granting, logID string, rec *schema.LogRecord) (*OpenAnswer, error) {
 	token, err := g.write(o.ident.clusterID, logID, rec, rec.ClientKey)
 	if err != nil {
 		return nil, err
@@ -301,7 +287,7 @@ func (s *Store) openAnswer(o *opening, g *granting, logID string, rec *logRecord
 	}, nil
 }
 
-func (v *View) endpoints(replicas []replicaRecord) []Endpoint {
+func (v *View) endpoints(replicas []schema.ReplicaRecord) []Endpoint {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.t.endpoints(replicas)

@@ -10,6 +10,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func TestOpenHandsOutAnEpoch(t *testing.T) {
@@ -92,7 +94,7 @@ func TestOpenGuards(t *testing.T) {
 	if _, err := s.Renew(t.Context(), ref(b)); err != nil {
 		t.Errorf("renewal of the new one: %v", err)
 	}
-	expire(t, s, prefixWriters+l.LogID)
+	expire(t, s, schema.PrefixWriters+l.LogID)
 	if got, _ := s.View().Log(l.LogID); got.State != LogClosed || got.Epoch != 2 {
 		t.Errorf("after the lease: %+v", got)
 	}
@@ -183,7 +185,7 @@ func TestRenew(t *testing.T) {
 	}
 
 	// Its lease is lost; nobody has opened: it gets one again in its epoch.
-	expire(t, s, prefixWriters+l.LogID)
+	expire(t, s, schema.PrefixWriters+l.LogID)
 	if _, err := s.Renew(t.Context(), ref(a)); err != nil {
 		t.Fatalf("after a lost lease: %v", err)
 	}
@@ -218,9 +220,9 @@ func TestALostSharedLeaseIsReplaced(t *testing.T) {
 	s := second(t, Options{})
 	l := makeLog(t, s)
 	key := uuid.NewString()
-	for i, lease := range []*sharedLease{s.journalLease, s.idemLease} {
+	for i, lease := range []*etcd.SharedLease{s.journalLease, s.idemLease} {
 		open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover, o.IdempotencyKey = true, fmt.Sprint(key, i) })
-		lost, err := lease.get(t.Context())
+		lost, err := lease.ID(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -228,7 +230,7 @@ func TestALostSharedLeaseIsReplaced(t *testing.T) {
 			t.Fatal(err)
 		}
 		open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover, o.IdempotencyKey = true, fmt.Sprint(key, i, "again") })
-		if now, err := lease.get(t.Context()); err != nil || now == lost {
+		if now, err := lease.ID(t.Context()); err != nil || now == lost {
 			t.Errorf("lease %d is still the lost lease: %v", i, err)
 		}
 	}

@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
 // attemptsOf is how often an operator was begun.
 func attemptsOf(t *testing.T, id string) int {
 	t.Helper()
-	rec, _ := recordOf[taskRecord](t, prefixTasks+id)
+	rec, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+id)
 	if rec == nil {
 		return 0
 	}
@@ -50,7 +51,7 @@ func lostOfTasks() []lostAnswer {
 			l := DefaultLimits()
 			l.Cluster = 104
 			return func(ctx context.Context, s *Store) (any, error) { return s.SetOperatorLimits(ctx, l, nil) }, func() error {
-				rec, _ := recordOf[plannerRecord](t, keyPlanner)
+				rec, _ := recordOf[schema.PlannerRecord](t, schema.KeyPlanner)
 				return equal("limit", rec.Limits.Cluster, l.Cluster)
 			}
 		}},
@@ -64,7 +65,7 @@ func lostOfTasks() []lostAnswer {
 			})
 			before := entriesOf(t, s, JournalOperatorsPaused, "")
 			return func(ctx context.Context, s *Store) (any, error) { return s.PauseOperators(ctx, true) }, func() error {
-				rec, _ := recordOf[plannerRecord](t, keyPlanner)
+				rec, _ := recordOf[schema.PlannerRecord](t, schema.KeyPlanner)
 				return errors.Join(equal("paused", rec.Paused, true), equal("entries", entriesOf(t, s, JournalOperatorsPaused, ""), before+1))
 			}
 		}},
@@ -87,15 +88,15 @@ func lostOfLeaders() []lostAnswer {
 			r, since := daemonReq(t), time.Now().UTC()
 			rec := (&registering{req: r}).newRecord("", nil)
 			rec.DownSince = since.Add(-time.Hour) // so that the servers' own leader leaves it alone
-			key := prefixDaemons + r.DaemonID
+			key := schema.PrefixDaemons + r.DaemonID
 			if err := byHand(t.Context(), key, rec); err != nil {
 				t.Fatal(err)
 			}
-			_, e := recordOf[daemonRecord](t, key)
+			_, e := recordOf[schema.DaemonRecord](t, key)
 			return led(elected(t), func(ctx context.Context, l *leader) error {
-					return l.mark(ctx, downMark{id: r.DaemonID, rec: rec, mod: e.mod, since: since})
+					return l.mark(ctx, downMark{id: r.DaemonID, rec: rec, mod: e.ModRevision, since: since})
 				}), func() error {
-					now, _ := recordOf[daemonRecord](t, key)
+					now, _ := recordOf[schema.DaemonRecord](t, key)
 					return errors.Join(equal("down since", now.DownSince.Equal(since), true), equal("writes", versionOf(t, s, key), 2))
 				}
 		}},
@@ -124,8 +125,8 @@ func lostOfLeaders() []lostAnswer {
 			step := lead.has(t, o)
 			step.WaitsFor = "something else"
 			return led(lead, func(ctx context.Context, l *leader) error { return l.queue(ctx, &planner.View{}, step) }), func() error {
-				rec, _ := recordOf[taskRecord](t, prefixTasks+o.OperatorID)
-				return errors.Join(equal("waits for", rec.WaitsFor, step.WaitsFor), equal("writes", versionOf(t, s, prefixTasks+o.OperatorID), 2))
+				rec, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+o.OperatorID)
+				return errors.Join(equal("waits for", rec.WaitsFor, step.WaitsFor), equal("writes", versionOf(t, s, schema.PrefixTasks+o.OperatorID), 2))
 			}
 		}},
 		{action: "drop operator", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
@@ -158,14 +159,14 @@ func lostOfTheCluster() []lostAnswer {
 		}
 	}
 	return []lostAnswer{
-		{action: "identity", how: "of the cluster", at: "cluster", servers: freshPair, stage: identity("cluster", keyCluster, 2)}, // and etcd's ID
-		{action: "identity", how: "and its keys", at: tableKeys, servers: freshPair, stage: identity(tableKeys, keyGrantKey, 1)},
+		{action: "identity", how: "of the cluster", at: "cluster", servers: freshPair, stage: identity("cluster", schema.KeyCluster, 2)}, // and etcd's ID
+		{action: "identity", how: "and its keys", at: schema.TableKeys, servers: freshPair, stage: identity(schema.TableKeys, schema.KeyGrantKeys, 1)},
 		{action: "new generation", at: "cluster", skip: 1, servers: freshPair, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			ofAnotherEtcd(t, s)
 			return func(ctx context.Context, s *Store) (any, error) {
 					return nil, loaded(s.loadIdentity(ctx, newGeneration{}))
 				}, func() error {
-					return errors.Join(equal("life", recordedCluster(t, s).Life, 1), equal("writes", versionOf(t, s, keyCluster), 2),
+					return errors.Join(equal("life", recordedCluster(t, s).Generation, 1), equal("writes", versionOf(t, s, schema.KeyCluster), 2),
 						equal("entries", entriesOf(t, s, JournalEtcdRestored, ""), 1))
 				}
 		}},
@@ -193,22 +194,22 @@ func lostOfKeys() []lostAnswer {
 			if err != nil {
 				t.Fatal(err)
 			}
-			writes := versionOf(t, s, keyGrantKey)
+			writes := versionOf(t, s, schema.KeyGrantKeys)
 			return func(ctx context.Context, s *Store) (any, error) { return s.RetireKey(ctx, r.Keys[0].KeyID) }, func() error {
-				return errors.Join(statesAre(t, s, KeyRetired, KeySigning), equal("writes", versionOf(t, s, keyGrantKey), writes+1))
+				return errors.Join(statesAre(t, s, KeyRetired, KeySigning), equal("writes", versionOf(t, s, schema.KeyGrantKeys), writes+1))
 			}
 		}},
 		{action: "let a key sign", servers: rotatingPair(Options{}), stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			published(t, s)
-			writes := versionOf(t, s, keyGrantKey)
+			writes := versionOf(t, s, schema.KeyGrantKeys)
 			return func(ctx context.Context, s *Store) (any, error) { return nil, s.promoteKey(ctx) }, func() error {
-				return errors.Join(statesAre(t, s, KeyVerifying, KeySigning), equal("writes", versionOf(t, s, keyGrantKey), writes+1))
+				return errors.Join(statesAre(t, s, KeyVerifying, KeySigning), equal("writes", versionOf(t, s, schema.KeyGrantKeys), writes+1))
 			}
 		}},
 		// The period has always lasted long enough for the first server alone.
 		{action: "next period", servers: rotatingPair(Options{GrantPeriod: 1}), stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			return func(ctx context.Context, s *Store) (any, error) { return s.turnPeriod(ctx) },
-				func() error { return equal("writes", versionOf(t, s, keyPeriod), 2) }
+				func() error { return equal("writes", versionOf(t, s, schema.KeyPeriod), 2) }
 		}},
 	}
 }

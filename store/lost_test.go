@@ -8,9 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/google/uuid"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // lostAnswer is a call whose transaction is applied and whose answer is lost,
@@ -68,7 +69,7 @@ func lostOfDaemons() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) {
 					return s.Heartbeat(ctx, HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free, Addresses: to})
 				}, func() error {
-					old, _ := recordOf[ownerRecord](t, addressClaims(r.Addresses)[0].key)
+					old, _ := recordOf[schema.OwnerRecord](t, addressClaims(r.Addresses)[0].key)
 					moved := r
 					moved.Addresses = to
 					return errors.Join(ownsAll(t, moved), equal("the old one taken", old != nil, false))
@@ -77,7 +78,7 @@ func lostOfDaemons() []lostAnswer {
 		{action: "Leave", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			r := daemon(t, s)
 			return func(ctx context.Context, s *Store) (any, error) { return nil, s.Leave(ctx, r.DaemonID, 1) }, func() error {
-				live, _ := recordOf[liveRecord](t, prefixLive+r.DaemonID)
+				live, _ := recordOf[schema.LiveRecord](t, schema.PrefixLive+r.DaemonID)
 				return equal("live", live != nil, false)
 			}
 		}},
@@ -86,7 +87,7 @@ func lostOfDaemons() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) {
 					return nil, drain(ctx, s, r.DaemonID, true, 0)
 				}, func() error {
-					rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+					rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 					return equal("draining", rec.Draining, true)
 				}
 		}},
@@ -98,11 +99,11 @@ func lostOfDaemons() []lostAnswer {
 		}},
 		{action: "GiveUpDaemon", again: ErrNotFound, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			c := newCondemned(t)
-			expire(t, s, prefixLive+c.r.DaemonID)
+			expire(t, s, schema.PrefixLive+c.r.DaemonID)
 			return func(ctx context.Context, s *Store) (any, error) {
 					return nil, s.DeleteDaemon(ctx, c.r.DaemonID, true, 0)
 				}, func() error {
-					rec, _ := recordOf[goneRecord](t, prefixGone+c.r.DaemonID)
+					rec, _ := recordOf[schema.GoneRecord](t, schema.PrefixGone+c.r.DaemonID)
 					return errors.Join(equal("for good", rec != nil && rec.Lost, true), condemnedOn(t, c.r.DaemonID, c.replica),
 						equal("entries", entriesOf(t, s, JournalDaemonLost, c.r.DaemonID), 1))
 				}
@@ -123,7 +124,7 @@ func lostOfLogs() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) { return s.CreateLog(ctx, r) },
 				func() error { return books(t, s, r.Daemons[0], oneLog) }
 		}},
-		{action: "OpenLog", at: tableWriters, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+		{action: "OpenLog", at: schema.TableWriters, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			l := makeLog(t, s) // its writer's lease is given up, so nobody waits for it
 			return func(ctx context.Context, s *Store) (any, error) {
 					return s.OpenLog(ctx, OpenLogRequest{Log: l.LogID})
@@ -131,7 +132,7 @@ func lostOfLogs() []lostAnswer {
 					return writerIn(t, l.LogID, 2)
 				}
 		}},
-		{action: "OpenLog", how: "with a key", at: tableWriters, same: true, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+		{action: "OpenLog", how: "with a key", at: schema.TableWriters, same: true, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			l := makeLog(t, s)
 			r := OpenLogRequest{Log: l.LogID, IdempotencyKey: uuid.NewString()}
 			return func(ctx context.Context, s *Store) (any, error) { return s.OpenLog(ctx, r) }, func() error {
@@ -141,7 +142,7 @@ func lostOfLogs() []lostAnswer {
 		{action: "Renew", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			l, a := lapsed(t)
 			return func(ctx context.Context, s *Store) (any, error) { return s.Renew(ctx, ref(a)) }, func() error {
-				w, _ := recordOf[writerRecord](t, prefixWriters+l.LogID)
+				w, _ := recordOf[schema.WriterRecord](t, schema.PrefixWriters+l.LogID)
 				return equal("writer", w.WriterID, a.WriterID)
 			}
 		}},
@@ -150,14 +151,14 @@ func lostOfLogs() []lostAnswer {
 			w := ref(a)
 			w.Copies = []string{l.Replicas[0].ReplicaID, l.Replicas[2].ReplicaID}
 			return func(ctx context.Context, s *Store) (any, error) { return nil, s.recordCopies(ctx, w) }, func() error {
-				rec, _ := recordOf[logRecord](t, prefixLogs+a.LogID)
-				return errors.Join(equal("behind", rec.Replicas[1].Behind, true), equal("told in epoch", rec.ToldEpoch, 1))
+				rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+a.LogID)
+				return errors.Join(equal("behind", rec.Replicas[1].Behind, true), equal("told in epoch", rec.ReportedEpoch, 1))
 			}
 		}},
 		{action: "CloseLog", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			a := open(t, s, makeLog(t, s).LogID)
 			return func(ctx context.Context, s *Store) (any, error) { return nil, s.CloseLog(ctx, ref(a)) }, func() error {
-				rec, _ := recordOf[logRecord](t, prefixLogs+a.LogID)
+				rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+a.LogID)
 				return equal("closed epoch", rec.ClosedEpoch, 1)
 			}
 		}},
@@ -167,7 +168,7 @@ func lostOfLogs() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) {
 					return s.SetReplicas(ctx, promoteOf(a, l.Replicas[0].ReplicaID))
 				}, func() error {
-					rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+					rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 					return equal("state", rec.Replicas[0].State, ReplicaPresent)
 				}
 		}},
@@ -178,7 +179,7 @@ func lostOfLogs() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) {
 					return s.SetReplicas(ctx, promoteOf(a, learner.ReplicaID))
 				}, func() error {
-					rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+					rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 					return errors.Join(equal("set version", rec.SetVersion, 2), equal("replicas", len(rec.Replicas), 3),
 						books(t, s, l.Replicas[0].DaemonID, l.ReplicaBytes))
 				}
@@ -228,7 +229,7 @@ func lostOfReplacements() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) { return nil, s.AbandonReplacement(ctx, l.LogID, 0) },
 				func() error { return books(t, s, l.spare[0], l.ReplicaBytes+oneLog) }
 		}},
-		{action: "RecordLogEvent", how: "with a key", at: tableEvents, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+		{action: "RecordLogEvent", how: "with a key", at: schema.TableJournal, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			a := open(t, s, makeLog(t, s).LogID)
 			r := lossOf(a)
 			r.IdempotencyKey = uuid.NewString()
@@ -254,7 +255,7 @@ func books(t *testing.T, s *Store, id string, want int64) error {
 
 // writerIn says whether the log has a writer that lives, in this epoch.
 func writerIn(t *testing.T, logID string, epoch uint64) error {
-	w, _ := recordOf[writerRecord](t, prefixWriters+logID)
+	w, _ := recordOf[schema.WriterRecord](t, schema.PrefixWriters+logID)
 	if w == nil {
 		return errors.New("no writer's lease lives")
 	}
@@ -269,12 +270,12 @@ func beatIs(t *testing.T, r RegisterRequest, want error) error {
 func entriesOf(t *testing.T, s *Store, kind JournalKind, about string) int {
 	t.Helper()
 	n := 0
-	resp, err := s.client.Get(t.Context(), prefixEvents, clientv3.WithPrefix())
+	resp, err := s.client.Get(t.Context(), schema.PrefixJournal, clientv3.WithPrefix())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, kv := range resp.Kvs {
-		if rec, err := decode[journalRecord](string(kv.Key), kv.Value); err == nil && rec.Kind == kind && (rec.LogID == about || rec.DaemonID == about) {
+		if rec, err := schema.Decode[schema.JournalRecord](string(kv.Key), kv.Value); err == nil && rec.Kind == kind && (rec.LogID == about || rec.DaemonID == about) {
 			n++
 		}
 	}
@@ -391,7 +392,7 @@ func TestALostAnswerIsNotRetriedInside(t *testing.T) {
 	t.Parallel()
 	a := open(t, shared.store, makeLog(t, shared.store).LogID)
 	commits := 0
-	p := &plan{at: tableEvents, lose: true, before: func() error { commits++; return nil }}
+	p := &plan{at: schema.TableJournal, lose: true, before: func() error { commits++; return nil }}
 	if err := shared.edges.RecordLogEvent(p.in(t.Context()), lossOf(a)); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("answered %v", err)
 	}

@@ -15,6 +15,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/goleak"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // shared is one etcd and one store for the tests that need no own.
@@ -238,7 +241,7 @@ func expire(t *testing.T, s *Store, key string) {
 	if err != nil || len(resp.Kvs) != 1 || resp.Kvs[0].Lease == 0 {
 		t.Fatalf("%s has no lease: %v, %v", key, resp, err)
 	}
-	rev, err := s.client.Revoke(t.Context(), entryOf(resp.Kvs[0]).lease)
+	rev, err := s.client.Revoke(t.Context(), etcd.EntryOf(resp.Kvs[0]).Lease)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +252,7 @@ func expire(t *testing.T, s *Store, key string) {
 
 func etcdRevision(t *testing.T, s *Store) int64 {
 	t.Helper()
-	resp, err := s.client.Get(t.Context(), keyCluster)
+	resp, err := s.client.Get(t.Context(), schema.KeyCluster)
 	if err != nil {
 		t.Fatal(err)
 	}

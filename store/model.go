@@ -1,6 +1,10 @@
 package store
 
-import "time"
+import (
+	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
+)
 
 // DaemonState is the state of a daemon, as the control plane sees it.
 type DaemonState string
@@ -27,24 +31,19 @@ const (
 )
 
 // ReplicaState is the state of a replica in its log's record.
-type ReplicaState string
+type ReplicaState = schema.ReplicaState
 
 // The states of a replica. Allocated: placed, but never opened. Present: a member of the replica set
 // that may hold records. Learner: being filled as a replacement, and not counted; a log has at most
 // one. A condemned replica no longer belongs to a log and is not listed.
 const (
-	ReplicaAllocated ReplicaState = "allocated"
-	ReplicaPresent   ReplicaState = "present"
-	ReplicaLearner   ReplicaState = "learner"
+	ReplicaAllocated = schema.ReplicaAllocated
+	ReplicaPresent   = schema.ReplicaPresent
+	ReplicaLearner   = schema.ReplicaLearner
 )
 
 // Health is the health that a daemon reports.
-type Health struct {
-	// Status is "ok", "degraded", "read-only" or "unreachable"; empty means "ok".
-	Status string `json:"status"`
-	// Detail is the reason, for display.
-	Detail string `json:"detail,omitempty"`
-}
+type Health = schema.Health
 
 // isReadOnly means that the daemon's pool refuses writes.
 func isReadOnly(h Health) bool { return h.Status == "read-only" }
@@ -56,34 +55,10 @@ func isDegraded(h Health) bool { return h.Status == "degraded" }
 func isUnreachable(h Health) bool { return h.Status == "unreachable" }
 
 // Addresses are the addresses at which a daemon serves clients.
-type Addresses struct {
-	RNICAddr string `json:"rnic_addr,omitempty"`
-	RNICPort int    `json:"rnic_port,omitempty"`
-	TCPAddr  string `json:"tcp_addr"`
-	TCPPort  int    `json:"tcp_port"`
-}
+type Addresses = schema.Addresses
 
 // ReplicaSummary is a daemon's report about a replica in its pool.
-type ReplicaSummary struct {
-	ReplicaID string `json:"replica_id"`
-	LogID     string `json:"log_id"`
-	// Bytes is the space that the replica uses in the pool.
-	Bytes int64 `json:"bytes"`
-	// Epoch is the highest epoch that has fenced the replica.
-	Epoch uint64 `json:"epoch"`
-	// TrimLSN, TailLSN, DurableLSN and CommitLSN are byte positions at the time of the report.
-	TrimLSN    uint64 `json:"trim_lsn"`
-	TailLSN    uint64 `json:"tail_lsn"`
-	DurableLSN uint64 `json:"durable_lsn"`
-	CommitLSN  uint64 `json:"commit_lsn"`
-	// Suspect means that the replica has lost records that it had persisted.
-	Suspect bool `json:"suspect,omitempty"`
-	// Damage describes the damage from DamageLSN on; empty for none.
-	Damage    string `json:"damage,omitempty"`
-	DamageLSN uint64 `json:"damage_lsn,omitempty"`
-	// Unwritten is how many of its bytes are still to be written while it is being created.
-	Unwritten int64 `json:"unwritten,omitempty"`
-}
+type ReplicaSummary = schema.ReplicaSummary
 
 // Daemon is a daemon in the view.
 type Daemon struct {
@@ -159,15 +134,7 @@ type Replica struct {
 }
 
 // Writer is the process that has a log open for appends.
-type Writer struct {
-	WriterID   string    `json:"writer_id"`
-	Name       string    `json:"name,omitempty"`
-	Host       string    `json:"host,omitempty"`
-	PID        int       `json:"pid,omitempty"`
-	Epoch      uint64    `json:"epoch"`
-	Recovering bool      `json:"recovering,omitempty"`
-	Since      time.Time `json:"since"`
-}
+type Writer = schema.Writer
 
 // Log is a replicated log in the view.
 type Log struct {

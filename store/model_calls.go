@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // RegisterRequest is a daemon's registration.
@@ -233,12 +234,7 @@ type SetReplicasRequest struct {
 }
 
 // PlacementRules restrict the daemons of a log. Zero values are placement's defaults.
-type PlacementRules struct {
-	FailureDomain string            `json:"failure_domain,omitempty"`
-	Transport     string            `json:"transport,omitempty"`
-	Media         string            `json:"media,omitempty"`
-	Labels        map[string]string `json:"labels,omitempty"`
-}
+type PlacementRules = schema.PlacementRules
 
 // StartReplacementRequest requests the replacement of a replica.
 type StartReplacementRequest struct {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 const (
@@ -103,16 +105,16 @@ func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, sin
 	}
 	for id := range logs {
 		delete(c.unavailable, id)
-		if l := t.logs[id]; l != nil && t.copies(l, "") < l.rec.needed() {
+		if l := t.logs[id]; l != nil && t.copies(l, "") < l.rec.OpenQuorum() {
 			c.unavailable[id] = struct{}{}
 		}
 	}
 	for id := range c.unavailable {
-		found(absentee{outageQuorum, id}, time.Time{})
+		found(absentee{schema.OutageQuorum, id}, time.Time{})
 	}
 	for id, d := range t.daemons {
 		if d.known() && d.live == nil {
-			found(absentee{outageDaemon, id}, latest(d.rec.DownSince, d.downAt))
+			found(absentee{schema.OutageDaemon, id}, latest(d.rec.DownSince, d.downAt))
 		}
 	}
 	for id, v := range t.volumes {
@@ -120,9 +122,9 @@ func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, sin
 			continue
 		}
 		if lost := t.lostGateway(id, v); lost != nil {
-			found(absentee{outageGateway, id}, lost.Since)
+			found(absentee{schema.OutageGateway, id}, lost.Since)
 		}
-		switch s := (absentee{outageStore, id}); {
+		switch s := (absentee{schema.OutageStore, id}); {
 		case v.report != nil && v.report.StoreError != "":
 			found(s, v.report.At)
 		case t.storeTrouble(id, c.absences[s] != nil && c.absences[s].until.IsZero()) != "":
@@ -157,14 +159,14 @@ func (l *leader) tellGone(ctx context.Context, gone []*absence, rev int64) error
 	var ops []clientv3.Op
 	for _, same := range byKind(gone) {
 		for some := range slices.Chunk(same, recordSubjects) {
-			rec := outageRecord{current(), same[0].kind, make(map[string]int64, len(some))}
+			rec := schema.OutageRecord{Header: schema.NewHeader(), Kind: same[0].kind, Since: make(map[string]int64, len(some))}
 			for _, a := range some {
 				rec.Since[a.id] = a.since.UnixMilli()
 			}
-			ops = append(ops, put(prefixOutages+uuid.NewString(), rec))
+			ops = append(ops, put(schema.PrefixOutages+uuid.NewString(), rec))
 		}
 	}
-	return l.tell(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(prefixOutages), "<", rev+1).WithPrefix()}, ops, gone, goneEntry)
+	return l.tell(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixOutages), "<", rev+1).WithPrefix()}, ops, gone, goneEntry)
 }
 
 // tellBack takes absences out of their records, with their entries. Subjects that were deleted get none.
@@ -177,7 +179,7 @@ func (l *leader) tellBack(ctx context.Context, back []*absence, rows map[string]
 	var ops []clientv3.Op
 	var told []*absence
 	for key, row := range rows {
-		rec := outageRecord{current(), row.rec.Kind, make(map[string]int64)}
+		rec := schema.OutageRecord{Header: schema.NewHeader(), Kind: row.rec.Kind, Since: make(map[string]int64)}
 		for id, since := range row.rec.Since {
 			if a := ended[absentee{rec.Kind, id}]; a == nil {
 				rec.Since[id] = since

@@ -1,28 +1,15 @@
 package store
 
-import "time"
+import (
+	"time"
 
-// outageKind is what can go away and return.
-type outageKind string
-
-const (
-	outageDaemon  outageKind = "daemon"  // by daemon ID
-	outageQuorum  outageKind = "quorum"  // by log ID
-	outageGateway outageKind = "gateway" // by volume ID
-	outageStore   outageKind = "store"   // by volume ID
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // absentee is one thing that can go away.
 type absentee struct {
-	kind outageKind
+	kind schema.OutageKind
 	id   string
-}
-
-// outageRecord has subjects that the journal calls away, and has not called back yet. With it, the next leader goes on where the last one ended.
-type outageRecord struct {
-	version
-	Kind  outageKind       `json:"kind"`
-	Since map[string]int64 `json:"since"` // by ID, in milliseconds since 1970
 }
 
 // outageTable has these records in the view.
@@ -32,7 +19,7 @@ type outageTable struct {
 }
 
 type outageRow struct {
-	rec *outageRecord
+	rec *schema.OutageRecord
 	mod int64
 }
 
@@ -40,7 +27,7 @@ func newOutageTable() outageTable {
 	return outageTable{rows: make(map[string]outageRow), since: make(map[absentee]time.Time)}
 }
 
-func (t *outageTable) set(key string, rec *outageRecord, mod int64) {
+func (t *outageTable) set(key string, rec *schema.OutageRecord, mod int64) {
 	t.remove(key)
 	t.rows[key] = outageRow{rec, mod}
 	for id, ms := range rec.Since {
@@ -59,12 +46,12 @@ func (t *outageTable) remove(key string) {
 
 // UnavailableSince returns since when a log has been unavailable; zero if that is not on record yet.
 func (v *View) UnavailableSince(logID string) time.Time {
-	return v.awaySince(absentee{outageQuorum, logID})
+	return v.awaySince(absentee{schema.OutageQuorum, logID})
 }
 
 // StoreFailingSince returns since when the requests to a volume's store have been failing; zero if that is not on record yet.
 func (v *View) StoreFailingSince(volumeID string) time.Time {
-	return v.awaySince(absentee{outageStore, volumeID})
+	return v.awaySince(absentee{schema.OutageStore, volumeID})
 }
 
 func (v *View) awaySince(s absentee) time.Time {

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func tellingsOfOutages() (all []telling) {
@@ -77,8 +78,8 @@ func TestOutageAcrossLeaders(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expire(t, silent, prefixLive+"d2")
-	expire(t, silent, prefixLive+"d3")
+	expire(t, silent, schema.PrefixLive+"d2")
+	expire(t, silent, schema.PrefixLive+"d3")
 	if err := silent.Leave(t.Context(), "d4", 1); err != nil {
 		t.Fatal(err)
 	}
@@ -131,13 +132,13 @@ type toldOutage struct {
 
 func newToldOutage(t *testing.T) *toldOutage {
 	t.Helper()
-	id, key := daemonReq(t).DaemonID, prefixOutages+uuid.NewString()
-	if err := byHand(t.Context(), key, outageRecord{current(), outageDaemon, map[string]int64{id: 1}}); err != nil {
+	id, key := daemonReq(t).DaemonID, schema.PrefixOutages+uuid.NewString()
+	if err := byHand(t.Context(), key, schema.OutageRecord{Header: schema.NewHeader(), Kind: schema.OutageDaemon, Since: map[string]int64{id: 1}}); err != nil {
 		t.Fatal(err)
 	}
-	rec, e := recordOf[outageRecord](t, key)
+	rec, e := recordOf[schema.OutageRecord](t, key)
 	is := about{name: id}
-	return &toldOutage{[]*absence{{absentee: absentee{outageDaemon, id}, about: is, after: is}}, map[string]outageRow{key: {rec, e.mod}}}
+	return &toldOutage{[]*absence{{absentee: absentee{schema.OutageDaemon, id}, about: is, after: is}}, map[string]outageRow{key: {rec, e.ModRevision}}}
 }
 
 // entries checks how many the journal has about it.
@@ -153,17 +154,17 @@ func (o *toldOutage) entries(t *testing.T, want int) error {
 
 func outageRaces() []race {
 	return []race{
-		{"tell outages", "told meanwhile", tableOutages, func(t *testing.T, p *plan) error {
+		{"tell outages", "told meanwhile", schema.TableOutages, func(t *testing.T, p *plan) error {
 			rev := etcdRevision(t, shared.store)
 			o := newToldOutage(t)
 			return errors.Join(answered((&leader{s: shared.edges}).tellGone(p.in(t.Context()), o.back, rev), nil), o.entries(t, 0))
 		}},
-		{"tell outages", "ended meanwhile", tableOutages, func(t *testing.T, p *plan) error {
+		{"tell outages", "ended meanwhile", schema.TableOutages, func(t *testing.T, p *plan) error {
 			o := newToldOutage(t)
 			p.before = func() error { return (&leader{s: shared.store}).tellBack(t.Context(), o.back, o.rows) }
 			return errors.Join(answered((&leader{s: shared.edges}).tellBack(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 1))
 		}},
-		{"tell outages", "another leader", tableElection, func(t *testing.T, p *plan) error {
+		{"tell outages", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
 			o, lead := newToldOutage(t), elected(t)
 			p.before = lead.deposed(t)
 			return errors.Join(answered(lead.tellBack(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 0))
@@ -207,7 +208,7 @@ func TestLostGateway(t *testing.T) {
 	awaitEntry(t, s, JournalStoreBack, 1, `can use its store again after \d+s$`)
 	isLost("while it is served", false)
 
-	expire(t, s, prefixWriters+v.Log.LogID)
+	expire(t, s, schema.PrefixWriters+v.Log.LogID)
 	isLost("after its lease", true)
 	if e := awaitEntry(t, s, JournalGatewayLost, 1, "has lost its gateway: no renewal from host h2$"); e.Volume != v.Name {
 		t.Errorf("%+v", e)
@@ -253,7 +254,7 @@ func TestFlapping(t *testing.T) {
 		}
 		register(true, false)
 	}
-	expire(t, s, prefixLive+r.DaemonID)
+	expire(t, s, schema.PrefixLive+r.DaemonID)
 	register(false, false)
 	register(true, false)
 	for range 5 {
@@ -313,7 +314,7 @@ func TestActivityOfManyLogs(t *testing.T) {
 		a.add(ids[i], history.Activity{Appends: 1 << 30, Bytes: 1 << 40, Took: time.Hour}, now.Add(time.Duration(i)))
 	}
 	first, second := a.take(now), a.take(now)
-	if len(first.Logs) != maxShared || len(encode(first)) > 256<<10 || slices.ContainsFunc(ids[maxShared:], func(id string) bool { return second.Logs[id][0] == 0 }) {
-		t.Errorf("%d logs in %d bytes, then %d", len(first.Logs), len(encode(first)), len(second.Logs))
+	if len(first.Logs) != maxShared || len(schema.Encode(first)) > 256<<10 || slices.ContainsFunc(ids[maxShared:], func(id string) bool { return second.Logs[id][0] == 0 }) {
+		t.Errorf("%d logs in %d bytes, then %d", len(first.Logs), len(schema.Encode(first)), len(second.Logs))
 	}
 }

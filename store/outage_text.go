@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // maxSubjects is how many daemons, volumes and logs an entry lists, each.
@@ -22,12 +24,12 @@ type about struct {
 
 // about describes a subject as the tables have it.
 func (t *tables) about(s absentee) about {
-	if s.kind == outageDaemon {
+	if s.kind == schema.OutageDaemon {
 		return t.aboutDaemon(s.id)
 	}
 	logID := s.id
 	v := t.volumes[s.id]
-	if s.kind != outageQuorum && v != nil && v.rec != nil {
+	if s.kind != schema.OutageQuorum && v != nil && v.rec != nil {
 		logID = v.rec.LogID
 	}
 	l := t.logs[logID]
@@ -37,9 +39,9 @@ func (t *tables) about(s absentee) about {
 	volume := t.volumeNameOf(logID, l.rec.Name)
 	a := about{name: cmp.Or(volume, l.rec.Name), volume: volume != "", logID: logID, logName: l.rec.Name}
 	switch s.kind {
-	case outageQuorum:
-		a.why = fmt.Sprintf("%d of %d replicas are complete", t.copies(l, ""), l.rec.members())
-	case outageGateway:
+	case schema.OutageQuorum:
+		a.why = fmt.Sprintf("%d of %d replicas are complete", t.copies(l, ""), l.rec.Members())
+	case schema.OutageGateway:
 		a.why = gatewayText(t.lostGateway(s.id, v), l)
 	default:
 		a.why = t.storeTrouble(s.id, false)
@@ -73,20 +75,20 @@ func gatewayText(lost *LostGateway, l *logRow) string {
 
 // outageText has the words for a kind of outage. Each text is for one subject, and for several.
 type outageText struct {
-	kind               outageKind
+	kind               schema.OutageKind
 	gone, back         JournalKind
 	goneText, backText [2]string
 }
 
 // outageTexts is read-only. Causes come before what follows from them.
 var outageTexts = []outageText{
-	{outageDaemon, JournalDaemonDown, JournalDaemonUp, [2]string{"is down", "are down"}, [2]string{"is back", "are back"}},
-	{outageStore, JournalStoreFailing, JournalStoreBack, [2]string{"can't use its store", "can't use their stores"}, [2]string{"can use its store again", "can use their stores again"}},
-	{outageGateway, JournalGatewayLost, JournalGatewayBack, [2]string{"has lost its gateway", "have lost their gateways"}, [2]string{"no longer lacks a gateway", "no longer lack gateways"}},
-	{outageQuorum, JournalQuorumLost, JournalQuorumBack, [2]string{"can't be written", "can't be written"}, [2]string{"can be written again", "can be written again"}},
+	{schema.OutageDaemon, JournalDaemonDown, JournalDaemonUp, [2]string{"is down", "are down"}, [2]string{"is back", "are back"}},
+	{schema.OutageStore, JournalStoreFailing, JournalStoreBack, [2]string{"can't use its store", "can't use their stores"}, [2]string{"can use its store again", "can use their stores again"}},
+	{schema.OutageGateway, JournalGatewayLost, JournalGatewayBack, [2]string{"has lost its gateway", "have lost their gateways"}, [2]string{"no longer lacks a gateway", "no longer lack gateways"}},
+	{schema.OutageQuorum, JournalQuorumLost, JournalQuorumBack, [2]string{"can't be written", "can't be written"}, [2]string{"can be written again", "can be written again"}},
 }
 
-func outageRank(k outageKind) int {
+func outageRank(k schema.OutageKind) int {
 	return slices.IndexFunc(outageTexts, func(t outageText) bool { return t.kind == k })
 }
 
@@ -136,7 +138,7 @@ func entryAbout(kind JournalKind, same []*absence, of func(*absence) about) (e J
 	var daemons, volumes, logs []string
 	for _, a := range same {
 		switch is := of(a); {
-		case a.kind == outageDaemon:
+		case a.kind == schema.OutageDaemon:
 			daemons = append(daemons, is.name)
 		case is.volume:
 			volumes = append(volumes, is.name)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // edgeOf is another server on the etcd of one that runs, whose calls follow the plans
@@ -26,7 +28,7 @@ func edgeOf(t *testing.T, s *Store, o Options) *Store {
 // etcd, so each race has one of its own.
 func keyRaces() []race {
 	return []race{
-		{"RotateKeys", "rotated twice at once", tableKeys, func(t *testing.T, p *plan) error {
+		{"RotateKeys", "rotated twice at once", schema.TableKeys, func(t *testing.T, p *plan) error {
 			s := rotating(t)
 			daemon(t, s) // lacks what is published
 			var first *KeyRing
@@ -40,7 +42,7 @@ func keyRaces() []race {
 			}
 			return equal("what another server has published is there still", slices.Equal(now.Keys, first.Keys), true)
 		}},
-		{"RetireKey", "rotated meanwhile", tableKeys, func(t *testing.T, p *plan) error {
+		{"RetireKey", "rotated meanwhile", schema.TableKeys, func(t *testing.T, p *plan) error {
 			s := rotating(t)
 			before, err := s.RotateKeys(t.Context()) // nobody lacks it
 			if err != nil {
@@ -54,7 +56,7 @@ func keyRaces() []race {
 			}
 			return equal("states of the keys", fmt.Sprint(states(now)), fmt.Sprint([]KeyState{KeyRetired, KeySigning, KeyPublished}))
 		}},
-		{"let a key sign", "one retired meanwhile", tableKeys, func(t *testing.T, p *plan) error {
+		{"let a key sign", "one retired meanwhile", schema.TableKeys, func(t *testing.T, p *plan) error {
 			s := rotating(t)
 			before, err := s.RotateKeys(t.Context())
 			if err != nil {
@@ -65,16 +67,16 @@ func keyRaces() []race {
 			err = edgeOf(t, s, Options{}).promoteKey(p.in(t.Context()))
 			return errors.Join(err, statesAre(t, s, KeyRetired, KeyVerifying, KeySigning))
 		}},
-		{"let a key sign", "another server lets it sign", tableKeys, func(t *testing.T, p *plan) error {
+		{"let a key sign", "another server lets it sign", schema.TableKeys, func(t *testing.T, p *plan) error {
 			s := rotating(t)
 			published(t, s)
-			writes := versionOf(t, s, keyGrantKey)
+			writes := versionOf(t, s, schema.KeyGrantKeys)
 			p.before = func() error { return s.promoteKey(t.Context()) }
 			err := edgeOf(t, s, Options{}).promoteKey(p.in(t.Context()))
 			return errors.Join(err, statesAre(t, s, KeyVerifying, KeySigning),
-				equal("writes of the keys", versionOf(t, s, keyGrantKey), writes+1))
+				equal("writes of the keys", versionOf(t, s, schema.KeyGrantKeys), writes+1))
 		}},
-		{"let a key sign", "a daemon comes meanwhile", tableLive, func(t *testing.T, p *plan) error {
+		{"let a key sign", "a daemon comes meanwhile", schema.TableLive, func(t *testing.T, p *plan) error {
 			s := rotating(t)
 			published(t, s)
 			late := daemonReq(t)
@@ -82,7 +84,7 @@ func keyRaces() []race {
 			err := edgeOf(t, s, Options{}).promoteKey(p.in(t.Context()))
 			return errors.Join(err, statesAre(t, s, KeySigning, KeyPublished))
 		}},
-		{"next period", "other servers are ahead", tableKeys, func(t *testing.T, p *plan) error {
+		{"next period", "other servers are ahead", schema.TableKeys, func(t *testing.T, p *plan) error {
 			s := rotating(t)
 			other := edgeOf(t, s, Options{GrantPeriod: 1}) // it has always lasted long enough
 			p.before = func() error {
@@ -96,12 +98,12 @@ func keyRaces() []race {
 			if _, err := edgeOf(t, s, Options{GrantPeriod: 1}).turnPeriod(p.in(t.Context())); err != nil {
 				return err
 			}
-			es, _, err := s.read(t.Context(), keyPeriod)
+			es, _, err := s.read(t.Context(), schema.KeyPeriod)
 			if err != nil {
 				t.Fatal(err)
 			}
-			rec, err := decode[periodRecord](keyPeriod, es[0].value)
-			return errors.Join(err, equal("period", rec.Period, 3), equal("writes", versionOf(t, s, keyPeriod), 3))
+			rec, err := schema.Decode[schema.PeriodRecord](schema.KeyPeriod, es[0].Value)
+			return errors.Join(err, equal("period", rec.Period, 3), equal("writes", versionOf(t, s, schema.KeyPeriod), 3))
 		}},
 	}
 }
@@ -111,7 +113,7 @@ func rotated(_ *KeyRing, err error) error { return err }
 // published adds a key that is to sign and that nobody lacks.
 func published(t *testing.T, s *Store) {
 	t.Helper()
-	if err := s.changeRing(t.Context(), func(r *keyRing, life uint64) (bool, error) { return true, publishKey(r, life) }); err != nil {
+	if err := s.changeRing(t.Context(), func(r *schema.KeyRingRecord, life uint64) (bool, error) { return true, publishKey(r, life) }); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -137,7 +139,7 @@ func lifeRaces() []race {
 			t.Fatal(err)
 		}
 		t.Cleanup(stop)
-		p.at = tableLogs // the identity is read anew on the way
+		p.at = schema.TableLogs // the identity is read anew on the way
 		p.before = func() error {
 			_, err := s.reloadIdentity(context.WithoutCancel(t.Context()), newGeneration{least: 1})
 			return err
@@ -152,7 +154,7 @@ func lifeRaces() []race {
 			if err != nil {
 				return err
 			}
-			rec, _ := recordIn[logRecord](t, s, prefixLogs+l.LogID)
+			rec, _ := recordIn[schema.LogRecord](t, s, schema.PrefixLogs+l.LogID)
 			return errors.Join(equal("epoch", a.Epoch, uint64(1)<<generationShift), equal("state", rec.Replicas[0].State, ReplicaPresent))
 		}},
 		{"CreateLog", "a new life begun", "cluster", func(t *testing.T, p *plan) error {
@@ -163,8 +165,8 @@ func lifeRaces() []race {
 			if err != nil {
 				return err
 			}
-			rec, _ := recordIn[logRecord](t, s, prefixLogs+l.LogID)
-			return equal("life", rec.Life, 1)
+			rec, _ := recordIn[schema.LogRecord](t, s, schema.PrefixLogs+l.LogID)
+			return equal("life", rec.Generation, 1)
 		}},
 		{"adopt a set", "a new life begun", "cluster", func(t *testing.T, p *plan) error {
 			// What daemons have reported before is no word on what is there now.

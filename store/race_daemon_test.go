@@ -6,17 +6,19 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func daemonRaces() []race {
 	s := shared.store
 	return []race{
-		{"Register", "drained meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"Register", "drained meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
 			r.Incarnation++
 			p.before = func() error { return drain(t.Context(), s, r.DaemonID, true, 0) }
 			_, err := shared.edges.Register(p.in(t.Context()), r)
-			rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+			rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 			return errors.Join(answered(err, nil), equal("draining", rec.Draining, true), equal("incarnation", rec.Incarnation, 2))
 		}},
 		{"Register", "a later incarnation meanwhile", "", func(t *testing.T, p *plan) error {
@@ -25,29 +27,29 @@ func daemonRaces() []race {
 			r.Incarnation, later.Incarnation = 2, 3
 			p.before = func() error { return reg(t.Context(), later) }
 			_, err := shared.edges.Register(p.in(t.Context()), r)
-			rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
-			live, _ := recordOf[liveRecord](t, prefixLive+r.DaemonID)
+			rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
+			live, _ := recordOf[schema.LiveRecord](t, schema.PrefixLive+r.DaemonID)
 			return errors.Join(answered(err, ErrPoolRolledBack),
 				equal("incarnation", rec.Incarnation, 3), equal("live incarnation", live.Incarnation, 3))
 		}},
 		{"Register", "expired meanwhile", "", func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
-			p.before = dies(t, prefixLive+r.DaemonID)
+			p.before = dies(t, schema.PrefixLive+r.DaemonID)
 			_, err := shared.edges.Register(p.in(t.Context()), r)
-			live, _ := recordOf[liveRecord](t, prefixLive+r.DaemonID)
+			live, _ := recordOf[schema.LiveRecord](t, schema.PrefixLive+r.DaemonID)
 			return errors.Join(answered(err, nil), equal("dead", live == nil, false))
 		}},
 		{"Register", "deleted meanwhile", "", func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
-			expire(t, s, prefixLive+r.DaemonID)
+			expire(t, s, schema.PrefixLive+r.DaemonID)
 			p.before = func() error { return s.DeleteDaemon(t.Context(), r.DaemonID, false, 0) }
 			_, err := shared.edges.Register(p.in(t.Context()), r)
-			owner, _ := recordOf[ownerRecord](t, prefixPools+r.PoolID)
-			books, _ := recordOf[spaceRecord](t, prefixSpace+r.DaemonID)
+			owner, _ := recordOf[schema.OwnerRecord](t, schema.PrefixPools+r.PoolID)
+			books, _ := recordOf[schema.SpaceRecord](t, schema.PrefixSpace+r.DaemonID)
 			return errors.Join(answered(err, nil), equal("pool without an owner", owner == nil, false),
 				equal("no books", books == nil, false))
 		}},
-		{"Register", "given up meanwhile", tableGone, func(t *testing.T, p *plan) error {
+		{"Register", "given up meanwhile", schema.TableGone, func(t *testing.T, p *plan) error {
 			// Its ID has nothing any more, as before, but that replicas of logs were on it:
 			// they would be taken for ones in this pool.
 			r, first := daemonReq(t), daemonReq(t)
@@ -87,7 +89,7 @@ func daemonRaces() []race {
 			}
 			return errors.Join(equal("steps", len(a.Steps), 1), equal("reserved bytes", reserved(t, s, r.DaemonID), oneLog))
 		}},
-		{"Register", "a clone lives meanwhile", tableLive, func(t *testing.T, p *plan) error {
+		{"Register", "a clone lives meanwhile", schema.TableLive, func(t *testing.T, p *plan) error {
 			// The clone says so in a heartbeat: its address in the TCP network, which is
 			// compared, is the same.
 			r := daemon(t, s)
@@ -100,22 +102,22 @@ func daemonRaces() []race {
 			_, err := shared.edges.Register(p.in(t.Context()), r)
 			return answered(err, ErrPoolCloned)
 		}},
-		{"Register", "the pool under another ID", tablePools, func(t *testing.T, p *plan) error {
+		{"Register", "the pool under another ID", schema.TablePools, func(t *testing.T, p *plan) error {
 			r, clone := daemonReq(t), daemonReq(t)
 			clone.PoolID = r.PoolID
 			p.before = func() error { return reg(t.Context(), clone) }
 			_, err := shared.edges.Register(p.in(t.Context()), r)
-			owner, _ := recordOf[ownerRecord](t, prefixPools+r.PoolID)
+			owner, _ := recordOf[schema.OwnerRecord](t, schema.PrefixPools+r.PoolID)
 			return errors.Join(answered(err, ErrPoolMismatch), equal("owner", owner.DaemonID, clone.DaemonID))
 		}},
-		{"Register", "the address taken", tableAddresses, func(t *testing.T, p *plan) error {
+		{"Register", "the address taken", schema.TableAddresses, func(t *testing.T, p *plan) error {
 			r, other := daemonReq(t), daemonReq(t)
 			other.Addresses = r.Addresses
 			p.before = func() error { return reg(t.Context(), other) }
 			_, err := shared.edges.Register(p.in(t.Context()), r)
 			return errors.Join(answered(err, ErrAddressInUse), ownsAll(t, other))
 		}},
-		{"Register", "the RDMA address taken", tableAddresses, func(t *testing.T, p *plan) error {
+		{"Register", "the RDMA address taken", schema.TableAddresses, func(t *testing.T, p *plan) error {
 			r, other := daemonReq(t), daemonReq(t)
 			r.RNICAddr, r.RNICPort = r.TCPAddr, r.TCPPort
 			other.RNICAddr, other.RNICPort = r.RNICAddr, r.RNICPort
@@ -123,14 +125,14 @@ func daemonRaces() []race {
 			_, err := shared.edges.Register(p.in(t.Context()), r)
 			return errors.Join(answered(err, ErrAddressInUse), ownsAll(t, other))
 		}},
-		{"Register", "books opened", tableSpace, func(t *testing.T, p *plan) error {
+		{"Register", "books opened", schema.TableSpace, func(t *testing.T, p *plan) error {
 			r := daemonReq(t)
-			books := spaceRecord{version: current(), ReservedBytes: 4096}
-			p.before = func() error { return byHand(t.Context(), prefixSpace+r.DaemonID, books) }
+			books := schema.SpaceRecord{Header: schema.NewHeader(), ReservedBytes: 4096}
+			p.before = func() error { return byHand(t.Context(), schema.PrefixSpace+r.DaemonID, books) }
 			_, err := shared.edges.Register(p.in(t.Context()), r)
 			return errors.Join(answered(err, nil), equal("reserved bytes", reserved(t, s, r.DaemonID), 4096))
 		}},
-		{"Heartbeat", "a later incarnation meanwhile", tableLive, func(t *testing.T, p *plan) error {
+		{"Heartbeat", "a later incarnation meanwhile", schema.TableLive, func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
 			later := r
 			later.Incarnation++
@@ -138,20 +140,20 @@ func daemonRaces() []race {
 			_, err := shared.edges.Heartbeat(p.in(t.Context()), HeartbeatRequest{
 				DaemonID: r.DaemonID, Incarnation: 1, Free: 1, Health: Health{Status: "degraded"},
 			})
-			live, _ := recordOf[liveRecord](t, prefixLive+r.DaemonID)
+			live, _ := recordOf[schema.LiveRecord](t, schema.PrefixLive+r.DaemonID)
 			return errors.Join(answered(err, ErrStaleIncarnation),
 				equal("live incarnation", live.Incarnation, 2), equal("health", live.Health.Status, "ok"))
 		}},
 		{"Heartbeat", "expired meanwhile", "", func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
-			p.before = dies(t, prefixLive+r.DaemonID)
+			p.before = dies(t, schema.PrefixLive+r.DaemonID)
 			_, err := shared.edges.Heartbeat(p.in(t.Context()), HeartbeatRequest{
 				DaemonID: r.DaemonID, Incarnation: 1, Free: 1, Health: Health{Status: "degraded"},
 			})
-			live, _ := recordOf[liveRecord](t, prefixLive+r.DaemonID)
+			live, _ := recordOf[schema.LiveRecord](t, schema.PrefixLive+r.DaemonID)
 			return errors.Join(answered(err, ErrLeaseExpired), equal("dead", live == nil, true))
 		}},
-		{"Heartbeat", "the new address taken", tableAddresses, func(t *testing.T, p *plan) error {
+		{"Heartbeat", "the new address taken", schema.TableAddresses, func(t *testing.T, p *plan) error {
 			r, other := daemon(t, s), daemonReq(t)
 			p.before = func() error { return reg(t.Context(), other) }
 			_, err := shared.edges.Heartbeat(p.in(t.Context()), HeartbeatRequest{
@@ -159,7 +161,7 @@ func daemonRaces() []race {
 			})
 			return errors.Join(answered(err, ErrAddressInUse), ownsAll(t, other))
 		}},
-		{"Heartbeat", "the new RDMA address taken", tableAddresses, func(t *testing.T, p *plan) error {
+		{"Heartbeat", "the new RDMA address taken", schema.TableAddresses, func(t *testing.T, p *plan) error {
 			r, other := daemon(t, s), daemonReq(t)
 			other.RNICAddr, other.RNICPort = r.TCPAddr, r.TCPPort
 			to := r.Addresses
@@ -168,45 +170,45 @@ func daemonRaces() []race {
 			_, err := shared.edges.Heartbeat(p.in(t.Context()), HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free, Addresses: to})
 			return errors.Join(answered(err, ErrAddressInUse), ownsAll(t, other))
 		}},
-		{"Leave", "a later incarnation meanwhile", tableLive, func(t *testing.T, p *plan) error {
+		{"Leave", "a later incarnation meanwhile", schema.TableLive, func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
 			later := r
 			later.Incarnation++
 			p.before = func() error { return reg(t.Context(), later) }
 			err := shared.edges.Leave(p.in(t.Context()), r.DaemonID, 1)
-			live, _ := recordOf[liveRecord](t, prefixLive+r.DaemonID)
+			live, _ := recordOf[schema.LiveRecord](t, schema.PrefixLive+r.DaemonID)
 			return errors.Join(answered(err, ErrStaleIncarnation), equal("dead", live == nil, false))
 		}},
-		{"mark down", "drained meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"mark down", "drained meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			// The mark is made by hand: the servers' own would be first.
 			r := daemonReq(t)
 			rec := (&registering{req: r}).newRecord("", nil)
 			rec.DownSince = time.Now().UTC()
-			key := prefixDaemons + r.DaemonID
+			key := schema.PrefixDaemons + r.DaemonID
 			if err := byHand(t.Context(), key, rec); err != nil {
 				t.Fatal(err)
 			}
-			_, e := recordOf[daemonRecord](t, key)
+			_, e := recordOf[schema.DaemonRecord](t, key)
 			p.before = func() error { return drain(t.Context(), s, r.DaemonID, true, 0) }
-			err := (&leader{s: shared.edges}).mark(p.in(t.Context()), downMark{id: r.DaemonID, rec: rec, mod: e.mod, since: time.Now()})
-			now, _ := recordOf[daemonRecord](t, key)
+			err := (&leader{s: shared.edges}).mark(p.in(t.Context()), downMark{id: r.DaemonID, rec: rec, mod: e.ModRevision, since: time.Now()})
+			now, _ := recordOf[schema.DaemonRecord](t, key)
 			return errors.Join(answered(err, nil), equal("draining", now.Draining, true))
 		}},
-		{"mark down", "a daemon that lives", tableLive, func(t *testing.T, p *plan) error {
+		{"mark down", "a daemon that lives", schema.TableLive, func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
-			key := prefixDaemons + r.DaemonID
-			rec, e := recordOf[daemonRecord](t, key)
-			err := (&leader{s: shared.edges}).mark(p.in(t.Context()), downMark{id: r.DaemonID, rec: *rec, mod: e.mod, since: time.Now()})
-			now, _ := recordOf[daemonRecord](t, key)
+			key := schema.PrefixDaemons + r.DaemonID
+			rec, e := recordOf[schema.DaemonRecord](t, key)
+			err := (&leader{s: shared.edges}).mark(p.in(t.Context()), downMark{id: r.DaemonID, rec: *rec, mod: e.ModRevision, since: time.Now()})
+			now, _ := recordOf[schema.DaemonRecord](t, key)
 			return errors.Join(answered(err, nil), equal("down", now.DownSince.IsZero(), true))
 		}},
-		{"SetDraining", "a later incarnation meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"SetDraining", "a later incarnation meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
 			later := r
 			later.Incarnation++
 			p.before = func() error { return reg(t.Context(), later) }
 			err := drain(p.in(t.Context()), shared.edges, r.DaemonID, true, 0)
-			rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+			rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 			return errors.Join(answered(err, nil), equal("incarnation", rec.Incarnation, 2), equal("draining", rec.Draining, true))
 		}},
 	}
@@ -216,9 +218,9 @@ func daemonRaces() []race {
 func ownsAll(t *testing.T, r RegisterRequest) error {
 	var errs []error
 	for _, c := range addressClaims(r.Addresses) {
-		owner, _ := recordOf[ownerRecord](t, c.key)
+		owner, _ := recordOf[schema.OwnerRecord](t, c.key)
 		if owner == nil {
-			owner = &ownerRecord{}
+			owner = &schema.OwnerRecord{}
 		}
 		errs = append(errs, equal("owner of "+c.field, owner.DaemonID, r.DaemonID))
 	}
@@ -232,9 +234,9 @@ func handedOut(_ *Registration, err error) error { return err }
 func away(t *testing.T) RegisterRequest {
 	t.Helper()
 	r := daemon(t, shared.store)
-	expire(t, shared.store, prefixLive+r.DaemonID)
+	expire(t, shared.store, schema.PrefixLive+r.DaemonID)
 	eventually(t, "it is marked as down", func() bool {
-		rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+		rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 		return !rec.DownSince.IsZero()
 	})
 	if err := shared.store.View().WaitRevision(t.Context(), etcdRevision(t, shared.store)); err != nil {
@@ -248,11 +250,11 @@ func away(t *testing.T) RegisterRequest {
 func bookRaces() []race {
 	s := shared.store
 	remains := func(t *testing.T, r RegisterRequest, err, want error) error {
-		rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+		rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 		return errors.Join(answered(err, want), equal("deleted", rec == nil, false))
 	}
 	return []race{
-		{"DeleteDaemon", "undrained meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"DeleteDaemon", "undrained meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			r := away(t)
 			d, _ := s.View().Daemon(r.DaemonID)
 			p.before = func() error { return drain(t.Context(), s, r.DaemonID, true, 0) }
@@ -272,35 +274,35 @@ func bookRaces() []race {
 				if _, err := s.CreateLog(t.Context(), on(t, r.DaemonID)); err != nil {
 					return err
 				}
-				expire(t, s, prefixLive+r.DaemonID)
+				expire(t, s, schema.PrefixLive+r.DaemonID)
 				return nil
 			}
 			return remains(t, r, shared.edges.DeleteDaemon(p.in(t.Context()), r.DaemonID, false, 0), ErrDaemonBusy)
 		}},
-		{"DeleteDaemon", "a sign of life", tableLive, func(t *testing.T, p *plan) error {
+		{"DeleteDaemon", "a sign of life", schema.TableLive, func(t *testing.T, p *plan) error {
 			r := away(t)
 			p.before = func() error {
-				return byHand(t.Context(), prefixLive+r.DaemonID, liveRecord{version: current(), Incarnation: 1, Addresses: r.Addresses})
+				return byHand(t.Context(), schema.PrefixLive+r.DaemonID, schema.LiveRecord{Header: schema.NewHeader(), Incarnation: 1, Addresses: r.Addresses})
 			}
 			return remains(t, r, shared.edges.DeleteDaemon(p.in(t.Context()), r.DaemonID, false, 0), ErrDaemonBusy)
 		}},
-		{"DeleteDaemon", "bytes reserved meanwhile", tableSpace, func(t *testing.T, p *plan) error {
+		{"DeleteDaemon", "bytes reserved meanwhile", schema.TableSpace, func(t *testing.T, p *plan) error {
 			r := away(t)
 			p.before = func() error {
-				return byHand(t.Context(), prefixSpace+r.DaemonID, spaceRecord{version: current(), ReservedBytes: 4096})
+				return byHand(t.Context(), schema.PrefixSpace+r.DaemonID, schema.SpaceRecord{Header: schema.NewHeader(), ReservedBytes: 4096})
 			}
 			return remains(t, r, shared.edges.DeleteDaemon(p.in(t.Context()), r.DaemonID, false, 0), ErrDaemonBusy)
 		}},
-		{"DeleteDaemon", "a region condemned meanwhile", tableCondemned, func(t *testing.T, p *plan) error {
+		{"DeleteDaemon", "a region condemned meanwhile", schema.TableCondemned, func(t *testing.T, p *plan) error {
 			r := away(t)
 			p.before = func() error {
-				return byHand(t.Context(), condemnedKey(r.DaemonID, uuid.NewString()), condemnedRecord{version: current(), Bytes: 4096})
+				return byHand(t.Context(), schema.CondemnedKey(r.DaemonID, uuid.NewString()), schema.CondemnedRecord{Header: schema.NewHeader(), Bytes: 4096})
 			}
 			err := shared.edges.DeleteDaemon(p.in(t.Context()), r.DaemonID, false, 0)
-			rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+			rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 			return errors.Join(answered(err, ErrConflict), equal("deleted", rec == nil, false))
 		}},
-		{"removal results", "reserved meanwhile", tableSpace, func(t *testing.T, p *plan) error {
+		{"removal results", "reserved meanwhile", schema.TableSpace, func(t *testing.T, p *plan) error {
 			c := newCondemned(t)
 			p.before = func() error {
 				_, err := s.CreateLog(t.Context(), on(t, c.r.DaemonID))
@@ -318,9 +320,9 @@ func bookRaces() []race {
 			err := c.removed(t, shared.edges, p)
 			return errors.Join(answered(err, nil), equal("reserved bytes", reserved(t, s, c.r.DaemonID), oneLog))
 		}},
-		{"removal results", "the tombstone gone meanwhile", tableCondemned, func(t *testing.T, p *plan) error {
+		{"removal results", "the tombstone gone meanwhile", schema.TableCondemned, func(t *testing.T, p *plan) error {
 			c := newCondemned(t)
-			p.before = func() error { return gone(t.Context(), condemnedKey(c.r.DaemonID, c.replica)) }
+			p.before = func() error { return gone(t.Context(), schema.CondemnedKey(c.r.DaemonID, c.replica)) }
 			err := c.removed(t, shared.edges, p)
 			return errors.Join(answered(err, nil), equal("reserved bytes", reserved(t, s, c.r.DaemonID), oneLog))
 		}},
@@ -385,8 +387,8 @@ func clusterRaces() []race {
 		}
 	}
 	return []race{
-		{"identity", "another server makes the cluster", "cluster", made("cluster", keyCluster, 2)}, // and etcd's ID
-		{"identity", "another server makes the key", "keys", made("keys", keyGrantKey, 1)},
+		{"identity", "another server makes the cluster", "cluster", made("cluster", schema.KeyCluster, 2)}, // and etcd's ID
+		{"identity", "another server makes the key", "keys", made("keys", schema.KeyGrantKeys, 1)},
 		{"new generation", "another server begins it", "cluster", func(t *testing.T, p *plan) error {
 			edge, other := freshPair(t)
 			ofAnotherEtcd(t, other)
@@ -396,7 +398,7 @@ func clusterRaces() []race {
 			if err != nil {
 				return err
 			}
-			return errors.Join(equal("life", rec.Life, 1), equal("writes", versionOf(t, other, keyCluster), 2))
+			return errors.Join(equal("life", rec.Generation, 1), equal("writes", versionOf(t, other, schema.KeyCluster), 2))
 		}},
 	}
 }
@@ -419,8 +421,8 @@ func freshPair(t *testing.T) (edge, other *Store) {
 // ofAnotherEtcd writes the cluster's record as a backup of another etcd has it.
 func ofAnotherEtcd(t *testing.T, s *Store) {
 	t.Helper()
-	old := clusterRecord{version: current(), ClusterID: uuid.NewString(), EtcdID: "1"}
-	if err := handed(s.client.Do(t.Context(), put(keyCluster, old))); err != nil {
+	old := schema.ClusterRecord{Header: schema.NewHeader(), ClusterID: uuid.NewString(), EtcdID: "1"}
+	if err := handed(s.client.Do(t.Context(), put(schema.KeyCluster, old))); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -458,7 +460,7 @@ func TestDeletedWhileADaemonIsAway(t *testing.T) {
 		Free: d.CapacityBytes - oneLog, Media: d.Media, Transports: d.Transports, LeaseTTL: time.Minute,
 		Replicas: []ReplicaSummary{region(first)},
 	}
-	expire(t, s, prefixLive+ids[0])
+	expire(t, s, schema.PrefixLive+ids[0])
 	if err := errors.Join(s.CloseLog(t.Context(), ref(w)), s.DeleteLog(t.Context(), first.Name, 0)); err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func createRaces() []race {
@@ -20,25 +22,25 @@ func createRaces() []race {
 			r := on(t, daemons(t, s, 3)...)
 			p.before = other(t, r.Daemons[1])
 			_, err := shared.edges.CreateLog(p.in(t.Context()), r)
-			name, _ := recordOf[nameRecord](t, prefixNames+r.Name)
+			name, _ := recordOf[schema.LogNameRecord](t, schema.PrefixLogNames+r.Name)
 			return errors.Join(unfit(err, rule), equal("made", name != nil, false),
 				equal("reserved bytes", reserved(t, s, r.Daemons[0]), 0))
 		}
 	}
 	return []race{
-		{"CreateLog", "drained meanwhile", tableDaemons, refused("draining", func(t *testing.T, id string) func() error {
+		{"CreateLog", "drained meanwhile", schema.TableDaemons, refused("draining", func(t *testing.T, id string) func() error {
 			return func() error { return drain(t.Context(), s, id, true, 0) }
 		})},
-		{"CreateLog", "expired meanwhile", tableLive, refused("down", func(t *testing.T, id string) func() error {
+		{"CreateLog", "expired meanwhile", schema.TableLive, refused("down", func(t *testing.T, id string) func() error {
 			return diesUnmarked(t, id)
 		})},
 		{"CreateLog", "deleted meanwhile", "", refused("unknown", func(t *testing.T, id string) func() error {
 			return func() error {
-				expire(t, s, prefixLive+id)
+				expire(t, s, schema.PrefixLive+id)
 				return s.DeleteDaemon(t.Context(), id, false, 0)
 			}
 		})},
-		{"CreateLog", "the bytes promised meanwhile", tableSpace, refused("space", func(t *testing.T, id string) func() error {
+		{"CreateLog", "the bytes promised meanwhile", schema.TableSpace, refused("space", func(t *testing.T, id string) func() error {
 			return func() error {
 				all := on(t, id)
 				all.CapacityBytes = 1<<30 - ReplicaOverheadBytes
@@ -53,7 +55,7 @@ func createRaces() []race {
 			_, err := shared.edges.CreateLog(p.in(t.Context()), r)
 			return errors.Join(answered(err, nil), equal("reserved bytes", reserved(t, s, r.Daemons[0]), 2*oneLog))
 		}},
-		{"CreateLog", "the name taken", tableNames, func(t *testing.T, p *plan) error {
+		{"CreateLog", "the name taken", schema.TableLogNames, func(t *testing.T, p *plan) error {
 			r := on(t, daemons(t, s, 1)...)
 			other := on(t, daemons(t, s, 1)...)
 			other.Name = r.Name
@@ -61,7 +63,7 @@ func createRaces() []race {
 			_, err := shared.edges.CreateLog(p.in(t.Context()), r)
 			return errors.Join(answered(err, ErrNameTaken), equal("reserved bytes", reserved(t, s, r.Daemons[0]), 0))
 		}},
-		{"CreateLog", "the key used", tableIdem, func(t *testing.T, p *plan) error {
+		{"CreateLog", "the key used", schema.TableIdem, func(t *testing.T, p *plan) error {
 			r := on(t, daemons(t, s, 1)...)
 			other := on(t, daemons(t, s, 1)...)
 			r.IdempotencyKey = uuid.NewString()
@@ -96,8 +98,8 @@ func (p *patient) replaced(t *testing.T) func() error {
 
 // learners is how many learners the log's record has.
 func learners(t *testing.T, logID string) int {
-	rec, _ := recordOf[logRecord](t, prefixLogs+logID)
-	if rec == nil || rec.learner() == nil {
+	rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+logID)
+	if rec == nil || rec.Learner() == nil {
 		return 0
 	}
 	return 1
@@ -108,7 +110,7 @@ func lapsed(t *testing.T) (*patient, *OpenAnswer) {
 	t.Helper()
 	l := newPatient(t, shared.store, 1)
 	a := open(t, shared.store, l.Name)
-	expire(t, shared.store, prefixWriters+l.LogID)
+	expire(t, shared.store, schema.PrefixWriters+l.LogID)
 	return l, a
 }
 
@@ -122,8 +124,8 @@ func restored(t *testing.T, a *OpenAnswer) func() error {
 
 func writerRaces() []race {
 	s := shared.store
-	writes := func(t *testing.T, logID string) *writerRecord {
-		w, _ := recordOf[writerRecord](t, prefixWriters+logID)
+	writes := func(t *testing.T, logID string) *schema.WriterRecord {
+		w, _ := recordOf[schema.WriterRecord](t, schema.PrefixWriters+logID)
 		return w
 	}
 	return []race{
@@ -139,7 +141,7 @@ func writerRaces() []race {
 			a, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: l.LogID, Takeover: true})
 			return errors.Join(answered(err, nil), equal("epoch", a.Epoch, 2), equal("writer's epoch", writes(t, l.LogID).Epoch, 2))
 		}},
-		{"OpenLog", "a replacement begun", tableLogs, func(t *testing.T, p *plan) error {
+		{"OpenLog", "a replacement begun", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l := newPatient(t, s, 1)
 			p.before = l.replaced(t)
 			_, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: l.LogID})
@@ -149,48 +151,48 @@ func writerRaces() []race {
 			l := makeLog(t, s)
 			p.before = func() error { return s.DeleteLog(t.Context(), l.LogID, 0) }
 			_, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: l.LogID})
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, ErrNotFound), equal("back", rec != nil, false), equal("writer", writes(t, l.LogID) != nil, false))
 		}},
-		{"OpenLog", "its writer back", tableWriters, func(t *testing.T, p *plan) error {
+		{"OpenLog", "its writer back", schema.TableWriters, func(t *testing.T, p *plan) error {
 			l, a := lapsed(t)
 			p.before = restored(t, a)
 			_, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: l.LogID})
 			return errors.Join(answered(err, ErrLogInUse), equal("writer", writes(t, l.LogID).WriterID, a.WriterID))
 		}},
-		{"OpenLog", "the key used", tableIdem, func(t *testing.T, p *plan) error {
+		{"OpenLog", "the key used", schema.TableIdem, func(t *testing.T, p *plan) error {
 			l, other := makeLog(t, s), makeLog(t, s)
 			key := uuid.NewString()
 			p.before = opened(t, other.LogID, func(r *OpenLogRequest) { r.IdempotencyKey = key })
 			_, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: l.LogID, IdempotencyKey: key})
 			return errors.Join(answered(err, ErrIdempotencyMismatch), equal("writer", writes(t, l.LogID) != nil, false))
 		}},
-		{"OpenLog", "its signing key retired", tableKeys, retiredUnderAnOpen},
+		{"OpenLog", "its signing key retired", schema.TableKeys, retiredUnderAnOpen},
 		{"Renew", "taken over meanwhile", "", func(t *testing.T, p *plan) error {
 			l, a := lapsed(t)
 			p.before = opened(t, l.LogID)
 			_, err := shared.edges.Renew(p.in(t.Context()), ref(a))
 			return errors.Join(answered(err, ErrSuperseded), equal("epoch", writes(t, l.LogID).Epoch, 2))
 		}},
-		{"Renew", "opened and closed meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"Renew", "opened and closed meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l, a := lapsed(t)
 			p.before = func() error { return s.CloseLog(t.Context(), ref(open(t, s, l.LogID))) }
 			_, err := shared.edges.Renew(p.in(t.Context()), ref(a))
 			return errors.Join(answered(err, ErrSuperseded), equal("writer", writes(t, l.LogID) != nil, false))
 		}},
-		{"Renew", "renewed twice at once", tableWriters, func(t *testing.T, p *plan) error {
+		{"Renew", "renewed twice at once", schema.TableWriters, func(t *testing.T, p *plan) error {
 			l, a := lapsed(t)
-			var first entry
+			var first etcd.Entry
 			p.before = func() error {
 				err := restored(t, a)()
-				_, first = recordOf[writerRecord](t, prefixWriters+l.LogID)
+				_, first = recordOf[schema.WriterRecord](t, schema.PrefixWriters+l.LogID)
 				return err
 			}
 			_, err := shared.edges.Renew(p.in(t.Context()), ref(a))
-			_, now := recordOf[writerRecord](t, prefixWriters+l.LogID)
-			return errors.Join(answered(err, nil), equal("lease", now.lease, first.lease))
+			_, now := recordOf[schema.WriterRecord](t, schema.PrefixWriters+l.LogID)
+			return errors.Join(answered(err, nil), equal("lease", now.Lease, first.Lease))
 		}},
-		{"copies reported", "taken over meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"copies reported", "taken over meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l, a := acked(t, s, 0, 1, 2)
 			w := ref(a)
 			w.Copies = []string{l.Replicas[0].ReplicaID}
@@ -199,7 +201,7 @@ func writerRaces() []race {
 				return err
 			}
 			err := shared.edges.recordCopies(p.in(t.Context()), w)
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, ErrSuperseded), equal("epoch", rec.Epoch, 2), equal("behind", rec.Replicas[1].Behind, false))
 		}},
 		{"CloseLog", "taken over meanwhile", "", func(t *testing.T, p *plan) error {
@@ -209,21 +211,21 @@ func writerRaces() []race {
 			err := shared.edges.CloseLog(p.in(t.Context()), ref(a))
 			return errors.Join(answered(err, ErrSuperseded), equal("epoch", writes(t, l.LogID).Epoch, 2))
 		}},
-		{"CloseLog", "a replacement begun", tableLogs, func(t *testing.T, p *plan) error {
+		{"CloseLog", "a replacement begun", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l := newPatient(t, s, 1)
 			a := open(t, s, l.LogID)
 			p.before = l.replaced(t)
 			err := shared.edges.CloseLog(p.in(t.Context()), ref(a))
 			return errors.Join(answered(err, nil), equal("learners", learners(t, l.LogID), 1))
 		}},
-		{"CloseLog", "renewed meanwhile", tableWriters, func(t *testing.T, p *plan) error {
+		{"CloseLog", "renewed meanwhile", schema.TableWriters, func(t *testing.T, p *plan) error {
 			// Without the comparison the lease that the renewal made is left behind.
 			l, a := lapsed(t)
 			var lease clientv3.LeaseID
 			p.before = func() error {
 				err := restored(t, a)()
-				_, e := recordOf[writerRecord](t, prefixWriters+l.LogID)
-				lease = e.lease
+				_, e := recordOf[schema.WriterRecord](t, schema.PrefixWriters+l.LogID)
+				lease = e.Lease
 				return err
 			}
 			err := shared.edges.CloseLog(p.in(t.Context()), ref(a))
@@ -233,13 +235,13 @@ func writerRaces() []race {
 			}
 			return errors.Join(answered(err, nil), equal("writer", writes(t, l.LogID) != nil, false), equal("lease's seconds", left.TTL, -1))
 		}},
-		{"RecordLogEvent", "taken over meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"RecordLogEvent", "taken over meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l := makeLog(t, s)
 			a := open(t, s, l.LogID)
 			p.before = opened(t, l.LogID, takeover)
 			return answered(shared.edges.RecordLogEvent(p.in(t.Context()), lossOf(a)), ErrSuperseded)
 		}},
-		{"RecordLogEvent", "the key used", tableIdem, func(t *testing.T, p *plan) error {
+		{"RecordLogEvent", "the key used", schema.TableIdem, func(t *testing.T, p *plan) error {
 			a := open(t, s, makeLog(t, s).LogID)
 			r, other := lossOf(a), lossOf(a)
 			r.IdempotencyKey = uuid.NewString()
@@ -272,7 +274,7 @@ func retiredUnderAnOpen(t *testing.T, p *plan) error {
 		}); err != nil {
 			return err
 		}
-		_, err = s.RetireKey(t.Context(), before.in(KeySigning).ID)
+		_, err = s.RetireKey(t.Context(), before.Newest(KeySigning).ID)
 		return err
 	}
 	a, err := edgeOf(t, s, Options{}).OpenLog(p.in(t.Context()), OpenLogRequest{Log: l.LogID})
@@ -315,12 +317,12 @@ func setRaces() []race {
 		}
 	}
 	return []race{
-		{"SetReplicas", "taken over meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"SetReplicas", "taken over meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l := makeLog(t, s)
 			a := open(t, s, l.LogID)
 			p.before = opened(t, l.LogID, takeover)
 			_, err := shared.edges.SetReplicas(p.in(t.Context()), promoteOf(a, l.Replicas[0].ReplicaID))
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, ErrSuperseded), equal("epoch", rec.Epoch, 2))
 		}},
 		{"SetReplicas", "promote of one abandoned meanwhile", "", func(t *testing.T, p *plan) error {
@@ -329,7 +331,7 @@ func setRaces() []race {
 			learner := learnerOf(t, l.start(t, ""))
 			p.before = func() error { return s.AbandonReplacement(t.Context(), l.LogID, 0) }
 			_, err := shared.edges.SetReplicas(p.in(t.Context()), promoteOf(a, learner.ReplicaID))
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, ErrAbandoned), equal("set version", rec.SetVersion, 1), equal("replicas", len(rec.Replicas), 3))
 		}},
 		{"SetReplicas", "deleted meanwhile", "", func(t *testing.T, p *plan) error {
@@ -340,14 +342,14 @@ func setRaces() []race {
 				return errors.Join(s.CloseLog(t.Context(), ref(a)), s.DeleteLog(t.Context(), l.LogID, 0))
 			}
 			_, err := shared.edges.SetReplicas(p.in(t.Context()), promoteOf(a, learner.ReplicaID))
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, ErrNotFound), equal("back", rec != nil, false))
 		}},
-		{"StartReplacement", "opened meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"StartReplacement", "opened meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l := newPatient(t, s, 1)
 			p.before = opened(t, l.LogID)
 			_, err := shared.edges.StartReplacement(p.in(t.Context()), starting(l))
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, nil), equal("epoch", rec.Epoch, 1), equal("learners", learners(t, l.LogID), 1))
 		}},
 		{"StartReplacement", "deleted meanwhile", "", func(t *testing.T, p *plan) error {
@@ -362,20 +364,20 @@ func setRaces() []race {
 			_, err := shared.edges.StartReplacement(p.in(t.Context()), starting(l))
 			return errors.Join(answered(err, nil), equal("reserved bytes", reserved(t, s, l.spare[0]), l.ReplicaBytes))
 		}},
-		{"StartReplacement", "drained meanwhile", tableDaemons, unplaced("draining", func(t *testing.T, id string) func() error {
+		{"StartReplacement", "drained meanwhile", schema.TableDaemons, unplaced("draining", func(t *testing.T, id string) func() error {
 			return func() error { return drain(t.Context(), s, id, true, 0) }
 		})},
-		{"StartReplacement", "expired meanwhile", tableLive, unplaced("down", func(t *testing.T, id string) func() error {
+		{"StartReplacement", "expired meanwhile", schema.TableLive, unplaced("down", func(t *testing.T, id string) func() error {
 			return diesUnmarked(t, id)
 		})},
-		{"StartReplacement", "the bytes promised meanwhile", tableSpace, unplaced("space", func(t *testing.T, id string) func() error {
+		{"StartReplacement", "the bytes promised meanwhile", schema.TableSpace, unplaced("space", func(t *testing.T, id string) func() error {
 			return func() error {
 				all := on(t, id)
 				all.CapacityBytes = 1<<30 - ReplicaOverheadBytes
 				return made(s.CreateLog(t.Context(), all))
 			}
 		})},
-		{"StartReplacement", "the key used", tableIdem, func(t *testing.T, p *plan) error {
+		{"StartReplacement", "the key used", schema.TableIdem, func(t *testing.T, p *plan) error {
 			l, other := newPatient(t, s, 1), newPatient(t, s, 1)
 			r, first := starting(l), starting(other)
 			r.IdempotencyKey = uuid.NewString()
@@ -384,14 +386,14 @@ func setRaces() []race {
 			_, err := shared.edges.StartReplacement(p.in(t.Context()), r)
 			return errors.Join(answered(err, ErrIdempotencyMismatch), equal("reserved bytes", reserved(t, s, l.spare[0]), 0))
 		}},
-		{"AbandonReplacement", "promoted meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"AbandonReplacement", "promoted meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l := newPatient(t, s, 1)
 			a := open(t, s, l.LogID)
 			learner := learnerOf(t, l.start(t, ""))
 			p.before = func() error { return made(s.SetReplicas(t.Context(), promoteOf(a, learner.ReplicaID))) }
 			err := shared.edges.AbandonReplacement(p.in(t.Context()), l.LogID, 0)
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
-			stays := rec.replica(learner.ReplicaID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
+			stays := rec.Replica(learner.ReplicaID)
 			return errors.Join(answered(err, ErrNotFound), equal("lost", stays == nil, false), equal("set version", rec.SetVersion, 2))
 		}},
 	}
@@ -400,7 +402,7 @@ func setRaces() []race {
 func deleteRaces() []race {
 	s := shared.store
 	exists := func(t *testing.T, id string) bool {
-		rec, _ := recordOf[logRecord](t, prefixLogs+id)
+		rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+id)
 		return rec != nil
 	}
 	return []race{
@@ -410,7 +412,7 @@ func deleteRaces() []race {
 			err := shared.edges.DeleteLog(p.in(t.Context()), l.LogID, 0)
 			return errors.Join(answered(err, ErrLogInUse), equal("there", exists(t, l.LogID), true))
 		}},
-		{"DeleteLog", "its writer back", tableWriters, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "its writer back", schema.TableWriters, func(t *testing.T, p *plan) error {
 			l, a := lapsed(t)
 			p.before = restored(t, a)
 			err := shared.edges.DeleteLog(p.in(t.Context()), l.LogID, 0)
@@ -440,12 +442,12 @@ func deleteRaces() []race {
 			err := shared.edges.DeleteLog(p.in(t.Context()), l.Name, 0)
 			return errors.Join(answered(err, ErrNotFound), equal("the second there", exists(t, second.LogID), true))
 		}},
-		{"DeleteLog", "a replacement begun", tableLogs, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "a replacement begun", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l := newPatient(t, s, 1)
 			var learner Replica
 			p.before = func() error { learner = learnerOf(t, l.start(t, "")); return nil }
 			err := shared.edges.DeleteLog(p.in(t.Context()), l.LogID, 0)
-			rec, _ := recordOf[condemnedRecord](t, condemnedKey(learner.DaemonID, learner.ReplicaID))
+			rec, _ := recordOf[schema.CondemnedRecord](t, schema.CondemnedKey(learner.DaemonID, learner.ReplicaID))
 			return errors.Join(answered(err, nil), equal("the learner is condemned", rec != nil, true))
 		}},
 	}

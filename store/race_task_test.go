@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -15,8 +16,8 @@ import (
 func elected(t *testing.T) *leader {
 	t.Helper()
 	id := uuid.NewString()
-	key := keyElection + "/" + id
-	if err := byHand(t.Context(), prefixServers+id, serverRecord{current(), serverLevel}); err != nil { // else no test could clone a volume
+	key := schema.KeyElection + "/" + id
+	if err := byHand(t.Context(), schema.PrefixServers+id, schema.ServerRecord{Header: schema.NewHeader(), Level: serverLevel}); err != nil { // else no test could clone a volume
 		t.Fatal(err)
 	}
 	resp, err := shared.store.client.Put(t.Context(), key, "test")
@@ -36,12 +37,12 @@ func (l *leader) deposed(t *testing.T) func() error {
 func (l *leader) has(t *testing.T, o Operator) planner.Step {
 	t.Helper()
 	o.CreatedAt = time.Now()
-	key := prefixTasks + o.OperatorID
-	if err := byHand(t.Context(), key, taskRecord{version: current(), Operator: o}); err != nil {
+	key := schema.PrefixTasks + o.OperatorID
+	if err := byHand(t.Context(), key, schema.TaskRecord{Header: schema.NewHeader(), Operator: o}); err != nil {
 		t.Fatal(err)
 	}
-	_, e := recordOf[taskRecord](t, key)
-	l.mods[o.OperatorID] = e.mod
+	_, e := recordOf[schema.TaskRecord](t, key)
+	l.mods[o.OperatorID] = e.ModRevision
 	if err := shared.store.View().WaitRevision(t.Context(), l.mods[o.OperatorID]); err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +62,7 @@ func recovery(l *Log, state planner.State) Operator {
 
 func stateOf(t *testing.T, id string) planner.State {
 	t.Helper()
-	rec, _ := recordOf[taskRecord](t, prefixTasks+id)
+	rec, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+id)
 	if rec == nil {
 		return ""
 	}
@@ -74,13 +75,13 @@ func cancelled(t *testing.T, id string) func() error {
 
 // givenUp is the end of a daemon whose host never returns.
 func givenUp(t *testing.T, id string) func() error {
-	expire(t, shared.store, prefixLive+id)
+	expire(t, shared.store, schema.PrefixLive+id)
 	return func() error { return shared.store.DeleteDaemon(t.Context(), id, true, 0) }
 }
 
 // condemnedOn says that bytes are waited for of a daemon that is no more.
 func condemnedOn(t *testing.T, daemonID, replicaID string) error {
-	rec, _ := recordOf[condemnedRecord](t, condemnedKey(daemonID, replicaID))
+	rec, _ := recordOf[schema.CondemnedRecord](t, schema.CondemnedKey(daemonID, replicaID))
 	return equal("condemned on a daemon that was given up", rec != nil, false)
 }
 
@@ -96,19 +97,19 @@ func filling(t *testing.T) (*patient, *OpenAnswer, Replica) {
 func lostRaces() []race {
 	s := shared.store
 	return []race{
-		{"AbandonReplacement", "its daemon given up", tableDaemons, func(t *testing.T, p *plan) error {
+		{"AbandonReplacement", "its daemon given up", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			l, _, learner := filling(t)
 			p.before = givenUp(t, learner.DaemonID)
 			err := shared.edges.AbandonReplacement(p.in(t.Context()), l.LogID, 0)
 			return errors.Join(answered(err, nil), condemnedOn(t, learner.DaemonID, learner.ReplicaID))
 		}},
-		{"SetReplicas", "its daemon given up", tableDaemons, func(t *testing.T, p *plan) error {
+		{"SetReplicas", "its daemon given up", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			_, a, learner := filling(t)
 			p.before = givenUp(t, learner.DaemonID)
 			_, err := shared.edges.SetReplicas(p.in(t.Context()), giveUpOf(a, learner.ReplicaID))
 			return errors.Join(answered(err, nil), condemnedOn(t, learner.DaemonID, learner.ReplicaID))
 		}},
-		{"DeleteLog", "its daemon given up", tableDaemons, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "its daemon given up", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			l := makeLog(t, s)
 			if err := s.CloseLog(t.Context(), ref(open(t, s, l.LogID))); err != nil {
 				t.Fatal(err)
@@ -118,21 +119,21 @@ func lostRaces() []race {
 			err := shared.edges.DeleteLog(p.in(t.Context()), l.LogID, 0)
 			return errors.Join(answered(err, nil), condemnedOn(t, r.DaemonID, r.ReplicaID))
 		}},
-		{"GiveUpDaemon", "drained meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"GiveUpDaemon", "drained meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			r := away(t)
 			d, _ := s.View().Daemon(r.DaemonID)
 			p.before = func() error { return drain(t.Context(), s, r.DaemonID, true, 0) }
 			err := shared.edges.DeleteDaemon(p.in(t.Context()), r.DaemonID, true, d.ModRevision)
-			rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+			rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 			return errors.Join(answered(err, ErrPrecondition), equal("deleted", rec == nil, false))
 		}},
-		{"GiveUpDaemon", "a sign of life", tableLive, func(t *testing.T, p *plan) error {
+		{"GiveUpDaemon", "a sign of life", schema.TableLive, func(t *testing.T, p *plan) error {
 			r := away(t)
 			p.before = func() error {
-				return byHand(t.Context(), prefixLive+r.DaemonID, liveRecord{version: current(), Incarnation: 1, Addresses: r.Addresses})
+				return byHand(t.Context(), schema.PrefixLive+r.DaemonID, schema.LiveRecord{Header: schema.NewHeader(), Incarnation: 1, Addresses: r.Addresses})
 			}
 			err := shared.edges.DeleteDaemon(p.in(t.Context()), r.DaemonID, true, 0)
-			rec, _ := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+			rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 			return errors.Join(answered(err, ErrDaemonBusy), equal("deleted", rec == nil, false))
 		}},
 	}
@@ -142,21 +143,21 @@ func lostRaces() []race {
 func taskRaces() []race {
 	s := shared.store
 	return []race{
-		{"CancelOperator", "promoted meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"CancelOperator", "promoted meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l, a, learner := filling(t)
 			id := "replace-" + l.Replicas[0].ReplicaID
 			p.before = func() error { return made(s.SetReplicas(t.Context(), promoteOf(a, learner.ReplicaID))) }
 			err := shared.edges.CancelOperator(p.in(t.Context()), id)
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, ErrOperatorEnded), equal("set version", rec.SetVersion, 2), equal("state", stateOf(t, id), planner.Done))
 		}},
-		{"CancelOperator", "its daemon given up", tableDaemons, func(t *testing.T, p *plan) error {
+		{"CancelOperator", "its daemon given up", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			l, _, learner := filling(t)
 			p.before = givenUp(t, learner.DaemonID)
 			err := shared.edges.CancelOperator(p.in(t.Context()), "replace-"+l.Replicas[0].ReplicaID)
 			return errors.Join(answered(err, nil), condemnedOn(t, learner.DaemonID, learner.ReplicaID))
 		}},
-		{"CancelOperator", "done meanwhile", tableTasks, func(t *testing.T, p *plan) error {
+		{"CancelOperator", "done meanwhile", schema.TableTasks, func(t *testing.T, p *plan) error {
 			l := makeLog(t, s)
 			o := recovery(l, planner.Running)
 			elected(t).has(t, o)
@@ -164,7 +165,7 @@ func taskRaces() []race {
 			err := shared.edges.CancelOperator(p.in(t.Context()), o.OperatorID)
 			return errors.Join(answered(err, ErrOperatorEnded), equal("state", stateOf(t, o.OperatorID), planner.Done))
 		}},
-		{"operator result", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
+		{"operator result", "cancelled meanwhile", schema.TableTasks, func(t *testing.T, p *plan) error {
 			l := makeLog(t, s)
 			o := recovery(l, planner.Running)
 			elected(t).has(t, o)
@@ -172,7 +173,7 @@ func taskRaces() []race {
 			err := shared.edges.takeTasks(p.in(t.Context()), o.DaemonID, []StepResult{{OperatorID: o.OperatorID, Kind: StepRecoverLog, Done: true}})
 			return errors.Join(answered(err, nil), equal("state", stateOf(t, o.OperatorID), planner.Cancelled))
 		}},
-		{"SetOperatorLimits", "other limits meanwhile", tablePlanner, func(t *testing.T, p *plan) error {
+		{"SetOperatorLimits", "other limits meanwhile", schema.TablePlanner, func(t *testing.T, p *plan) error {
 			shared.settings.Lock()
 			defer shared.settings.Unlock()
 			first, second, third := DefaultLimits(), DefaultLimits(), DefaultLimits()
@@ -186,7 +187,7 @@ func taskRaces() []race {
 				return err
 			}
 			_, err = shared.edges.SetOperatorLimits(p.in(t.Context()), third, &set.ModRevision)
-			now, _ := recordOf[plannerRecord](t, keyPlanner)
+			now, _ := recordOf[schema.PlannerRecord](t, schema.KeyPlanner)
 			return errors.Join(answered(err, ErrPrecondition), equal("limit", now.Limits.Cluster, 102))
 		}},
 	}
@@ -226,20 +227,20 @@ func beginRaces() []race {
 		return errors.Join(answered(err, nil), equal("running", stateOf(t, o.OperatorID) == planner.Running, false))
 	}
 	return []race{
-		{"StartReplacement", "planned by a server that leads no more", tableElection, planned(func(t *testing.T, l *leader, _ string) func() error { return l.deposed(t) })},
-		{"StartReplacement", "planned and cancelled meanwhile", tableTasks, planned(func(t *testing.T, _ *leader, id string) func() error { return cancelled(t, id) })},
-		{"begin operator", "another leader", tableElection, func(t *testing.T, p *plan) error {
+		{"StartReplacement", "planned by a server that leads no more", schema.TableElection, planned(func(t *testing.T, l *leader, _ string) func() error { return l.deposed(t) })},
+		{"StartReplacement", "planned and cancelled meanwhile", schema.TableTasks, planned(func(t *testing.T, _ *leader, id string) func() error { return cancelled(t, id) })},
+		{"begin operator", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
 			return assigned(t, p, func(l *leader, _ *Log, _ string) func() error { return l.deposed(t) })
 		}},
-		{"begin operator", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
+		{"begin operator", "cancelled meanwhile", schema.TableTasks, func(t *testing.T, p *plan) error {
 			return assigned(t, p, func(_ *leader, _ *Log, id string) func() error { return cancelled(t, id) })
 		}},
-		{"begin operator", "its log deleted", tableLogs, func(t *testing.T, p *plan) error {
+		{"begin operator", "its log deleted", schema.TableLogs, func(t *testing.T, p *plan) error {
 			return assigned(t, p, func(_ *leader, l *Log, _ string) func() error {
 				return func() error { return s.DeleteLog(t.Context(), l.LogID, 0) }
 			})
 		}},
-		{"begin operator", "its daemon deleted", tableDaemons, func(t *testing.T, p *plan) error {
+		{"begin operator", "its daemon deleted", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			return assigned(t, p, func(_ *leader, l *Log, _ string) func() error { return givenUp(t, l.Replicas[0].DaemonID) })
 		}},
 	}
@@ -254,7 +255,7 @@ func queueRaces() []race {
 		step.WaitsFor = "something else"
 		p.before = other(lead, o.OperatorID)
 		err := lead.queue(p.in(t.Context()), &planner.View{}, step)
-		rec, _ := recordOf[taskRecord](t, prefixTasks+o.OperatorID)
+		rec, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+o.OperatorID)
 		return errors.Join(answered(err, nil), equal("state", rec.State, want), equal("rewritten", rec.WaitsFor == step.WaitsFor, false))
 	}
 	dropped := func(t *testing.T, p *plan, other func(*leader, string) func() error) error {
@@ -266,16 +267,16 @@ func queueRaces() []race {
 		return errors.Join(answered(err, nil), equal("dropped", stateOf(t, o.OperatorID) == "", false))
 	}
 	return []race{
-		{"queue operator", "another leader", tableElection, func(t *testing.T, p *plan) error {
+		{"queue operator", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
 			return queued(t, p, func(l *leader, _ string) func() error { return l.deposed(t) }, planner.Planned)
 		}},
-		{"queue operator", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
+		{"queue operator", "cancelled meanwhile", schema.TableTasks, func(t *testing.T, p *plan) error {
 			return queued(t, p, func(_ *leader, id string) func() error { return cancelled(t, id) }, planner.Cancelled)
 		}},
-		{"drop operator", "another leader", tableElection, func(t *testing.T, p *plan) error {
+		{"drop operator", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
 			return dropped(t, p, func(l *leader, _ string) func() error { return l.deposed(t) })
 		}},
-		{"drop operator", "cancelled meanwhile", tableTasks, func(t *testing.T, p *plan) error {
+		{"drop operator", "cancelled meanwhile", schema.TableTasks, func(t *testing.T, p *plan) error {
 			return dropped(t, p, func(_ *leader, id string) func() error { return cancelled(t, id) })
 		}},
 	}
@@ -285,28 +286,28 @@ func endRaces() []race {
 	s := shared.store
 	give := func(id string) planner.End { return planner.End{ID: id, State: planner.Failed, Why: "no progress"} }
 	return []race{
-		{"end operator", "another leader", tableElection, func(t *testing.T, p *plan) error {
+		{"end operator", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
 			l, _, _ := filling(t)
 			lead := elected(t)
 			p.before = lead.deposed(t)
 			err := lead.end(p.in(t.Context()), give("replace-"+l.Replicas[0].ReplicaID))
 			return errors.Join(answered(err, ErrConflict), equal("learners", learners(t, l.LogID), 1))
 		}},
-		{"end operator", "promoted meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"end operator", "promoted meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			l, a, learner := filling(t)
 			id := "replace-" + l.Replicas[0].ReplicaID
 			p.before = func() error { return made(s.SetReplicas(t.Context(), promoteOf(a, learner.ReplicaID))) }
 			err := elected(t).end(p.in(t.Context()), give(id))
-			rec, _ := recordOf[logRecord](t, prefixLogs+l.LogID)
+			rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+l.LogID)
 			return errors.Join(answered(err, nil), equal("set version", rec.SetVersion, 2), equal("state", stateOf(t, id), planner.Done))
 		}},
-		{"end operator", "its daemon given up", tableDaemons, func(t *testing.T, p *plan) error {
+		{"end operator", "its daemon given up", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			l, _, learner := filling(t)
 			p.before = givenUp(t, learner.DaemonID)
 			err := elected(t).end(p.in(t.Context()), give("replace-"+l.Replicas[0].ReplicaID))
 			return errors.Join(answered(err, nil), condemnedOn(t, learner.DaemonID, learner.ReplicaID))
 		}},
-		{"end operator", "done meanwhile", tableTasks, func(t *testing.T, p *plan) error {
+		{"end operator", "done meanwhile", schema.TableTasks, func(t *testing.T, p *plan) error {
 			l, lead := makeLog(t, s), elected(t)
 			o := recovery(l, planner.Running)
 			lead.has(t, o)
@@ -314,20 +315,20 @@ func endRaces() []race {
 			err := lead.end(p.in(t.Context()), give(o.OperatorID))
 			return errors.Join(answered(err, nil), equal("state", stateOf(t, o.OperatorID), planner.Done))
 		}},
-		{"mark down", "another leader", tableElection, func(t *testing.T, p *plan) error {
+		{"mark down", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
 			r := daemonReq(t)
 			rec := (&registering{req: r}).newRecord("", nil)
 			rec.DownSince = time.Now().UTC()
-			key := prefixDaemons + r.DaemonID
+			key := schema.PrefixDaemons + r.DaemonID
 			if err := byHand(t.Context(), key, rec); err != nil {
 				t.Fatal(err)
 			}
-			_, e := recordOf[daemonRecord](t, key)
+			_, e := recordOf[schema.DaemonRecord](t, key)
 			lead := elected(t)
 			p.before = lead.deposed(t)
-			err := lead.mark(p.in(t.Context()), downMark{id: r.DaemonID, rec: rec, mod: e.mod, since: time.Now()})
-			_, now := recordOf[daemonRecord](t, key)
-			return errors.Join(answered(err, nil), equal("revision", now.mod, e.mod))
+			err := lead.mark(p.in(t.Context()), downMark{id: r.DaemonID, rec: rec, mod: e.ModRevision, since: time.Now()})
+			_, now := recordOf[schema.DaemonRecord](t, key)
+			return errors.Join(answered(err, nil), equal("revision", now.ModRevision, e.ModRevision))
 		}},
 	}
 }

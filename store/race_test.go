@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // race is one transaction's side of a race: it is decided, the other side
@@ -156,11 +158,11 @@ func dies(t *testing.T, key string) func() error {
 // gone, because its record says so already: nothing but its sign of life changes.
 func diesUnmarked(t *testing.T, id string) func() error {
 	t.Helper()
-	key := prefixDaemons + id
-	rec, _ := recordOf[daemonRecord](t, key)
+	key := schema.PrefixDaemons + id
+	rec, _ := recordOf[schema.DaemonRecord](t, key)
 	rec.DownSince = time.Now().UTC()
 	if err := byHand(t.Context(), key, *rec); err != nil {
 		t.Fatal(err)
 	}
-	return dies(t, prefixLive+id)
+	return dies(t, schema.PrefixLive+id)
 }

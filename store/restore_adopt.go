@@ -8,6 +8,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -16,12 +18,7 @@ import (
 // call that depends on the set then adopts the newer one into the record.
 
 // SealReport is the replica set that the newest seal of a replica names.
-type SealReport struct {
-	ReplicaID  string `json:"replica_id"`
-	SetVersion uint64 `json:"set_version"`
-	// Set are the IDs of the members.
-	Set []string `json:"set"`
-}
+type SealReport = schema.SealReport
 
 // maxAhead limits how many seals of one daemon are recorded, because etcd limits the size of a
 // record. The next registration reports the others.
@@ -32,7 +29,7 @@ const maxAhead = 1024
 const maxSetJump = uint64(1) << 32
 
 // namesNewerSet says whether the seal names a newer set than the record.
-func namesNewerSet(s *SealReport, rec *logRecord) bool {
+func namesNewerSet(s *SealReport, rec *schema.LogRecord) bool {
 	return s.SetVersion > rec.SetVersion && s.SetVersion-rec.SetVersion <= maxSetJump
 }
 
@@ -69,7 +66,7 @@ type witness struct {
 // sightings calls see for each daemon that has registered in this cluster generation.
 func (t *tables) sightings(life uint64, see func(daemonID string, live *liveRow)) {
 	for id, d := range t.daemons {
-		if d.rec != nil && d.live != nil && d.live.rec.Life == life {
+		if d.rec != nil && d.live != nil && d.live.rec.Generation == life {
 			see(id, d.live)
 		}
 	}
@@ -79,12 +76,12 @@ func (t *tables) sightings(life uint64, see func(daemonID string, live *liveRow)
 // seal is accepted from the daemon that the record names for the replica. As all replicas may have
 // been replaced, it is also accepted if an ack quorum of the members that it names report it, each
 // on another daemon.
-func (t *tables) newerSet(logID string, rec *logRecord, life uint64) (*newerSet, error) {
+func (t *tables) newerSet(logID string, rec *schema.LogRecord, life uint64) (*newerSet, error) {
 	claims := make(map[string]*witness)
 	t.sightings(life, func(daemonID string, live *liveRow) {
 		for _, s := range live.rec.Seals {
 			r := live.summaries[s.ReplicaID]
-			if r == nil || r.LogID != logID || !namesNewerSet(&s, rec) || len(s.Set) != rec.members() {
+			if r == nil || r.LogID != logID || !namesNewerSet(&s, rec) || len(s.Set) != rec.Members() {
 				continue
 			}
 			key := fmt.Sprint(s.SetVersion, s.Set)
@@ -104,8 +101,8 @@ func (t *tables) newerSet(logID string, rec *logRecord, life uint64) (*newerSet,
 	return n, t.locate(n, logID, rec, life)
 }
 
-func (w *witness) hear(rec *logRecord, daemonID, replicaID string) {
-	if r := rec.replica(replicaID); r != nil && r.DaemonID == daemonID {
+func (w *witness) hear(rec *schema.LogRecord, daemonID, replicaID string) {
+	if r := rec.Replica(replicaID); r != nil && r.DaemonID == daemonID {
 		w.trusted = true
 	}
 	if slices.Contains(w.seal.Set, replicaID) {
@@ -115,7 +112,7 @@ func (w *witness) hear(rec *logRecord, daemonID, replicaID string) {
 
 // newest returns the newest confirmed set. If two sets have the same version, the log has two
 // histories, and an operator must choose.
-func newest(claims map[string]*witness, rec *logRecord) (*SealReport, error) {
+func newest(claims map[string]*witness, rec *schema.LogRecord) (*SealReport, error) {
 	var best *SealReport
 	twice := false
 	for _, w := range claims {
@@ -137,12 +134,12 @@ func newest(claims map[string]*witness, rec *logRecord) (*SealReport, error) {
 
 // locate finds the members that are not in the record in the daemons' inventories. It returns an
 // error if a member is missing or found more than once.
-func (t *tables) locate(n *newerSet, logID string, rec *logRecord, life uint64) error {
+func (t *tables) locate(n *newerSet, logID string, rec *schema.LogRecord, life uint64) error {
 	n.at = make(map[string]string)
 	taken := make(map[string]string)
 	for _, id := range n.members {
 		daemonID := ""
-		if r := rec.replica(id); r != nil {
+		if r := rec.Replica(id); r != nil {
 			daemonID = r.DaemonID
 		} else {
 			found := t.holders(logID, id, rec.ReplicaBytes, life)
@@ -161,7 +158,7 @@ func (t *tables) locate(n *newerSet, logID string, rec *logRecord, life uint64) 
 	return nil
 }
 
-func (n *newerSet) lacks(rec *logRecord, id string, found []string) error {
+func (n *newerSet) lacks(rec *schema.LogRecord, id string, found []string) error {
 	if len(found) > 1 {
 		return fmt.Errorf("log %s: %w: replica %s of set version %d is reported by several daemons: %v; stop those whose pool is a copy",
 			rec.Name, ErrSetBehind, id, n.version, found)
@@ -204,7 +201,7 @@ func (s *Store) adopt(ctx context.Context, l *logEntries) (bool, error) {
 			return false, err
 		}
 	}
-	_, ok, err := s.commit(ctx, append(c.cmps, l.log.unchanged(), l.asOf.cluster.unchanged()), append(c.ops, put(l.log.key, l.rec)))
+	_, ok, err := s.commit(ctx, append(c.cmps, l.log.Unchanged(), l.asOf.cluster.Unchanged()), append(c.ops, put(l.log.Key, l.rec)))
 	if err == nil && !ok {
 		err = fmt.Errorf("log %s: adopt set version %d from its replicas: %w", l.rec.Name, n.version, ErrConflict)
 	}
@@ -218,21 +215,21 @@ type adoption struct {
 	setChange
 
 	had  uint64 // the record's previous set version
-	gone []replicaRecord
+	gone []schema.ReplicaRecord
 }
 
 // take changes the set in the record, and the bytes of its new members from quarantined to
 // reserved.
 func (c *adoption) take(ctx context.Context, s *Store) error {
 	old := c.rec.Replicas
-	next := make([]replicaRecord, 0, len(old))
+	next := make([]schema.ReplicaRecord, 0, len(old))
 	for _, id := range c.members {
-		if r := c.rec.replica(id); r != nil && r.State != ReplicaLearner {
-			next = append(next, replicaRecord{ReplicaID: id, DaemonID: r.DaemonID, State: ReplicaPresent, JoinedSet: r.JoinedSet})
+		if r := c.rec.Replica(id); r != nil && r.State != ReplicaLearner {
+			next = append(next, schema.ReplicaRecord{ReplicaID: id, DaemonID: r.DaemonID, State: ReplicaPresent, JoinedSet: r.JoinedSet})
 			continue
 		}
-		r := replicaRecord{ReplicaID: id, DaemonID: c.at[id], State: ReplicaPresent, JoinedSet: c.version}
-		if learner := c.rec.replica(id); learner != nil {
+		r := schema.ReplicaRecord{ReplicaID: id, DaemonID: c.at[id], State: ReplicaPresent, JoinedSet: c.version}
+		if learner := c.rec.Replica(id); learner != nil {
 			r.DaemonID = learner.DaemonID // its bytes are reserved already
 			ops, err := s.settle(ctx, *learner, outcome{state: planner.Done})
 			if err != nil {
@@ -260,32 +257,32 @@ func (c *adoption) take(ctx context.Context, s *Store) error {
 // reserve reserves the bytes of a replica on its daemon. The bytes of a condemned replica are
 // reserved already.
 func (c *adoption) reserve(ctx context.Context, s *Store, replicaID, daemonID string) error {
-	es, _, err := s.read(ctx, prefixDaemons+daemonID, prefixLive+daemonID, prefixSpace+daemonID, condemnedKey(daemonID, replicaID))
+	es, _, err := s.read(ctx, schema.PrefixDaemons+daemonID, schema.PrefixLive+daemonID, schema.PrefixSpace+daemonID, schema.CondemnedKey(daemonID, replicaID))
 	if err != nil {
 		return err
 	}
 	daemon, live, space, condemned := es[0], es[1], es[2], es[3]
-	if !daemon.exists() || !live.exists() || !space.exists() {
+	if !daemon.Exists() || !live.Exists() || !space.Exists() {
 		return fmt.Errorf("log %s: daemon %s with replica %s went down meanwhile: %w", c.rec.Name, daemonID, replicaID, ErrConflict)
 	}
-	c.cmps = append(c.cmps, daemon.unchanged(), live.unchanged(), space.unchanged())
-	if condemned.exists() {
-		c.ops = append(c.ops, clientv3.OpDelete(condemned.key))
+	c.cmps = append(c.cmps, daemon.Unchanged(), live.Unchanged(), space.Unchanged())
+	if condemned.Exists() {
+		c.ops = append(c.ops, clientv3.OpDelete(condemned.Key))
 	} else {
-		books, err := decodeEntry[spaceRecord](space)
+		books, err := decodeEntry[schema.SpaceRecord](space)
 		if err != nil {
 			return err
 		}
 		books.ReservedBytes += c.rec.ReplicaBytes
-		c.ops = append(c.ops, put(space.key, books))
+		c.ops = append(c.ops, put(space.Key, books))
 	}
 	return c.release(daemon, live, replicaID)
 }
 
 // release removes a replica from quarantine: in the records at once, and on the daemon when it
 // registers again.
-func (c *adoption) release(daemon, live entry, replicaID string) error {
-	rec, err := decodeEntry[daemonRecord](daemon)
+func (c *adoption) release(daemon, live etcd.Entry, replicaID string) error {
+	rec, err := decodeEntry[schema.DaemonRecord](daemon)
 	if err != nil {
 		return err
 	}
@@ -293,7 +290,7 @@ func (c *adoption) release(daemon, live entry, replicaID string) error {
 		rec.Quarantined = slices.Delete(rec.Quarantined, i, i+1)
 		rec.QuarantinedBytes = max(0, rec.QuarantinedBytes-c.rec.ReplicaBytes)
 	}
-	liveRec, err := decodeEntry[liveRecord](live)
+	liveRec, err := decodeEntry[schema.LiveRecord](live)
 	if err != nil {
 		return err
 	}
@@ -304,7 +301,7 @@ func (c *adoption) release(daemon, live entry, replicaID string) error {
 		return fmt.Errorf("log %s: replica %s is no longer on its daemon: %w", c.rec.Name, replicaID, ErrConflict)
 	}
 	liveRec.Outdated = true
-	c.ops = append(c.ops, put(daemon.key, rec), put(live.key, liveRec, clientv3.WithLease(live.lease)))
+	c.ops = append(c.ops, put(daemon.Key, rec), put(live.Key, liveRec, clientv3.WithLease(live.Lease)))
 	return nil
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -40,7 +42,7 @@ func seal(replicaID string, version uint64, set []string) SealReport {
 // reports registers a daemon again with these regions of the log, and seals.
 func (b *behind) reports(t *testing.T, daemonID string, regions []string, seals ...SealReport) *Registration {
 	t.Helper()
-	rec, _ := recordIn[daemonRecord](t, b.s, prefixDaemons+daemonID)
+	rec, _ := recordIn[schema.DaemonRecord](t, b.s, schema.PrefixDaemons+daemonID)
 	r := RegisterRequest{
 		DaemonID: daemonID, PoolID: rec.PoolID, Incarnation: rec.Incarnation, Addresses: rec.Addresses,
 		Capacity: rec.CapacityBytes, Free: rec.CapacityBytes, Media: rec.Media, Transports: rec.Transports, Labels: rec.Labels, Seals: seals,
@@ -70,15 +72,15 @@ func (b *behind) known(t *testing.T) *behind {
 	return b
 }
 
-func (b *behind) record(t *testing.T) *logRecord {
+func (b *behind) record(t *testing.T) *schema.LogRecord {
 	t.Helper()
-	rec, _ := recordIn[logRecord](t, b.s, prefixLogs+b.LogID)
+	rec, _ := recordIn[schema.LogRecord](t, b.s, schema.PrefixLogs+b.LogID)
 	return rec
 }
 
 // adopts calls it as the store's calls do.
 func (b *behind) adopts(ctx context.Context, s *Store) error {
-	return retry(ctx, ErrConflict, func() (bool, error) {
+	return etcd.Retry(ctx, ErrConflict, func() (bool, error) {
 		l, err := s.readLog(ctx, b.LogID)
 		if err != nil {
 			return false, err
@@ -93,11 +95,11 @@ func (b *behind) whole(t *testing.T) error {
 	t.Helper()
 	rec := b.record(t)
 	old := b.Replicas[0]
-	condemned, _ := recordOf[condemnedRecord](t, condemnedKey(old.DaemonID, old.ReplicaID))
+	condemned, _ := recordOf[schema.CondemnedRecord](t, schema.CondemnedKey(old.DaemonID, old.ReplicaID))
 	if condemned == nil {
-		condemned = &condemnedRecord{}
+		condemned = &schema.CondemnedRecord{}
 	}
-	d, _ := recordOf[daemonRecord](t, prefixDaemons+b.spare[0])
+	d, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+b.spare[0])
 	var ids []string
 	for _, r := range rec.Replicas {
 		ids = append(ids, fmt.Sprint(r.ReplicaID, " ", r.DaemonID, " ", r.State))
@@ -144,7 +146,7 @@ func TestAnOpenTakesTheSetFromSeals(t *testing.T) {
 	if reg.Replicas[0].Verdict != VerdictKeep || len(reg.Missing) != 0 {
 		t.Errorf("registered again: %+v", reg)
 	}
-	if live, _ := recordOf[liveRecord](t, prefixLive+b.spare[0]); len(live.Seals) != 0 || live.Outdated {
+	if live, _ := recordOf[schema.LiveRecord](t, schema.PrefixLive+b.spare[0]); len(live.Seals) != 0 || live.Outdated {
 		t.Errorf("after that: %+v", live)
 	}
 	if err := b.whole(t); err != nil {
@@ -256,7 +258,7 @@ func TestAdoptionAndALearner(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	operator := func(t *testing.T, learner Replica) planner.State {
-		rec, _ := recordOf[taskRecord](t, prefixTasks+replacingTask(ReasonRequested, learner.Replaces))
+		rec, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+replacingTask(ReasonRequested, learner.Replaces))
 		return rec.State
 	}
 	t.Run("promoted", func(t *testing.T) {
@@ -274,7 +276,7 @@ func TestAdoptionAndALearner(t *testing.T) {
 		b := newBehind(t, s)
 		learner := learnerOf(t, b.start(t, b.spare[1]))
 		open(t, s, b.known(t).LogID)
-		condemned, _ := recordOf[condemnedRecord](t, condemnedKey(b.spare[1], learner.ReplicaID))
+		condemned, _ := recordOf[schema.CondemnedRecord](t, schema.CondemnedKey(b.spare[1], learner.ReplicaID))
 		if err := errors.Join(b.whole(t), equal("operator", operator(t, learner), planner.Cancelled),
 			equal("learner condemned", condemned != nil, true), equal("reserved for it", reserved(t, s, b.spare[1]), b.ReplicaBytes)); err != nil {
 			t.Error(err)
@@ -308,7 +310,7 @@ func TestDeletesAndReplacementsTakeTheSetFirst(t *testing.T) {
 	if err := s.DeleteLog(t.Context(), gone.LogID, 0); err != nil {
 		t.Fatal(err)
 	}
-	rec, _ := recordOf[condemnedRecord](t, condemnedKey(gone.spare[0], gone.newer))
+	rec, _ := recordOf[schema.CondemnedRecord](t, schema.CondemnedKey(gone.spare[0], gone.newer))
 	if rec == nil || rec.SetVersion != 2 || reserved(t, s, gone.spare[0]) != gone.ReplicaBytes {
 		t.Errorf("the newer replica of a deleted log: %+v", rec)
 	}
@@ -327,13 +329,13 @@ func TestAdoptionOfACondemnedReplica(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	b := newBehind(t, s)
-	key := condemnedKey(b.spare[0], b.newer)
-	if err := errors.Join(byHand(t.Context(), key, condemnedRecord{version: current(), LogID: b.LogID, Bytes: b.ReplicaBytes, SetVersion: 1}),
-		byHand(t.Context(), prefixSpace+b.spare[0], spaceRecord{version: current(), ReservedBytes: b.ReplicaBytes})); err != nil {
+	key := schema.CondemnedKey(b.spare[0], b.newer)
+	if err := errors.Join(byHand(t.Context(), key, schema.CondemnedRecord{Header: schema.NewHeader(), LogID: b.LogID, Bytes: b.ReplicaBytes, SetVersion: 1}),
+		byHand(t.Context(), schema.PrefixSpace+b.spare[0], schema.SpaceRecord{Header: schema.NewHeader(), ReservedBytes: b.ReplicaBytes})); err != nil {
 		t.Fatal(err)
 	}
 	open(t, s, b.known(t).LogID)
-	rec, _ := recordOf[condemnedRecord](t, key)
+	rec, _ := recordOf[schema.CondemnedRecord](t, key)
 	if err := errors.Join(b.whole(t), equal("still condemned", rec != nil, false)); err != nil {
 		t.Error(err)
 	}
@@ -381,7 +383,7 @@ func adoptRaces() []race {
 		}
 	}
 	return []race{
-		{"adopt a set", "its writer closes", tableLogs, func(t *testing.T, p *plan) error {
+		{"adopt a set", "its writer closes", schema.TableLogs, func(t *testing.T, p *plan) error {
 			b := newBehind(t, s)
 			a := open(t, s, b.LogID)
 			b.known(t)
@@ -398,13 +400,13 @@ func adoptRaces() []race {
 			err := b.adopts(p.in(t.Context()), shared.edges)
 			return errors.Join(answered(err, ErrNotFound), equal("back", b.record(t) != nil, false))
 		}},
-		{"adopt a set", "drained meanwhile", tableDaemons, played(
+		{"adopt a set", "drained meanwhile", schema.TableDaemons, played(
 			func(t *testing.T, b *behind) error { return drain(t.Context(), s, b.spare[0], true, 0) },
 			func(t *testing.T, b *behind) error {
-				d, _ := recordOf[daemonRecord](t, prefixDaemons+b.spare[0])
+				d, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+b.spare[0])
 				return errors.Join(b.whole(t), equal("draining", d.Draining, true))
 			})},
-		{"adopt a set", "its region gone", tableLive, func(t *testing.T, p *plan) error {
+		{"adopt a set", "its region gone", schema.TableLive, func(t *testing.T, p *plan) error {
 			b := newBehind(t, s).known(t)
 			p.before = func() error {
 				_, err := s.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: b.spare[0], Incarnation: 1, Replicas: []ReplicaSummary{}})
@@ -416,7 +418,7 @@ func adoptRaces() []race {
 			err := b.adopts(p.in(t.Context()), shared.edges)
 			return errors.Join(answered(err, ErrSetBehind), equal("set version", b.record(t).SetVersion, 1))
 		}},
-		{"adopt a set", "bytes promised meanwhile", tableSpace, played(
+		{"adopt a set", "bytes promised meanwhile", schema.TableSpace, played(
 			func(t *testing.T, b *behind) error { return made(s.CreateLog(t.Context(), on(t, b.spare[0]))) },
 			func(t *testing.T, b *behind) error {
 				return errors.Join(equal("set version", b.record(t).SetVersion, 2), equal("reserved bytes", reserved(t, s, b.spare[0]), b.ReplicaBytes+oneLog))

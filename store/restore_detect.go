@@ -5,6 +5,9 @@ import (
 	"fmt"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // etcd's revision only grows, and a linearizable read never returns a lower revision than a read
@@ -58,17 +61,17 @@ func (s *Store) checkRevision(ctx context.Context, before priorState, h *pb.Resp
 // checkClusterRecord is called after checkRevision if the answer contains the cluster's record. It
 // follows another server into a new cluster generation, or starts one if this etcd does not have the
 // present one.
-func (s *Store) checkClusterRecord(ctx context.Context, before priorState, record entry) error {
+func (s *Store) checkClusterRecord(ctx context.Context, before priorState, record etcd.Entry) error {
 	id := before.ident
-	if id == nil || !record.exists() || record.mod == id.mod {
+	if id == nil || !record.Exists() || record.ModRevision == id.mod {
 		return nil
 	}
-	rec, err := decodeEntry[clusterRecord](record)
+	rec, err := decodeEntry[schema.ClusterRecord](record)
 	if err != nil {
 		return err
 	}
-	due := newGeneration{least: rec.Life}
-	if rec.Life < id.life || record.mod < id.mod {
+	due := newGeneration{least: rec.Generation}
+	if rec.Generation < id.life || record.ModRevision < id.mod {
 		due.least = id.life + 1
 	}
 	_, err = s.reloadIdentity(ctx, due)

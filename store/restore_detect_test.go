@@ -148,8 +148,8 @@ func TestACopiedFolderBeginsALife(t *testing.T) {
 			t.Errorf("server %d shows a log that is no more", i+1)
 		}
 	}
-	if rec := recordedCluster(t, first); rec.Life != 1 {
-		t.Errorf("two servers noticed one restore and began life %d", rec.Life)
+	if rec := recordedCluster(t, first); rec.Generation != 1 {
+		t.Errorf("two servers noticed one restore and began life %d", rec.Generation)
 	}
 	// A daemon tells anew what its pool holds: it may have got something since.
 	beat := HeartbeatRequest{DaemonID: d.DaemonID, Incarnation: d.Incarnation, Free: d.Free}

@@ -8,6 +8,9 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // establish reads the cluster's identity, or creates it if there is none. It retries until it
@@ -23,7 +26,7 @@ func (s *Store) establish(ctx context.Context) error {
 			return ctx.Err()
 		}
 		s.log.Warn("the cluster's identity could not be read from etcd; retrying", "error", err)
-		if err := sleep(ctx, backoff(attempt)); err != nil {
+		if err := etcd.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
 		}
 	}
@@ -46,19 +49,19 @@ func (s *Store) loadIdentity(ctx context.Context, due newGeneration) (*identity,
 	if err != nil {
 		return nil, err
 	}
-	if _, _, _, err := readOrMake(ctx, s, keyGrantKey, freshRing, decodeRing); err != nil {
+	if _, _, _, err := readOrMake(ctx, s, schema.KeyGrantKeys, freshRing, schema.DecodeKeyRing); err != nil {
 		return nil, err
 	}
-	if _, _, _, err := readOrMake(ctx, s, keyPeriod, func() periodRecord {
-		return periodRecord{version: current(), Period: 1}
-	}, decode[periodRecord]); err != nil {
+	if _, _, _, err := readOrMake(ctx, s, schema.KeyPeriod, func() schema.PeriodRecord {
+		return schema.PeriodRecord{Header: schema.NewHeader(), Period: 1}
+	}, schema.Decode[schema.PeriodRecord]); err != nil {
 		return nil, err
 	}
-	marks, _, _, err := readOrMake(ctx, s, keyMarks, freshMarkKey, decode[markKeyRecord])
+	marks, _, _, err := readOrMake(ctx, s, schema.KeyWatermark, freshMarkKey, schema.Decode[schema.WatermarkKeyRecord])
 	if err != nil {
 		return nil, err
 	}
-	id.clusterID, id.life, id.marks, id.heard = cluster.ClusterID, cluster.Life, marks.Secret, new(atomic.Int64)
+	id.clusterID, id.life, id.marks, id.heard = cluster.ClusterID, cluster.Generation, marks.Secret, new(atomic.Int64)
 	return id, nil
 }
 
@@ -68,15 +71,15 @@ const generationShift = 40
 // loadCluster returns the cluster's record. If the record names another etcd, this etcd was created
 // from a backup; if its generation is too low, etcd was rolled back under the same ID. In both cases a
 // new generation starts: one server writes it, and all others read it.
-func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec clusterRecord, id *identity, err error) {
+func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec schema.ClusterRecord, id *identity, err error) {
 	id = &identity{}
-	err = retry(ctx, fmt.Errorf("record etcd's ID: %w", ErrConflict), func() (bool, error) {
-		var e entry
-		rec, e, id.etcdID, err = readOrMake(ctx, s, keyCluster, func() clusterRecord {
-			return clusterRecord{version: current(), ClusterID: uuid.NewString(), CreatedAt: time.Now().UTC()}
-		}, decode[clusterRecord])
-		id.mod = e.mod
-		if err != nil || rec.EtcdID == etcdName(id.etcdID) && rec.Life >= due.least {
+	err = etcd.Retry(ctx, fmt.Errorf("record etcd's ID: %w", ErrConflict), func() (bool, error) {
+		var e etcd.Entry
+		rec, e, id.etcdID, err = readOrMake(ctx, s, schema.KeyCluster, func() schema.ClusterRecord {
+			return schema.ClusterRecord{Header: schema.NewHeader(), ClusterID: uuid.NewString(), CreatedAt: time.Now().UTC()}
+		}, schema.Decode[schema.ClusterRecord])
+		id.mod = e.ModRevision
+		if err != nil || rec.EtcdID == etcdName(id.etcdID) && rec.Generation >= due.least {
 			return true, err
 		}
 		var ops []clientv3.Op
@@ -88,9 +91,9 @@ func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec cluster
 			ops = append(ops, told)
 		}
 		rec.EtcdID = etcdName(id.etcdID)
-		_, made, err := s.etcd.writeOnce(ctx, []clientv3.Cmp{e.unchanged()}, append(ops, put(keyCluster, rec)))
+		_, made, err := s.etcd.WriteOnce(ctx, []clientv3.Cmp{e.Unchanged()}, append(ops, put(schema.KeyCluster, rec)))
 		if err != nil {
-			return false, s.etcd.refused(ctx, "write "+keyCluster, err)
+			return false, s.etcd.WriteFailed(ctx, "write "+schema.KeyCluster, err)
 		}
 		id.mod = made
 		return made > 0, nil
@@ -99,18 +102,18 @@ func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec cluster
 }
 
 // startGeneration advances the record to the next generation, and returns the write of the journal entry.
-func (s *Store) startGeneration(ctx context.Context, rec *clusterRecord, etcdID uint64, due newGeneration) (clientv3.Op, error) {
+func (s *Store) startGeneration(ctx context.Context, rec *schema.ClusterRecord, etcdID uint64, due newGeneration) (clientv3.Op, error) {
 	how := fmt.Sprintf("etcd %s has replaced etcd %s: it was restored from a backup", etcdName(etcdID), rec.EtcdID)
 	if due.proof != "" && rec.EtcdID == etcdName(etcdID) {
 		how = due.proof
 	}
-	before := rec.Life
-	rec.Life = max(rec.Life+1, due.least)
-	s.etcd.dropLeases() // they belong to the previous generation
+	before := rec.Generation
+	rec.Generation = max(rec.Generation+1, due.least)
+	s.etcd.DropSharedLeases() // they belong to the previous generation
 	s.log.Warn("etcd was restored from a backup or rolled back; started a new cluster generation, with higher epochs",
-		"reason", how, "daemon", due.daemonID, "generation_before", before, "generation", rec.Life)
+		"reason", how, "daemon", due.daemonID, "generation_before", before, "generation", rec.Generation)
 	e := JournalEntry{At: time.Now().UTC(), Kind: JournalEtcdRestored, DaemonID: due.daemonID, Detail: fmt.Sprintf(
-		"%s; cluster generation %d starts, with epochs from %d", how, rec.Life, rec.Life<<generationShift)}
+		"%s; cluster generation %d starts, with epochs from %d", how, rec.Generation, rec.Generation<<generationShift)}
 	if due.daemonID != "" {
 		e = signed(ctx, e)
 	} // otherwise the caller whose request revealed it is not the cause
@@ -135,7 +138,7 @@ func (s *Store) reloadIdentity(ctx context.Context, due newGeneration) (*identit
 	if err != nil {
 		return nil, err
 	}
-	s.etcd.dropLeases() // they may belong to another generation
+	s.etcd.DropSharedLeases() // they may belong to another generation
 	return s.keep(now), nil
 }
 
@@ -161,8 +164,8 @@ func (s *Store) keep(id *identity) *identity {
 
 // readOrMake returns the value of a key that is created once, and the ID of etcd. If several servers
 // find the key missing, one creates it and the others read its value.
-func readOrMake[T any](ctx context.Context, s *Store, key string, fresh func() T, decode func(string, []byte) (T, error)) (T, entry, uint64, error) {
-	resp, err := ofAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
+func readOrMake[T any](ctx context.Context, s *Store, key string, fresh func() T, decode func(string, []byte) (T, error)) (T, etcd.Entry, uint64, error) {
+	resp, err := etcd.OnAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
 		return s.client.Txn(ctx).
 			If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
 			Then(put(key, fresh()), clientv3.OpGet(key)).
@@ -171,10 +174,10 @@ func readOrMake[T any](ctx context.Context, s *Store, key string, fresh func() T
 	})
 	if err != nil {
 		var none T
-		return none, entry{}, 0, fail(ctx, "read "+key, err)
+		return none, etcd.Entry{}, 0, etcd.WrapError(ctx, "read "+key, err)
 	}
 	last := resp.Responses[len(resp.Responses)-1].GetResponseRange()
-	e := entryOf(last.Kvs[0])
-	rec, err := decode(key, e.value)
+	e := etcd.EntryOf(last.Kvs[0])
+	rec, err := decode(key, e.Value)
 	return rec, e, resp.Header.ClusterId, err
 }

@@ -3,25 +3,27 @@ package store
 import (
 	"sync"
 	"testing"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // rewriteCluster changes the recorded identity, as a backup would.
-func rewriteCluster(t *testing.T, s *Store, edit func(*clusterRecord)) {
+func rewriteCluster(t *testing.T, s *Store, edit func(*schema.ClusterRecord)) {
 	t.Helper()
 	rec := recordedCluster(t, s)
 	edit(&rec)
-	if _, err := s.client.Put(t.Context(), keyCluster, encode(rec)); err != nil {
+	if _, err := s.client.Put(t.Context(), schema.KeyCluster, schema.Encode(rec)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func recordedCluster(t *testing.T, s *Store) clusterRecord {
+func recordedCluster(t *testing.T, s *Store) schema.ClusterRecord {
 	t.Helper()
-	es, _, err := s.read(t.Context(), keyCluster)
+	es, _, err := s.read(t.Context(), schema.KeyCluster)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, err := decodeEntry[clusterRecord](es[0])
+	rec, err := decodeEntry[schema.ClusterRecord](es[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +39,7 @@ func setBack(t *testing.T, name string, through ...*Store) {
 		before[i] = *s.known()
 		before[i].etcdID++
 	}
-	rewriteCluster(t, through[0], func(r *clusterRecord) { r.EtcdID = name })
+	rewriteCluster(t, through[0], func(r *schema.ClusterRecord) { r.EtcdID = name })
 	for i, s := range through {
 		s.mu.Lock()
 		s.identity = &before[i]
@@ -56,7 +58,7 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 		t.Fatalf("epoch %d in the first life", a.Epoch)
 	}
 	before := recordedCluster(t, s)
-	if before.Life != 0 || before.EtcdID != etcdName(s.known().etcdID) || s.known().etcdID == 0 {
+	if before.Generation != 0 || before.EtcdID != etcdName(s.known().etcdID) || s.known().etcdID == 0 {
 		t.Fatalf("the record of the first life: %+v", before)
 	}
 
@@ -75,7 +77,7 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if got := recordedCluster(t, s); got.Life != 1 || got.EtcdID != before.EtcdID || got.ClusterID != before.ClusterID {
+	if got := recordedCluster(t, s); got.Generation != 1 || got.EtcdID != before.EtcdID || got.ClusterID != before.ClusterID {
 		t.Errorf("the record of the second life: %+v", got)
 	}
 	if got, _ := s.View().Log(l.Name); got.Epoch != 1<<generationShift+5 {
@@ -83,7 +85,7 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 	}
 
 	// A server that starts after another one.
-	rewriteCluster(t, s, func(r *clusterRecord) { r.EtcdID = "another" })
+	rewriteCluster(t, s, func(r *schema.ClusterRecord) { r.EtcdID = "another" })
 	late := startOwn(t, e, Options{})
 	if a := open(t, late, l.Name, func(r *OpenLogRequest) { r.Takeover = true }); a.Epoch != 2<<generationShift {
 		t.Errorf("epoch %d in the third life", a.Epoch)
@@ -103,9 +105,9 @@ func TestAnOldIdentityTakesTheID(t *testing.T) {
 	e := own(t, t.TempDir())
 	s := startOwn(t, e, Options{})
 	id := recordedCluster(t, s).EtcdID
-	rewriteCluster(t, s, func(r *clusterRecord) { r.EtcdID = "" })
+	rewriteCluster(t, s, func(r *schema.ClusterRecord) { r.EtcdID = "" })
 	startOwn(t, e, Options{})
-	if got := recordedCluster(t, s); got.EtcdID != id || got.Life != 0 {
+	if got := recordedCluster(t, s); got.EtcdID != id || got.Generation != 0 {
 		t.Errorf("the record: %+v", got)
 	}
 }
@@ -145,8 +147,8 @@ func TestAllocatedIsNotBelievedOfAnEarlierLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range unopened.Replicas {
-		es, _, err := s.read(t.Context(), condemnedKey(r.DaemonID, r.ReplicaID))
-		if err != nil || !es[0].exists() {
+		es, _, err := s.read(t.Context(), schema.CondemnedKey(r.DaemonID, r.ReplicaID))
+		if err != nil || !es[0].Exists() {
 			t.Errorf("the replica on %s was released unasked: %v", r.DaemonID, err)
 		}
 	}

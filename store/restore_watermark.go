@@ -8,6 +8,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"regexp"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A server that starts after etcd was rolled back does not know which revisions were lost. Daemons
@@ -36,10 +38,10 @@ const MaxLife = MaxEpoch >> generationShift
 // markKeyBytes is the length of the secret.
 const markKeyBytes = 32
 
-func freshMarkKey() markKeyRecord {
+func freshMarkKey() schema.WatermarkKeyRecord {
 	secret := make([]byte, markKeyBytes)
 	rand.Read(secret) // never fails
-	return markKeyRecord{version: current(), Secret: secret}
+	return schema.WatermarkKeyRecord{Header: schema.NewHeader(), Secret: secret}
 }
 
 var proofPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // marked is a mark that a server of this store's cluster has made.
@@ -103,8 +104,8 @@ func TestADaemonKnowsThatEtcdWasSetBack(t *testing.T) {
 					t.Error(err)
 				}
 			}
-			if rec := recordedCluster(t, first); rec.Life != 1 {
-				t.Errorf("one mark began life %d", rec.Life)
+			if rec := recordedCluster(t, first); rec.Generation != 1 {
+				t.Errorf("one mark began life %d", rec.Generation)
 			}
 		})
 	}
@@ -147,8 +148,8 @@ func TestMarksThatProveNothing(t *testing.T) {
 		if err != nil || !s.known().believes(&h.Mark) {
 			t.Errorf("a heartbeat with a mark %s: %+v, %v", name, h, err)
 		}
-		if rec := recordedCluster(t, s); rec.Life != 1 {
-			t.Fatalf("a mark %s began life %d", name, rec.Life)
+		if rec := recordedCluster(t, s); rec.Generation != 1 {
+			t.Fatalf("a mark %s began life %d", name, rec.Generation)
 		}
 	}
 	if es := restores(t, s); len(es) != 1 {
@@ -193,8 +194,8 @@ func TestAMarkOfAServerThatIsAhead(t *testing.T) {
 			t.Errorf("its heartbeat: %+v, %v", h, err)
 		}
 	}
-	if rec := recordedCluster(t, s); rec.Life != 0 {
-		t.Errorf("life %d has begun", rec.Life)
+	if rec := recordedCluster(t, s); rec.Generation != 0 {
+		t.Errorf("life %d has begun", rec.Generation)
 	}
 }
 
@@ -215,8 +216,8 @@ func TestAMarkFromSomebodyElse(t *testing.T) {
 	if _, err := s.Heartbeat(thief, beat); !errors.Is(err, ErrForeignDaemon) {
 		t.Errorf("a heartbeat by another one: %v", err)
 	}
-	if rec := recordedCluster(t, s); rec.Life != 0 {
-		t.Errorf("life %d has begun", rec.Life)
+	if rec := recordedCluster(t, s); rec.Generation != 0 {
+		t.Errorf("life %d has begun", rec.Generation)
 	}
 	if _, err := s.Register(bound, d); err != nil {
 		t.Error(err)
@@ -266,7 +267,7 @@ func TestAForgottenRecordOfALife(t *testing.T) {
 	if _, err := s.reloadIdentity(t.Context(), newGeneration{least: 1}); err != nil {
 		t.Fatal(err)
 	}
-	rewriteCluster(t, s, func(r *clusterRecord) { *r = before })
+	rewriteCluster(t, s, func(r *schema.ClusterRecord) { *r = before })
 	if a := open(t, s, l.Name); a.Epoch != 2<<generationShift {
 		t.Errorf("epoch %d after life 1 was forgotten", a.Epoch)
 	}

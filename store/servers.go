@@ -7,30 +7,26 @@ import (
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// The level of servers rises with each release that protects something that older ones don't. Servers before level 1 write no serverRecord, and for
+// The level of servers rises with each release that protects something that older ones don't. Servers before level 1 write no schema.ServerRecord, and for
 // them the log of a volume is a log like any other.
 const (
 	// clonesLevel is the first whose servers handle all records well; see needsGuard.
 	clonesLevel = 2
-	// serverLevel is that of this release, the first that reads guardedSchema.
+	// serverLevel is that of this release, the first that reads schema.GuardedVersion.
 	serverLevel = 3
 )
 
-// serverRecord stands beside a server's key in the election.
-type serverRecord struct {
-	version
-	Level int `json:"level"`
-}
-
 // announce says which level this server has, as long as the lease lives.
 func (s *Store) announce(ctx context.Context, lease clientv3.LeaseID) error {
-	rec := serverRecord{version{schema}, serverLevel}
+	rec := schema.ServerRecord{Header: schema.Header{V: schema.Version}, Level: serverLevel}
 	if s.opts.AllowDowngrade { // so that the other servers keep etcd readable, too
 		rec.Level = clonesLevel
 	}
-	_, err := s.client.Do(ctx, put(fmt.Sprintf("%s%x", prefixServers, int64(lease)), rec, clientv3.WithLease(lease)))
+	_, err := s.client.Do(ctx, put(fmt.Sprintf("%s%x", schema.PrefixServers, int64(lease)), rec, clientv3.WithLease(lease)))
 	return err
 }
 
@@ -44,7 +40,7 @@ func (v *View) OlderServers() []string {
 func (t *tables) olderServers() []string {
 	var names []string
 	for key, c := range t.candidates {
-		if t.servers[strings.TrimPrefix(key, keyElection+"/")] < clonesLevel {
+		if t.servers[strings.TrimPrefix(key, schema.KeyElection+"/")] < clonesLevel {
 			names = append(names, c.name)
 		}
 	}

@@ -7,21 +7,14 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
-
-// guardedSchema is the schema version of the cluster's record while etcd has records that servers before clonesLevel would mishandle. Every server
-// reads that record with each request to etcd, so one that does not know this version stops.
-//
-// Servers of clonesLevel handle all records well, but don't know the version either. They announce their level even while they can't read the record,
-// and it has the first schema version as long as one of them runs.
-const guardedSchema = 2
-
-// newestSchema is the highest schema version in which this program reads the record.
-func (clusterRecord) newestSchema() int { return guardedSchema }
 
 // schemaRow is what decides the schema version of the cluster's record.
 type schemaRow struct {
-	cluster *clusterRecord
+	cluster *schema.ClusterRecord
 	mod     int64
 	guarded bool // the view has seen a record that servers before clonesLevel would mishandle
 }
@@ -31,22 +24,22 @@ type schemaRow struct {
 // one, and repeat the epochs of a log that was replaced. The format of a volume's objects is none of their business.
 func needsGuard(rec any) bool {
 	switch r := rec.(type) {
-	case *cloneRecord, *retiredRecord, *copySetRecord:
+	case *schema.CloneRecord, *schema.RetiredRecord, *schema.CopySetRecord:
 		return true
-	case *snapshotsRecord:
+	case *schema.SnapshotsRecord:
 		return len(r.Snapshots) > 0
-	case *volumeRecord:
-		return r.Origin != nil || r.isMoving() || len(r.Former) > 0
-	case *hostsRecord:
+	case *schema.VolumeRecord:
+		return r.Origin != nil || r.IsMoving() || len(r.Former) > 0
+	case *schema.HostsRecord:
 		return len(r.Entries) > 1 || len(r.Entries) == 1 && r.Entries[0].Pinned
-	case *logRecord:
+	case *schema.LogRecord:
 		return r.EpochsFrom != 0
 	}
 	return false
 }
 
 // loadGuarded is load for the kinds of records that needsGuard knows.
-func loadGuarded[T versioned](t *tables, e entry, use func(*T)) error {
+func loadGuarded[T schema.Record](t *tables, e etcd.Entry, use func(*T)) error {
 	return load(e, func(rec *T) {
 		t.schema.guarded = t.schema.guarded || needsGuard(rec)
 		use(rec)
@@ -63,9 +56,9 @@ func (v *View) dueSchema() int {
 	unable := v.downgrade || slices.Contains(slices.Collect(maps.Values(v.t.servers)), clonesLevel)
 	switch {
 	case unable && len(v.t.olderServers()) == 0:
-		due = schema
+		due = schema.Version
 	case row.guarded:
-		due = guardedSchema
+		due = schema.GuardedVersion
 	}
 	if due == row.cluster.V {
 		return 0
@@ -74,11 +67,11 @@ func (v *View) dueSchema() int {
 }
 
 // staysGuarded reports whether this record of the cluster stops servers of clonesLevel, and none of them waits to be admitted.
-func (v *View) staysGuarded(cluster entry) bool {
+func (v *View) staysGuarded(cluster etcd.Entry) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	row := &v.t.schema
-	return row.cluster != nil && row.mod == cluster.mod && row.cluster.V == guardedSchema && v.dueSchema() == 0
+	return row.cluster != nil && row.mod == cluster.ModRevision && row.cluster.V == schema.GuardedVersion && v.dueSchema() == 0
 }
 
 // noteSchema wakes keepSchema if it has work. The caller holds the view's lock.
@@ -131,15 +124,15 @@ func (s *Store) changeSchema(ctx context.Context) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	cmps := []clientv3.Cmp{
-		entry{key: keyCluster, mod: row.mod}.unchanged(),
-		clientv3.Compare(clientv3.ModRevision(prefixServers), "<", seen+1).WithPrefix(),
+		etcd.Entry{Key: schema.KeyCluster, ModRevision: row.mod}.Unchanged(),
+		clientv3.Compare(clientv3.ModRevision(schema.PrefixServers), "<", seen+1).WithPrefix(),
 	}
-	if due == schema {
-		cmps = append(cmps, clientv3.Compare(clientv3.ModRevision(prefixSnapshotChanges), "<", seen+1).WithPrefix())
+	if due == schema.Version {
+		cmps = append(cmps, clientv3.Compare(clientv3.ModRevision(schema.PrefixSnapshotChanges), "<", seen+1).WithPrefix())
 	}
-	_, ok, err := s.commit(ctx, cmps, []clientv3.Op{put(keyCluster, next)})
+	_, ok, err := s.commit(ctx, cmps, []clientv3.Op{put(schema.KeyCluster, next)})
 	switch {
-	case ok && due == guardedSchema:
+	case ok && due == schema.GuardedVersion:
 		s.log.Info("API servers older than 0.7.0 are refused from now on; see docs/operate/upgrade.md", "schema_version", due)
 	case ok:
 		s.log.Info("API servers older than 0.7.0 are admitted; see docs/operate/upgrade.md", "schema_version", due)

@@ -8,6 +8,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -22,32 +24,32 @@ func guard(s *Store) error {
 // Each kind of record that a server without clones would mishandle asks for the guard, and what such a server writes itself does not.
 func TestGuardedRecords(t *testing.T) {
 	t.Parallel()
-	v, one, two := current(), []VolumeStore{{URL: "a"}}, []VolumeStore{{URL: "a"}, {URL: "b"}}
-	hosts := func(all ...hostlist.Entry) hostsRecord {
-		return hostsRecord{version: v, List: hostlist.List{Entries: all}}
+	v, one, two := schema.NewHeader(), []VolumeStore{{URL: "a"}}, []VolumeStore{{URL: "a"}, {URL: "b"}}
+	hosts := func(all ...hostlist.Entry) schema.HostsRecord {
+		return schema.HostsRecord{Header: v, List: hostlist.List{Entries: all}}
 	}
 	for _, c := range []struct {
 		name, key string
 		rec       any
 		want      bool
 	}{
-		{"an origin", cloneKey("v", "c"), cloneRecord{version: v}, true},
-		{"a clone", prefixVolumes + "v", volumeRecord{version: v, Stores: one, Origin: &VolumeOrigin{}}, true},
-		{"a retired origin", prefixRetired + "v", retiredRecord{version: v}, true},
-		{"a snapshot", prefixSnapshots + "v", snapshotsRecord{version: v, Snapshots: []Snapshot{{}}}, true},
-		{"copies", prefixCopies + "v", copySetRecord{version: v}, true},
-		{"a move", prefixVolumes + "v", volumeRecord{version: v, Stores: two}, true},
-		{"a former store", prefixVolumes + "v", volumeRecord{version: v, Stores: one, Former: []FormerStore{{}}}, true},
-		{"a pin", prefixHosts + "v", hosts(hostlist.Entry{Pinned: true}), true},
-		{"a migration", prefixHosts + "v", hosts(hostlist.Entry{}, hostlist.Entry{}), true},
-		{"a replaced log", prefixLogs + "l", logRecord{version: v, EpochsFrom: 7}, true},
-		{"a log", prefixLogs + "l", logRecord{version: v}, false},
-		{"a volume of format 2", prefixVolumes + "v", volumeRecord{version: v, Stores: one, InitialFormat: 2}, false},
-		{"a resized volume", prefixSnapshots + "v", snapshotsRecord{version: v}, false},
-		{"a gateway's own entry", prefixHosts + "v", hosts(hostlist.Entry{}), false},
+		{"an origin", schema.CloneKey("v", "c"), schema.CloneRecord{Header: v}, true},
+		{"a clone", schema.PrefixVolumes + "v", schema.VolumeRecord{Header: v, Stores: one, Origin: &VolumeOrigin{}}, true},
+		{"a retired origin", schema.PrefixRetired + "v", schema.RetiredRecord{Header: v}, true},
+		{"a snapshot", schema.PrefixSnapshots + "v", schema.SnapshotsRecord{Header: v, Snapshots: []Snapshot{{}}}, true},
+		{"copies", schema.PrefixCopies + "v", schema.CopySetRecord{Header: v}, true},
+		{"a move", schema.PrefixVolumes + "v", schema.VolumeRecord{Header: v, Stores: two}, true},
+		{"a former store", schema.PrefixVolumes + "v", schema.VolumeRecord{Header: v, Stores: one, Former: []FormerStore{{}}}, true},
+		{"a pin", schema.PrefixHosts + "v", hosts(hostlist.Entry{Pinned: true}), true},
+		{"a migration", schema.PrefixHosts + "v", hosts(hostlist.Entry{}, hostlist.Entry{}), true},
+		{"a replaced log", schema.PrefixLogs + "l", schema.LogRecord{Header: v, EpochsFrom: 7}, true},
+		{"a log", schema.PrefixLogs + "l", schema.LogRecord{Header: v}, false},
+		{"a volume of format 2", schema.PrefixVolumes + "v", schema.VolumeRecord{Header: v, Stores: one, InitialFormat: 2}, false},
+		{"a resized volume", schema.PrefixSnapshots + "v", schema.SnapshotsRecord{Header: v}, false},
+		{"a gateway's own entry", schema.PrefixHosts + "v", hosts(hostlist.Entry{}), false},
 	} {
 		all := newTables()
-		if err := all.set(entry{key: c.key, value: []byte(encode(c.rec)), mod: 1}, time.Now()); err != nil || all.schema.guarded != c.want {
+		if err := all.set(etcd.Entry{Key: c.key, Value: []byte(schema.Encode(c.rec)), ModRevision: 1}, time.Now()); err != nil || all.schema.guarded != c.want {
 			t.Errorf("%s: guarded is %t: %v", c.name, all.schema.guarded, err)
 		}
 	}
@@ -72,32 +74,32 @@ func TestSchemaFollowsServers(t *testing.T) {
 		t.Cleanup(stop)
 		return s, stop
 	}
-	do(put(prefixRetired+"v", retiredRecord{version: current()})) // by the previous release
+	do(put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()})) // by the previous release
 	s, _ := run(Options{})
 	becomes := func(when string, want int) {
 		t.Helper()
 		eventually(t, when, func() bool { return recordedCluster(t, s).V == want })
 	}
-	becomes("after the upgrade", guardedSchema)
-	do(put(prefixServers+"previous", serverRecord{current(), clonesLevel}))
-	becomes("beside the previous release", schema)
-	do(clientv3.OpPut(keyElection+"/older", "h2:4711"))
-	becomes("beside that and one without clones", guardedSchema)
-	do(clientv3.OpDelete(keyElection + "/older"))
-	becomes("when that has gone", schema)
-	do(clientv3.OpDelete(prefixServers + "previous"))
-	becomes("when both have gone", guardedSchema)
+	becomes("after the upgrade", schema.GuardedVersion)
+	do(put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))
+	becomes("beside the previous release", schema.Version)
+	do(clientv3.OpPut(schema.KeyElection+"/older", "h2:4711"))
+	becomes("beside that and one without clones", schema.GuardedVersion)
+	do(clientv3.OpDelete(schema.KeyElection + "/older"))
+	becomes("when that has gone", schema.Version)
+	do(clientv3.OpDelete(schema.PrefixServers + "previous"))
+	becomes("when both have gone", schema.GuardedVersion)
 	_, stop := run(Options{AllowDowngrade: true})
-	becomes("before a downgrade", schema)
+	becomes("before a downgrade", schema.Version)
 	stop()
-	becomes("when that is called off", guardedSchema)
+	becomes("when that is called off", schema.GuardedVersion)
 
 	rec := recordedCluster(t, s)
-	if rec.Life != 0 || rec.ClusterID != s.ClusterID() {
+	if rec.Generation != 0 || rec.ClusterID != s.ClusterID() {
 		t.Errorf("the cluster's record is %+v", rec)
 	}
 	rec.V++
-	if _, err := decode[clusterRecord](keyCluster, []byte(encode(rec))); err == nil {
+	if _, err := schema.Decode[schema.ClusterRecord](schema.KeyCluster, []byte(schema.Encode(rec))); err == nil {
 		t.Error("the record of a later release was read")
 	}
 }
@@ -107,7 +109,7 @@ func dueGuard(t *testing.T) (edge, other *Store) {
 	t.Helper()
 	edge, other = freshPair(t)
 	err := errors.Join(loaded(other.loadIdentity(t.Context(), newGeneration{})),
-		handed(other.client.Do(t.Context(), put(prefixRetired+"v", retiredRecord{version: current()}))))
+		handed(other.client.Do(t.Context(), put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))))
 	for _, s := range []*Store{edge, other} {
 		_, failed := s.fillView(t.Context(), nil)
 		err = errors.Join(err, failed)
@@ -120,26 +122,26 @@ func dueGuard(t *testing.T) (edge, other *Store) {
 
 func schemaRaces() []race {
 	return []race{
-		{"change schema", "a new generation", tableCluster, func(t *testing.T, p *plan) error {
+		{"change schema", "a new generation", schema.TableCluster, func(t *testing.T, p *plan) error {
 			edge, other := dueGuard(t)
 			p.before = func() error { return loaded(other.loadIdentity(t.Context(), newGeneration{least: 1})) }
-			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("life", recordedCluster(t, other).Life, 1))
+			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("life", recordedCluster(t, other).Generation, 1))
 		}},
-		{"change schema", "a server of the previous release starts", tableServers, func(t *testing.T, p *plan) error {
+		{"change schema", "a server of the previous release starts", schema.TableServers, func(t *testing.T, p *plan) error {
 			edge, other := dueGuard(t)
 			p.before = func() error {
-				return handed(other.client.Do(t.Context(), put(prefixServers+"previous", serverRecord{current(), clonesLevel})))
+				return handed(other.client.Do(t.Context(), put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel})))
 			}
-			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema))
+			return errors.Join(edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.Version))
 		}},
 	}
 }
 
 func lostOfSchema() []lostAnswer {
 	return []lostAnswer{{action: "change schema", servers: dueGuard, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
-		before := versionOf(t, s, keyCluster)
+		before := versionOf(t, s, schema.KeyCluster)
 		return func(ctx context.Context, s *Store) (any, error) { return nil, s.changeSchema(ctx) }, func() error {
-			return errors.Join(equal("version", recordedCluster(t, s).V, guardedSchema), equal("writes", versionOf(t, s, keyCluster), before+1))
+			return errors.Join(equal("version", recordedCluster(t, s).V, schema.GuardedVersion), equal("writes", versionOf(t, s, schema.KeyCluster), before+1))
 		}
 	}}}
 }

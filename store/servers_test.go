@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A server of an earlier release is known by its key in the election, beside which it writes nothing. It would delete a volume that has clones, so that
@@ -21,7 +23,7 @@ func TestOlderServers(t *testing.T) { //nolint:paralleltest // see above
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := shared.etcd.Client.Put(t.Context(), fmt.Sprintf("%s/%x", keyElection, int64(lease.ID)), "h2:4711", clientv3.WithLease(lease.ID)); err != nil {
+	if _, err := shared.etcd.Client.Put(t.Context(), fmt.Sprintf("%s/%x", schema.KeyElection, int64(lease.ID)), "h2:4711", clientv3.WithLease(lease.ID)); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the older server is seen", func() bool { return slices.Contains(s.View().OlderServers(), "h2:4711") })

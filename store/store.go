@@ -14,19 +14,20 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/planner"
 )
 
 // Store reads and changes the control plane's state in etcd. Create it with New; Run must be running.
 type Store struct {
-	etcd   *etcdClient
+	etcd   *etcd.Client
 	client *clientv3.Client // for watches and the election
 	opts   Options
 	log    *slog.Logger
 	view   *View
 	plans  planCache // used while this server is the leader
 
-	idemLease, journalLease, taskLease, snapshotLease, activityLease *sharedLease
+	idemLease, journalLease, taskLease, snapshotLease, activityLease *etcd.SharedLease
 
 	outages  *Changes // used while this server is the leader
 	activity activity
@@ -69,13 +70,13 @@ func New(client *clientv3.Client, o Options) (*Store, error) {
 }
 
 // connect creates the etcd client and its shared leases.
-func (s *Store) connect(o clientOptions) {
-	s.etcd = newClient(s.client, o)
-	s.idemLease = s.etcd.newSharedLease(s.opts.IdempotencyTTL)
-	s.journalLease = s.etcd.newSharedLease(s.opts.JournalTTL)
-	s.taskLease = s.etcd.newSharedLease(s.opts.OperatorTTL)
-	s.snapshotLease = s.etcd.newSharedLease(snapshotTaskTTL)
-	s.activityLease = s.etcd.newSharedLease(activityTTL)
+func (s *Store) connect(o etcd.Options) {
+	s.etcd = etcd.NewClient(s.client, o)
+	s.idemLease = s.etcd.NewSharedLease(s.opts.IdempotencyTTL)
+	s.journalLease = s.etcd.NewSharedLease(s.opts.JournalTTL)
+	s.taskLease = s.etcd.NewSharedLease(s.opts.OperatorTTL)
+	s.snapshotLease = s.etcd.NewSharedLease(snapshotTaskTTL)
+	s.activityLease = s.etcd.NewSharedLease(activityTTL)
 }
 
 // Run creates the cluster's identity if there is none, updates the view, renews leases and does background
@@ -85,7 +86,7 @@ func (s *Store) Run(ctx context.Context) error {
 	ctx = clientv3.WithRequireLeader(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.establish(ctx) })
-	g.Go(func() error { return s.etcd.run(ctx) })
+	g.Go(func() error { return s.etcd.Run(ctx) })
 	g.Go(func() error { return s.feedView(ctx) })
 	g.Go(func() error { return s.probeView(ctx) })
 	g.Go(func() error { return s.lead(ctx) })

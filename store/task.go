@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -24,51 +26,23 @@ const (
 const maxEnded = 1000
 
 // Operator is a task of the control plane. The API calls tasks operators.
-type Operator struct {
-	OperatorID string         `json:"operator_id"`
-	Kind       planner.Kind   `json:"kind"`
-	Reason     planner.Reason `json:"reason"`
-	State      planner.State  `json:"state"`
-	LogID      string         `json:"log_id,omitempty"`
-	LogName    string         `json:"log_name,omitempty"`
-	// ReplicaID is the replica that is replaced or removed, or whose daemon carries out the task.
-	// DaemonID is its daemon.
-	ReplicaID string `json:"replica_id,omitempty"`
-	DaemonID  string `json:"daemon_id,omitempty"`
-	// LearnerID is the new replica, and To its daemon.
-	LearnerID string `json:"learner_id,omitempty"`
-	To        string `json:"to,omitempty"`
-	// WaitsFor and Error are texts for users.
-	WaitsFor string `json:"waits_for,omitempty"`
-	Error    string `json:"error,omitempty"`
-	Attempts int    `json:"attempts"`
-	// CreatedAt, StartedAt and EndedAt are wall-clock times, for display only.
-	CreatedAt time.Time `json:"created_at"`
-	StartedAt time.Time `json:"started_at,omitzero"`
-	EndedAt   time.Time `json:"ended_at,omitzero"`
-}
-
-// taskRecord is the record of a task. Its key has the ID.
-type taskRecord struct {
-	version
-	Operator
-}
+type Operator = schema.Operator
 
 // taskRow is a task's record in the view.
 type taskRow struct {
-	rec *taskRecord
+	rec *schema.TaskRecord
 	mod int64
 }
 
 // beginTask completes the record of a task that starts. The key may have the record of an earlier
 // attempt, or of the planned task.
-func beginTask(o *taskRecord, e entry) error {
+func beginTask(o *schema.TaskRecord, e etcd.Entry) error {
 	now := time.Now().UTC()
 	o.CreatedAt, o.StartedAt, o.Attempts = now, now, 1
-	if !e.exists() {
+	if !e.Exists() {
 		return nil
 	}
-	before, err := decodeEntry[taskRecord](e)
+	before, err := decodeEntry[schema.TaskRecord](e)
 	o.Attempts += before.Attempts
 	if before.State == planner.Planned {
 		o.CreatedAt = before.CreatedAt
@@ -77,7 +51,7 @@ func beginTask(o *taskRecord, e entry) error {
 }
 
 // endTask completes the record of a task that has ended.
-func endTask(o *taskRecord, state planner.State, why string) {
+func endTask(o *schema.TaskRecord, state planner.State, why string) {
 	o.State, o.EndedAt, o.WaitsFor = state, time.Now().UTC(), ""
 	if why != "" {
 		o.Error = clipText(why)
@@ -89,17 +63,12 @@ func clipText(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxText)], "")
 }
 
-// assigned says whether the task is running and its daemon gets it as a step.
-func (o *taskRecord) assigned() bool {
-	return o.State == planner.Running && (o.Kind == planner.Recover || o.Kind == planner.Scrub)
-}
-
-func (t *tables) setTask(id string, rec *taskRecord, mod int64) {
+func (t *tables) setTask(id string, rec *schema.TaskRecord, mod int64) {
 	t.removeTask(id)
 	rec.OperatorID = id
 	t.tasks[id] = &taskRow{rec: rec, mod: mod}
 	t.listTask(id)
-	if rec.assigned() {
+	if rec.IsAssigned() {
 		t.row(rec.DaemonID).work[id] = rec
 	}
 }
@@ -205,7 +174,7 @@ func (v *View) operator(id, on string) (Operator, bool) {
 }
 
 // removal returns the task that removes a condemned replica.
-func (t *tables) removal(daemonID string, d *daemonRow, replicaID string, c *condemnedRecord) Operator {
+func (t *tables) removal(daemonID string, d *daemonRow, replicaID string, c *schema.CondemnedRecord) Operator {
 	o := Operator{
 		OperatorID: removalID(replicaID), Kind: OperatorRemoveReplica, Reason: ReasonCondemned, State: planner.Running,
 		LogID: c.LogID, ReplicaID: replicaID, DaemonID: daemonID, Attempts: 1, CreatedAt: c.Since, StartedAt: c.Since,
@@ -238,28 +207,14 @@ func (t *tables) planned(d *daemonRow, after time.Duration) []Step {
 }
 
 // replacementSteps returns the steps for the log's writer while the log has a learner.
-func replacementSteps(l *logRecord, logID string) []Step {
-	learner := l.learner()
+func replacementSteps(l *schema.LogRecord, logID string) []Step {
+	learner := l.Learner()
 	if learner == nil {
 		return nil
 	}
 	return []Step{{
-		OperatorID: learner.taskID(logID), Kind: StepReplaceReplica, LogID: logID, ReplicaID: learner.ReplicaID, SetVersion: l.SetVersion,
+		OperatorID: learner.TaskID(logID), Kind: StepReplaceReplica, LogID: logID, ReplicaID: learner.ReplicaID, SetVersion: l.SetVersion,
 	}}
-}
-
-// taskID returns the ID of the learner's task. Learners of older releases have none in their
-// record.
-func (r *replicaRecord) taskID(logID string) string {
-	if r.Operator != "" {
-		return r.Operator
-	}
-	return "recover-" + logID
-}
-
-// replaces says whether the task replaces a replica.
-func (o *taskRecord) replaces() bool {
-	return o.Kind == planner.Replace || o.Kind == planner.Drain
 }
 
 // The names of this package's code for what the API calls operators and steps.

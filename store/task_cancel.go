@@ -8,6 +8,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -23,18 +25,18 @@ func (s *Store) CancelOperator(ctx context.Context, id string) error {
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	err := retry(ctx, fmt.Errorf("cancel task %s: %w", id, ErrConflict), func() (bool, error) {
+	err := etcd.Retry(ctx, fmt.Errorf("cancel task %s: %w", id, ErrConflict), func() (bool, error) {
 		return s.tryCancel(ctx, id)
 	})
 	return err
 }
 
 func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
-	es, _, err := s.read(ctx, prefixTasks+id)
+	es, _, err := s.read(ctx, schema.PrefixTasks+id)
 	if err != nil {
 		return false, err
 	}
-	if !es[0].exists() {
+	if !es[0].Exists() {
 		if strings.HasPrefix(id, StepRemoveReplica+"-") {
 			if _, there := s.view.Operator(id); there {
 				return false, fmt.Errorf("task %s: the replica is no longer part of a log, and its removal can't be cancelled: %w", id, ErrOperatorEnded)
@@ -42,7 +44,7 @@ func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
 		}
 		return false, fmt.Errorf("task %s: %w", id, ErrNotFound)
 	}
-	rec, err := decodeEntry[taskRecord](es[0])
+	rec, err := decodeEntry[schema.TaskRecord](es[0])
 	switch {
 	case err != nil:
 		return false, err
@@ -69,7 +71,7 @@ func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
 // ending returns the change that ends a running task and removes its learner from the log. If the
 // learner was promoted or abandoned meanwhile, that transaction has ended the task, and the
 // comparisons fail.
-func (s *Store) ending(ctx context.Context, op entry, rec *taskRecord, state planner.State, why string) (*setChange, error) {
+func (s *Store) ending(ctx context.Context, op etcd.Entry, rec *schema.TaskRecord, state planner.State, why string) (*setChange, error) {
 	if rec.State == planner.Running && rec.LearnerID != "" {
 		l, err := s.readLog(ctx, rec.LogID)
 		switch {
@@ -77,16 +79,16 @@ func (s *Store) ending(ctx context.Context, op entry, rec *taskRecord, state pla
 		case err != nil:
 			return nil, err
 		default:
-			if learner := l.rec.learner(); learner != nil && learner.ReplicaID == rec.LearnerID {
+			if learner := l.rec.Learner(); learner != nil && learner.ReplicaID == rec.LearnerID {
 				return s.abandon(ctx, l, learner.ReplicaID, outcome{state, why})
 			}
 		}
 	}
-	put, err := s.putEnded(ctx, op.key, rec, state, why)
+	put, err := s.putEnded(ctx, op.Key, rec, state, why)
 	if err != nil {
 		return nil, err
 	}
-	return &setChange{cmps: []clientv3.Cmp{op.unchanged()}, ops: []clientv3.Op{put}}, nil
+	return &setChange{cmps: []clientv3.Cmp{op.Unchanged()}, ops: []clientv3.Op{put}}, nil
 }
 
 // outcome is the final state of a task, and why.
@@ -96,8 +98,8 @@ type outcome struct {
 }
 
 // putEnded returns the write of an ended task's record, which is kept for a while.
-func (s *Store) putEnded(ctx context.Context, key string, rec *taskRecord, state planner.State, why string) (clientv3.Op, error) {
-	lease, err := s.taskLease.get(ctx)
+func (s *Store) putEnded(ctx context.Context, key string, rec *schema.TaskRecord, state planner.State, why string) (clientv3.Op, error) {
+	lease, err := s.taskLease.ID(ctx)
 	if err != nil {
 		return clientv3.Op{}, err
 	}
@@ -107,19 +109,19 @@ func (s *Store) putEnded(ctx context.Context, key string, rec *taskRecord, state
 
 // settle returns the writes that end a learner's task, for the transaction that promotes or removes
 // the learner. The log's record guards them: while it has the learner, the task runs.
-func (s *Store) settle(ctx context.Context, learner replicaRecord, how outcome) ([]clientv3.Op, error) {
+func (s *Store) settle(ctx context.Context, learner schema.ReplicaRecord, how outcome) ([]clientv3.Op, error) {
 	if learner.Operator == "" {
 		return nil, nil
 	}
-	es, _, err := s.read(ctx, prefixTasks+learner.Operator)
-	if err != nil || !es[0].exists() {
+	es, _, err := s.read(ctx, schema.PrefixTasks+learner.Operator)
+	if err != nil || !es[0].Exists() {
 		return nil, err
 	}
-	rec, err := decodeEntry[taskRecord](es[0])
+	rec, err := decodeEntry[schema.TaskRecord](es[0])
 	if err != nil || rec.State != planner.Running || rec.LearnerID != learner.ReplicaID {
 		return nil, err
 	}
-	put, err := s.putEnded(ctx, es[0].key, &rec, how.state, how.why)
+	put, err := s.putEnded(ctx, es[0].Key, &rec, how.state, how.why)
 	if err != nil {
 		return nil, err
 	}

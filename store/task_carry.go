@@ -11,6 +11,8 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -46,12 +48,12 @@ func (l *leader) carryOut(ctx context.Context, v *planner.View, plan *planner.Pl
 // asPlanned compares that the task's record is as it was when the plan was made. An operator may
 // have cancelled it since.
 func (l *leader) asPlanned(id string) clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(prefixTasks+id), "=", l.mods[id])
+	return clientv3.Compare(clientv3.ModRevision(schema.PrefixTasks+id), "=", l.mods[id])
 }
 
 // end ends a running task and removes its learner.
 func (l *leader) end(ctx context.Context, e planner.End) error {
-	return retry(ctx, l.conflict(e.ID), func() (bool, error) {
+	return etcd.Retry(ctx, l.conflict(e.ID), func() (bool, error) {
 		op, rec, err := l.read(ctx, e.ID)
 		if err != nil || rec == nil || rec.State != planner.Running {
 			return err == nil, err
@@ -88,9 +90,9 @@ func refused(err error) bool {
 // assign starts a task that a daemon carries out. The daemon, and the log if there is one, must
 // still exist.
 func (l *leader) assign(ctx context.Context, step planner.Step) error {
-	keys := []string{prefixTasks + step.ID, prefixDaemons + step.DaemonID}
+	keys := []string{schema.PrefixTasks + step.ID, schema.PrefixDaemons + step.DaemonID}
 	if step.LogID != "" {
-		keys = append(keys, prefixLogs+step.LogID)
+		keys = append(keys, schema.PrefixLogs+step.LogID)
 	}
 	es, _, err := l.s.read(ctx, keys...)
 	if err != nil {
@@ -100,13 +102,13 @@ func (l *leader) assign(ctx context.Context, step planner.Step) error {
 	rec.State = planner.Running
 	var cmps []clientv3.Cmp
 	for _, e := range es[1:] {
-		if !e.exists() {
+		if !e.Exists() {
 			return nil
 		}
-		cmps = append(cmps, e.notRecreated())
+		cmps = append(cmps, e.NotRecreated())
 	}
 	if step.LogID != "" {
-		log, err := decodeEntry[logRecord](es[2])
+		log, err := decodeEntry[schema.LogRecord](es[2])
 		if err != nil {
 			return err
 		}
@@ -115,12 +117,12 @@ func (l *leader) assign(ctx context.Context, step planner.Step) error {
 	if err := beginTask(&rec, es[0]); err != nil {
 		return err
 	}
-	_, err = l.commit(ctx, append(cmps, l.asPlanned(step.ID)), []clientv3.Op{put(es[0].key, rec)})
+	_, err = l.commit(ctx, append(cmps, l.asPlanned(step.ID)), []clientv3.Op{put(es[0].Key, rec)})
 	return err
 }
 
-func taskOfAssignment(s planner.Step) taskRecord {
-	return taskRecord{version: current(), Operator: Operator{
+func taskOfAssignment(s planner.Step) schema.TaskRecord {
+	return schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
 		OperatorID: s.ID, Kind: s.Kind, Reason: s.Reason, State: planner.Planned, LogID: s.LogID, ReplicaID: s.ReplicaID,
 		DaemonID: s.DaemonID, WaitsFor: clipText(s.WaitsFor), CreatedAt: time.Now().UTC(),
 	}}
@@ -149,13 +151,13 @@ func (l *leader) queue(ctx context.Context, v *planner.View, s planner.Step) err
 			rec.CreatedAt = before.CreatedAt
 		}
 	}
-	_, err = l.commit(ctx, []clientv3.Cmp{l.asPlanned(s.ID)}, []clientv3.Op{put(op.key, rec)})
+	_, err = l.commit(ctx, []clientv3.Cmp{l.asPlanned(s.ID)}, []clientv3.Op{put(op.Key, rec)})
 	return err
 }
 
 // drop deletes the record of a planned task that is no longer needed, or of an old one.
 func (l *leader) drop(ctx context.Context, id string) error {
-	_, err := l.commit(ctx, []clientv3.Cmp{l.asPlanned(id)}, []clientv3.Op{clientv3.OpDelete(prefixTasks + id)})
+	_, err := l.commit(ctx, []clientv3.Cmp{l.asPlanned(id)}, []clientv3.Op{clientv3.OpDelete(schema.PrefixTasks + id)})
 	return err
 }
 
@@ -177,12 +179,12 @@ func tooMany(v *View) []string {
 }
 
 // read returns a task's key and record; the record is nil if there is none.
-func (l *leader) read(ctx context.Context, id string) (entry, *taskRecord, error) {
-	es, _, err := l.s.read(ctx, prefixTasks+id)
-	if err != nil || !es[0].exists() {
-		return entry{key: prefixTasks + id}, nil, err
+func (l *leader) read(ctx context.Context, id string) (etcd.Entry, *schema.TaskRecord, error) {
+	es, _, err := l.s.read(ctx, schema.PrefixTasks+id)
+	if err != nil || !es[0].Exists() {
+		return etcd.Entry{Key: schema.PrefixTasks + id}, nil, err
 	}
-	rec, err := decodeEntry[taskRecord](es[0])
+	rec, err := decodeEntry[schema.TaskRecord](es[0])
 	return es[0], &rec, err
 }
 

@@ -11,6 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -34,7 +36,7 @@ func (s *Store) lead(ctx context.Context) error {
 			attempt = 1
 		}
 		s.log.Warn("the leader election failed or ended; standing for election again", "error", err)
-		if err := sleep(ctx, backoff(attempt)); err != nil {
+		if err := etcd.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
 		}
 	}
@@ -46,11 +48,11 @@ func (s *Store) serveTerm(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	session, err := concurrency.NewSession(s.clientUntil(ctx),
-		concurrency.WithTTL(int(wholeSeconds(s.opts.ElectionTTL))), concurrency.WithContext(ctx))
+		concurrency.WithTTL(int(etcd.WholeSeconds(s.opts.ElectionTTL))), concurrency.WithContext(ctx))
 	if err != nil {
-		return fail(ctx, "stand for the election", err)
+		return etcd.WrapError(ctx, "stand for the election", err)
 	}
-	defer s.etcd.revokeLease(ctx, session.Lease())
+	defer s.etcd.RevokeLease(ctx, session.Lease())
 	defer session.Orphan()
 	go func() { // ends with the term
 		select {
@@ -60,11 +62,11 @@ func (s *Store) serveTerm(ctx context.Context) error {
 		}
 	}()
 	if err := s.announce(ctx, session.Lease()); err != nil {
-		return fail(ctx, "announce this server", err)
+		return etcd.WrapError(ctx, "announce this server", err)
 	}
-	e := concurrency.NewElection(session, keyElection)
+	e := concurrency.NewElection(session, schema.KeyElection)
 	if err := e.Campaign(ctx, s.opts.ServerName); err != nil {
-		return fail(ctx, "stand for the election", err)
+		return etcd.WrapError(ctx, "stand for the election", err)
 	}
 	s.log.Info("elected leader; background tasks started", "server", s.opts.ServerName)
 	l := leader{

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -217,7 +218,7 @@ func TestMissingDownAndLost(t *testing.T) {
 	if _, err := c.s.SetReplicas(t.Context(), promoteOf(a, o.LearnerID)); err != nil {
 		t.Fatal(err)
 	}
-	expire(t, c.s, prefixLive+l.Replicas[1].DaemonID)
+	expire(t, c.s, schema.PrefixLive+l.Replicas[1].DaemonID)
 	id = "replace-" + l.Replicas[1].ReplicaID
 	o = c.operator(id, planner.Running)
 	if d, _ := c.s.View().Daemon(l.Replicas[1].DaemonID); o.Reason != planner.Down || d.DownSince.IsZero() {
@@ -227,7 +228,7 @@ func TestMissingDownAndLost(t *testing.T) {
 	if _, err := c.s.SetReplicas(t.Context(), promoteOf(a, o.LearnerID)); err != nil {
 		t.Fatal(err)
 	}
-	expire(t, c.s, prefixLive+l.Replicas[2].DaemonID)
+	expire(t, c.s, schema.PrefixLive+l.Replicas[2].DaemonID)
 	if err := c.s.DeleteDaemon(t.Context(), l.Replicas[2].DaemonID, true, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -280,7 +281,7 @@ func TestLostDaemon(t *testing.T) {
 	if err := s.DeleteDaemon(t.Context(), lost, true, 0); !errors.Is(err, ErrDaemonBusy) {
 		t.Errorf("live: %v", err)
 	}
-	expire(t, s, prefixLive+lost)
+	expire(t, s, schema.PrefixLive+lost)
 	d, _ := s.View().Daemon(lost)
 	if err := s.DeleteDaemon(t.Context(), lost, true, 0); err != nil {
 		t.Fatal(err)
@@ -289,7 +290,7 @@ func TestLostDaemon(t *testing.T) {
 	if len(now.Replicas) != 3 || now.Replicas[0].DaemonState != "" {
 		t.Errorf("the log: %+v", now)
 	}
-	expire(t, s, prefixLive+other)
+	expire(t, s, schema.PrefixLive+other)
 	if err := s.DeleteDaemon(t.Context(), other, true, 0); !errors.Is(err, ErrLastCopies) || !strings.Contains(err.Error(), l.Name) {
 		t.Errorf("the last copies: %v", err)
 	}
@@ -331,7 +332,7 @@ func TestLostDaemonOfAFullQuorum(t *testing.T) {
 	}
 	open(t, s, l.LogID)
 	lost := l.Replicas[0].DaemonID
-	expire(t, s, prefixLive+lost)
+	expire(t, s, schema.PrefixLive+lost)
 	if err := s.DeleteDaemon(t.Context(), lost, true, 0); !errors.Is(err, ErrLastCopies) || !strings.Contains(err.Error(), l.Name) {
 		t.Errorf("it is needed to acknowledge anything: %v", err)
 	}
@@ -347,7 +348,7 @@ func TestTasksOfDaemons(t *testing.T) {
 	for i, durable := range []uint64{9, 9, 7} {
 		c.beat(i, reports(l, i, durable))
 	}
-	expire(t, c.s, prefixWriters+l.LogID)
+	expire(t, c.s, schema.PrefixWriters+l.LogID)
 	id := "recover-" + l.LogID
 	o := c.operator(id, planner.Running)
 	if o.DaemonID != l.Replicas[0].DaemonID || o.Reason != planner.NoWriter {
@@ -405,13 +406,13 @@ func TestOneLeads(t *testing.T) {
 	stops[0]()
 	eventually(t, "b follows at once, though a's lease has time left", func() bool { return stores[1].View().Leader() == "b" })
 	r := daemon(t, stores[1])
-	expire(t, stores[1], prefixLive+r.DaemonID)
+	expire(t, stores[1], schema.PrefixLive+r.DaemonID)
 	eventually(t, "it marks a daemon that is down", func() bool {
-		es, _, err := stores[1].read(context.WithoutCancel(t.Context()), prefixDaemons+r.DaemonID)
+		es, _, err := stores[1].read(context.WithoutCancel(t.Context()), schema.PrefixDaemons+r.DaemonID)
 		if err != nil {
 			return false
 		}
-		rec, err := decodeEntry[daemonRecord](es[0])
+		rec, err := decodeEntry[schema.DaemonRecord](es[0])
 		return err == nil && !rec.DownSince.IsZero()
 	})
 }
@@ -433,7 +434,7 @@ func TestACandidateEndsWithoutEtcd(t *testing.T) {
 		}
 	}
 	eventually(t, "both stand", func() bool {
-		resp, err := e.Client.Get(t.Context(), keyElection, clientv3.WithPrefix(), clientv3.WithCountOnly())
+		resp, err := e.Client.Get(t.Context(), schema.KeyElection, clientv3.WithPrefix(), clientv3.WithCountOnly())
 		return err == nil && resp.Count == 2
 	})
 	if err := e.Close(); err != nil {
@@ -464,9 +465,9 @@ func TestEndedOperatorsAreBounded(t *testing.T) {
 		if i < 3 {
 			ended = ended.Add(24 * time.Hour)
 		}
-		v.t.setTask(id, &taskRecord{Operator: Operator{State: planner.Done, EndedAt: ended}}, int64(i+1))
+		v.t.setTask(id, &schema.TaskRecord{Operator: Operator{State: planner.Done, EndedAt: ended}}, int64(i+1))
 	}
-	v.t.setTask("scrub-running", &taskRecord{Operator: Operator{State: planner.Running}}, 0)
+	v.t.setTask("scrub-running", &schema.TaskRecord{Operator: Operator{State: planner.Running}}, 0)
 	if got := tooMany(v); !slices.Equal(got, []string{"scrub-0s", "scrub-1ns", "scrub-2ns"}) {
 		t.Errorf("dropped: %v", got)
 	}

@@ -7,20 +7,13 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
 // OperatorLimits are the limits on the tasks that the control plane starts.
-type OperatorLimits struct {
-	// GraceSeconds and TimeoutSeconds are from 1 to the seconds of a week.
-	GraceSeconds   int64 `json:"grace_seconds"`
-	TimeoutSeconds int64 `json:"timeout_seconds"`
-	PerDaemon      int   `json:"per_daemon"`
-	Cluster        int   `json:"cluster"`
-	MaxDownPercent int   `json:"max_down_percent"`
-	// ScrubEverySeconds is 0 to turn scrubs off.
-	ScrubEverySeconds int64 `json:"scrub_every_seconds"`
-}
+type OperatorLimits = schema.OperatorLimits
 
 // DefaultLimits returns the limits that apply until an operator sets others.
 func DefaultLimits() OperatorLimits {
@@ -37,14 +30,8 @@ type OperatorSettings struct {
 	ModRevision int64
 }
 
-type plannerRecord struct {
-	version
-	Paused bool           `json:"paused"`
-	Limits OperatorLimits `json:"limits"`
-}
-
-func newPlannerRecord() *plannerRecord {
-	return &plannerRecord{version: current(), Limits: DefaultLimits()}
+func newPlannerRecord() *schema.PlannerRecord {
+	return &schema.PlannerRecord{Header: schema.NewHeader(), Limits: DefaultLimits()}
 }
 
 // The ranges of the limits.
@@ -99,7 +86,7 @@ func (s *Store) PauseOperators(ctx context.Context, paused bool) (OperatorSettin
 	if paused {
 		kind, detail = JournalOperatorsPaused, "no new tasks start"
 	}
-	return s.setPlanner(ctx, nil, kind, detail, func(rec *plannerRecord) bool {
+	return s.setPlanner(ctx, nil, kind, detail, func(rec *schema.PlannerRecord) bool {
 		changed := rec.Paused != paused
 		rec.Paused = paused
 		return changed
@@ -115,7 +102,7 @@ func (s *Store) SetOperatorLimits(ctx context.Context, l OperatorLimits, ifMatch
 	}
 	detail := fmt.Sprintf("grace time %d s, time-out %d s, %d per daemon, %d in total, safety limit %d%% down, scrub every %d s",
 		l.GraceSeconds, l.TimeoutSeconds, l.PerDaemon, l.Cluster, l.MaxDownPercent, l.ScrubEverySeconds)
-	return s.setPlanner(ctx, ifMatch, JournalOperatorLimits, detail, func(rec *plannerRecord) bool {
+	return s.setPlanner(ctx, ifMatch, JournalOperatorLimits, detail, func(rec *schema.PlannerRecord) bool {
 		changed := rec.Limits != l
 		rec.Limits = l
 		return changed
@@ -123,25 +110,25 @@ func (s *Store) SetOperatorLimits(ctx context.Context, l OperatorLimits, ifMatch
 }
 
 // setPlanner changes the settings' record, or creates it.
-func (s *Store) setPlanner(ctx context.Context, ifMatch *int64, kind JournalKind, detail string, change func(*plannerRecord) bool) (out OperatorSettings, err error) {
+func (s *Store) setPlanner(ctx context.Context, ifMatch *int64, kind JournalKind, detail string, change func(*schema.PlannerRecord) bool) (out OperatorSettings, err error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	err = retry(ctx, fmt.Errorf("change the task settings: %w", ErrConflict), func() (bool, error) {
-		es, _, err := s.read(ctx, keyPlanner)
+	err = etcd.Retry(ctx, fmt.Errorf("change the task settings: %w", ErrConflict), func() (bool, error) {
+		es, _, err := s.read(ctx, schema.KeyPlanner)
 		if err != nil {
 			return false, err
 		}
 		rec := *newPlannerRecord()
-		if es[0].exists() {
-			if rec, err = decodeEntry[plannerRecord](es[0]); err != nil {
+		if es[0].Exists() {
+			if rec, err = decodeEntry[schema.PlannerRecord](es[0]); err != nil {
 				return false, err
 			}
 		}
-		if ifMatch != nil && *ifMatch != es[0].mod {
+		if ifMatch != nil && *ifMatch != es[0].ModRevision {
 			return false, fmt.Errorf("the task settings were changed: %w", ErrPrecondition)
 		}
 		changed := change(&rec)
-		out = OperatorSettings{Paused: rec.Paused, Limits: rec.Limits, ModRevision: es[0].mod}
+		out = OperatorSettings{Paused: rec.Paused, Limits: rec.Limits, ModRevision: es[0].ModRevision}
 		if !changed {
 			return true, nil
 		}
@@ -149,7 +136,7 @@ func (s *Store) setPlanner(ctx context.Context, ifMatch *int64, kind JournalKind
 		if err != nil {
 			return false, err
 		}
-		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].unchanged()}, []clientv3.Op{put(keyPlanner, rec), entry})
+		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(schema.KeyPlanner, rec), entry})
 		out.ModRevision = rev
 		return ok, err
 	})

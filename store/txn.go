@@ -7,6 +7,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // viewPatience is how long a call waits for the view to show its change.
@@ -14,11 +17,11 @@ const viewPatience = time.Second
 
 // call returns the context for one call of the store's API.
 func (s *Store) call(ctx context.Context) (context.Context, context.CancelFunc) {
-	return s.etcd.call(ctx)
+	return s.etcd.CallContext(ctx)
 }
 
 // read reads the keys at one revision, linearizably.
-func (s *Store) read(ctx context.Context, keys ...string) ([]entry, int64, error) {
+func (s *Store) read(ctx context.Context, keys ...string) ([]etcd.Entry, int64, error) {
 	entries, at, err := s.readAt(ctx, keys...)
 	return entries, at.revision, err
 }
@@ -27,12 +30,12 @@ func (s *Store) read(ctx context.Context, keys ...string) ([]entry, int64, error
 type moment struct {
 	etcdID   uint64
 	revision int64
-	cluster  entry // the cluster's record, with the generation
+	cluster  etcd.Entry // the cluster's record, with the generation
 }
 
 // readAt is read, and also returns the moment. Afterwards the known identity is at least as new as
 // that.
-func (s *Store) readAt(ctx context.Context, keys ...string) ([]entry, moment, error) {
+func (s *Store) readAt(ctx context.Context, keys ...string) ([]etcd.Entry, moment, error) {
 	entries, at, err := s.ask(ctx, keys)
 	if errors.Is(err, errRolledBack) {
 		entries, at, err = s.ask(ctx, keys)
@@ -44,24 +47,24 @@ func (s *Store) readAt(ctx context.Context, keys ...string) ([]entry, moment, er
 }
 
 // ask makes one linearizable read, and checks whether etcd was rolled back.
-func (s *Store) ask(ctx context.Context, keys []string) ([]entry, moment, error) {
-	keys = append(slices.Clone(keys), keyCluster)
+func (s *Store) ask(ctx context.Context, keys []string) ([]etcd.Entry, moment, error) {
+	keys = append(slices.Clone(keys), schema.KeyCluster)
 	ops := make([]clientv3.Op, len(keys))
 	for i, k := range keys {
 		ops[i] = clientv3.OpGet(k)
 	}
 	before := s.priorState()
-	resp, err := ofAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
+	resp, err := etcd.OnAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
 		return s.client.Txn(ctx).Then(ops...).Commit()
 	})
 	if err != nil {
-		return nil, moment{}, fail(ctx, "read etcd", err)
+		return nil, moment{}, etcd.WrapError(ctx, "read etcd", err)
 	}
-	entries := make([]entry, len(keys))
+	entries := make([]etcd.Entry, len(keys))
 	for i, k := range keys {
-		entries[i].key = k
+		entries[i].Key = k
 		if kvs := resp.Responses[i].GetResponseRange().Kvs; len(kvs) == 1 {
-			entries[i] = entryOf(kvs[0])
+			entries[i] = etcd.EntryOf(kvs[0])
 		}
 	}
 	last := len(keys) - 1
@@ -75,9 +78,9 @@ func (s *Store) ask(ctx context.Context, keys []string) ([]entry, moment, error)
 // commit runs the operations if all comparisons hold, and waits until the view shows the result.
 func (s *Store) commit(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (rev int64, ok bool, err error) {
 	before := s.priorState()
-	resp, made, err := s.etcd.writeOnce(ctx, cmps, ops)
+	resp, made, err := s.etcd.WriteOnce(ctx, cmps, ops)
 	if err != nil {
-		return 0, false, s.etcd.refused(ctx, "write etcd", err)
+		return 0, false, s.etcd.WriteFailed(ctx, "write etcd", err)
 	}
 	if err := s.checkRevision(ctx, before, resp.Header); err != nil {
 		return 0, false, err
@@ -93,15 +96,15 @@ func (s *Store) commit(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.
 }
 
 func put(key string, rec any, opts ...clientv3.OpOption) clientv3.Op {
-	return clientv3.OpPut(key, encode(rec), opts...)
+	return clientv3.OpPut(key, schema.Encode(rec), opts...)
 }
 
 // decodeEntry returns the record of a key that exists.
-func decodeEntry[T versioned](e entry) (T, error) { return decode[T](e.key, e.value) }
+func decodeEntry[T schema.Record](e etcd.Entry) (T, error) { return schema.Decode[T](e.Key, e.Value) }
 
 // decodeIf returns the record of a key, or the zero value if the key does not exist.
-func decodeIf[T versioned](e entry) (rec T, err error) {
-	if !e.exists() {
+func decodeIf[T schema.Record](e etcd.Entry) (rec T, err error) {
+	if !e.Exists() {
 		return rec, nil
 	}
 	return decodeEntry[T](e)

@@ -6,102 +6,108 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
 // set updates the tables with one key's value. Keys that the view does not show are ignored.
-func (t *tables) set(e entry, now time.Time) error {
-	table, id := splitKey(e.key)
+func (t *tables) set(e etcd.Entry, now time.Time) error {
+	table, id := schema.SplitKey(e.Key)
 	switch table {
-	case tableDaemons:
-		return load(e, func(rec *daemonRecord) {
+	case schema.TableDaemons:
+		return load(e, func(rec *schema.DaemonRecord) {
 			d := t.row(id)
-			d.rec, d.recMod = rec, e.mod
+			d.rec, d.recMod = rec, e.ModRevision
 			t.refresh(id)
 			t.logsChanged(id)
 		})
-	case tableLive:
-		return load(e, func(rec *liveRecord) {
+	case schema.TableLive:
+		return load(e, func(rec *schema.LiveRecord) {
 			d := t.row(id)
-			if d.live == nil || d.live.lease != e.lease {
-				d.session = e.mod
+			if d.live == nil || d.live.lease != e.Lease {
+				d.session = e.ModRevision
 			}
 			d.live, d.downAt = newLiveRow(rec, e, now), time.Time{}
 			t.refresh(id)
 			t.logsChanged(id)
 		})
-	case tableSpace:
-		return load(e, func(rec *spaceRecord) {
+	case schema.TableSpace:
+		return load(e, func(rec *schema.SpaceRecord) {
 			d := t.row(id)
-			d.reserved, d.spaceMod = rec.ReservedBytes, e.mod
+			d.reserved, d.spaceMod = rec.ReservedBytes, e.ModRevision
 			t.refresh(id)
 		})
-	case tableLogs:
-		return loadGuarded(t, e, func(rec *logRecord) { t.setLog(id, rec, e.mod) })
-	case tableWriters:
-		return load(e, func(rec *writerRecord) {
+	case schema.TableLogs:
+		return loadGuarded(t, e, func(rec *schema.LogRecord) { t.setLog(id, rec, e.ModRevision) })
+	case schema.TableWriters:
+		return load(e, func(rec *schema.WriterRecord) {
 			if l := t.logs[id]; l != nil {
-				l.writer = &writerRow{rec: rec, mod: e.mod, lease: e.lease}
+				l.writer = &writerRow{rec: rec, mod: e.ModRevision, lease: e.Lease}
 				t.logChanged(id)
 				t.snapshotsChanged(volumeOfLogName(l.rec.Name))
 			}
 		})
-	case tableVolumes:
-		return loadGuarded(t, e, func(rec *volumeRecord) {
-			t.setVolume(id, rec, e.mod)
+	case schema.TableVolumes:
+		return loadGuarded(t, e, func(rec *schema.VolumeRecord) {
+			t.setVolume(id, rec, e.ModRevision)
 			t.logChanged(rec.LogID)
 		})
-	case tableBlockSizes:
-		return load(e, func(rec *blockSizeRecord) { t.volumeRow(id).blockSize = rec.Bytes })
-	case tableVolumeReports:
-		return load(e, func(rec *volumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
-	case tableSnapshots:
-		return loadGuarded(t, e, func(rec *snapshotsRecord) { t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec }) })
-	case tableSnapshotChanges:
-		return load(e, func(rec *snapshotChanges) { t.changeSnapshots(id, func(r *snapshotRow) { r.changes = rec }) })
-	case tableSnapshotTasks:
-		return load(e, func(rec *snapshotTaskRecord) { t.setSnapshotTask(id, rec, e.made) })
-	case tableClones:
-		return loadGuarded(t, e, func(rec *cloneRecord) { t.setClone(id, rec) })
-	case tableHosts:
-		return loadGuarded(t, e, func(rec *hostsRecord) {
+	case schema.TableBlockSizes:
+		return load(e, func(rec *schema.BlockSizeRecord) { t.volumeRow(id).blockSize = rec.Bytes })
+	case schema.TableVolumeReports:
+		return load(e, func(rec *schema.VolumeReportRecord) { t.setVolumeReport(id, &rec.VolumeReport, now) })
+	case schema.TableSnapshots:
+		return loadGuarded(t, e, func(rec *schema.SnapshotsRecord) { t.changeSnapshots(id, func(r *snapshotRow) { r.base = rec }) })
+	case schema.TableSnapshotChanges:
+		return load(e, func(rec *schema.SnapshotChangesRecord) {
+			t.changeSnapshots(id, func(r *snapshotRow) { r.changes = rec })
+		})
+	case schema.TableSnapshotTasks:
+		return load(e, func(rec *schema.SnapshotTaskRecord) { t.setSnapshotTask(id, rec, e.CreateRevision) })
+	case schema.TableClones:
+		return loadGuarded(t, e, func(rec *schema.CloneRecord) { t.setClone(id, rec) })
+	case schema.TableHosts:
+		return loadGuarded(t, e, func(rec *schema.HostsRecord) {
 			t.volumeRow(id).hosts = rec
 			t.snapshotsChanged(id)
 		})
-	case tableGateways:
+	case schema.TableGateways:
 		volumeID, _, _ := strings.Cut(id, "/")
 		t.snapshotsChanged(volumeID)
-	case tableRetired:
-		return loadGuarded(t, e, func(rec *retiredRecord) { t.retired[id] = rec })
-	case tableStores:
-		return load(e, func(rec *diskRecord) { t.setDisk(id, rec, e.mod) })
-	case tableCopies:
-		return loadGuarded(t, e, func(rec *copySetRecord) { t.setCopies(id, rec, e.mod) })
-	case tableUnneeded:
-		t.setUnneeded(id, e.mod)
-	case tableTasks:
-		return load(e, func(rec *taskRecord) { t.setTask(id, rec, e.mod) })
-	case tablePlanner:
-		return load(e, func(rec *plannerRecord) { t.planner, t.plannerMod = rec, e.mod })
-	case tableElection:
-		t.candidates[e.key] = candidate{name: string(e.value), since: e.mod}
-	case tableServers:
-		return load(e, func(rec *serverRecord) { t.servers[id] = rec.Level })
-	case tableCondemned:
+	case schema.TableRetired:
+		return loadGuarded(t, e, func(rec *schema.RetiredRecord) { t.retired[id] = rec })
+	case schema.TableDisks:
+		return load(e, func(rec *schema.DiskRecord) { t.setDisk(id, rec, e.ModRevision) })
+	case schema.TableCopies:
+		return loadGuarded(t, e, func(rec *schema.CopySetRecord) { t.setCopies(id, rec, e.ModRevision) })
+	case schema.TableUnneeded:
+		t.setUnneeded(id, e.ModRevision)
+	case schema.TableTasks:
+		return load(e, func(rec *schema.TaskRecord) { t.setTask(id, rec, e.ModRevision) })
+	case schema.TablePlanner:
+		return load(e, func(rec *schema.PlannerRecord) { t.planner, t.plannerMod = rec, e.ModRevision })
+	case schema.TableElection:
+		t.candidates[e.Key] = candidate{name: string(e.Value), since: e.ModRevision}
+	case schema.TableServers:
+		return load(e, func(rec *schema.ServerRecord) { t.servers[id] = rec.Level })
+	case schema.TableCondemned:
 		daemonID, replicaID, ok := strings.Cut(id, "/")
 		if !ok {
-			return fmt.Errorf("store: key %s names no replica", e.key)
+			return fmt.Errorf("store: key %s names no replica", e.Key)
 		}
-		return load(e, func(rec *condemnedRecord) {
+		return load(e, func(rec *schema.CondemnedRecord) {
 			t.row(daemonID).condemned[replicaID], t.condemned[replicaID] = *rec, daemonID
 			t.listTask(removalID(replicaID))
 			t.daemonChanged(daemonID)
 		})
-	case tableCluster:
-		return load(e, func(rec *clusterRecord) { t.life, t.schema.cluster, t.schema.mod = rec.Life, rec, e.mod })
-	case tableEvents:
+	case schema.TableCluster:
+		return load(e, func(rec *schema.ClusterRecord) {
+			t.life, t.schema.cluster, t.schema.mod = rec.Generation, rec, e.ModRevision
+		})
+	case schema.TableJournal:
 		t.journal.set(id, e)
-	case tableKeys:
+	case schema.TableKeys:
 		return t.setGranting(e, now)
 	default:
 		t.setShown(table, id, e, now)
@@ -110,33 +116,33 @@ func (t *tables) set(e entry, now time.Time) error {
 }
 
 // setShown updates what is only shown to operators. A value that can't be read is left out, so that the view goes on.
-func (t *tables) setShown(table, id string, e entry, now time.Time) {
+func (t *tables) setShown(table, id string, e etcd.Entry, now time.Time) {
 	switch table {
-	case tableStopped:
-		_ = load(e, func(rec *stoppedRecord) { t.stopped[id] = rec.Incarnation })
-	case tableOutages:
-		_ = load(e, func(rec *outageRecord) { t.outages.set(e.key, rec, e.mod) })
-	case tableActivity:
-		_ = load(e, func(rec *activityRecord) { t.addActivity(rec, now) })
+	case schema.TableStopped:
+		_ = load(e, func(rec *schema.StoppedRecord) { t.stopped[id] = rec.Incarnation })
+	case schema.TableOutages:
+		_ = load(e, func(rec *schema.OutageRecord) { t.outages.set(e.Key, rec, e.ModRevision) })
+	case schema.TableActivity:
+		_ = load(e, func(rec *schema.ActivityRecord) { t.addActivity(rec, now) })
 	}
 }
 
 // setGranting updates the keys and the period with which grants are made.
-func (t *tables) setGranting(e entry, now time.Time) error {
-	switch e.key {
-	case keyGrantKey:
-		ring, err := decodeRing(e.key, e.value)
+func (t *tables) setGranting(e etcd.Entry, now time.Time) error {
+	switch e.Key {
+	case schema.KeyGrantKeys:
+		ring, err := schema.DecodeKeyRing(e.Key, e.Value)
 		if err != nil {
 			return err
 		}
 		t.ring = &ring
-	case keyPeriod:
-		return load(e, func(rec *periodRecord) { t.period = periodRow{n: rec.Period, mod: e.mod, at: now} })
+	case schema.KeyPeriod:
+		return load(e, func(rec *schema.PeriodRecord) { t.period = periodRow{n: rec.Period, mod: e.ModRevision, at: now} })
 	}
 	return nil
 }
 
-func load[T versioned](e entry, use func(*T)) error {
+func load[T schema.Record](e etcd.Entry, use func(*T)) error {
 	rec, err := decodeEntry[T](e)
 	if err != nil {
 		return err
@@ -147,13 +153,13 @@ func load[T versioned](e entry, use func(*T)) error {
 
 // remove removes one key from the tables.
 func (t *tables) remove(key string, now time.Time) {
-	table, id := splitKey(key)
+	table, id := schema.SplitKey(key)
 	switch table {
-	case tableDaemons:
+	case schema.TableDaemons:
 		t.row(id).rec = nil
 		t.logsChanged(id)
 		t.refresh(id)
-	case tableLive:
+	case schema.TableLive:
 		d := t.row(id)
 		if d.live != nil {
 			d.heard = latest(d.heard, d.live.lastRenewal(now))
@@ -161,60 +167,60 @@ func (t *tables) remove(key string, now time.Time) {
 		d.live, d.downAt = nil, now
 		t.logsChanged(id)
 		t.refresh(id)
-	case tableSpace:
+	case schema.TableSpace:
 		d := t.row(id)
 		d.reserved, d.spaceMod = 0, 0
 		t.refresh(id)
-	case tableLogs:
+	case schema.TableLogs:
 		t.removeLog(id)
-	case tableWriters:
+	case schema.TableWriters:
 		if l := t.logs[id]; l != nil {
 			l.writer, l.lost = nil, now
 			t.logChanged(id)
 			t.snapshotsChanged(volumeOfLogName(l.rec.Name))
 		}
-	case tableVolumes:
+	case schema.TableVolumes:
 		t.removeVolume(id)
-	case tableSnapshots:
+	case schema.TableSnapshots:
 		t.changeSnapshots(id, func(r *snapshotRow) { r.base = nil })
-	case tableSnapshotChanges:
+	case schema.TableSnapshotChanges:
 		t.changeSnapshots(id, func(r *snapshotRow) { r.changes = nil })
-	case tableBlockSizes:
+	case schema.TableBlockSizes:
 		if v := t.volumes[id]; v != nil {
 			v.blockSize = 0
 		}
-	case tableSnapshotTasks:
+	case schema.TableSnapshotTasks:
 		t.removeSnapshotTask(id)
-	case tableClones:
+	case schema.TableClones:
 		t.removeClone(id)
-	case tableRetired:
+	case schema.TableRetired:
 		delete(t.retired, id)
-	case tableStores:
+	case schema.TableDisks:
 		t.removeDisk(id)
-	case tableCopies:
+	case schema.TableCopies:
 		t.removeCopies(id)
-	case tableUnneeded:
+	case schema.TableUnneeded:
 		t.removeUnneeded(id)
-	case tableTasks:
+	case schema.TableTasks:
 		t.removeTask(id)
-	case tablePlanner:
+	case schema.TablePlanner:
 		t.planner, t.plannerMod = newPlannerRecord(), 0
-	case tableElection:
+	case schema.TableElection:
 		delete(t.candidates, key)
-	case tableServers:
+	case schema.TableServers:
 		delete(t.servers, id)
-	case tableCondemned:
+	case schema.TableCondemned:
 		daemonID, replicaID, _ := strings.Cut(id, "/")
 		delete(t.row(daemonID).condemned, replicaID)
 		delete(t.condemned, replicaID)
 		t.listTask(removalID(replicaID))
 		t.refresh(daemonID)
-	case tableEvents:
+	case schema.TableJournal:
 		t.journal.remove(id)
-	case tableStopped:
+	case schema.TableStopped:
 		delete(t.stopped, id)
 		t.daemonChanged(id)
-	case tableOutages:
+	case schema.TableOutages:
 		t.outages.remove(key)
 	}
 }
@@ -232,8 +238,8 @@ func (t *tables) row(id string) *daemonRow {
 		d = &daemonRow{
 			replicas:  make(map[string]string),
 			learners:  make(map[string]string),
-			work:      make(map[string]*taskRecord),
-			condemned: make(map[string]condemnedRecord),
+			work:      make(map[string]*schema.TaskRecord),
+			condemned: make(map[string]schema.CondemnedRecord),
 		}
 		t.daemons[id] = d
 	}
@@ -284,7 +290,7 @@ func (d *daemonRow) placeable(id string) placement.Daemon {
 // reachable says whether the daemon is up and writers can connect to it.
 func (d *daemonRow) reachable() bool { return d.live != nil && !isUnreachable(d.live.rec.Health) }
 
-func (t *tables) setLog(id string, rec *logRecord, mod int64) {
+func (t *tables) setLog(id string, rec *schema.LogRecord, mod int64) {
 	l := t.logs[id]
 	if l == nil {
 		l = &logRow{}
@@ -314,7 +320,7 @@ func (t *tables) removeLog(id string) {
 }
 
 // unlist removes a log's record from the indexes.
-func (t *tables) unlist(id string, rec *logRecord) {
+func (t *tables) unlist(id string, rec *schema.LogRecord) {
 	if t.names[rec.Name] == id {
 		delete(t.names, rec.Name)
 	}
@@ -366,7 +372,7 @@ func (t *tables) reconcile(daemonID string, inventory []ReplicaSummary) (verdict
 		verdicts = append(verdicts, v)
 	}
 	for replicaID, logID := range d.replicas {
-		if r := t.logs[logID].rec.replica(replicaID); r.State == ReplicaPresent && !kept[replicaID] {
+		if r := t.logs[logID].rec.Replica(replicaID); r.State == ReplicaPresent && !kept[replicaID] {
 			missing = append(missing, replicaID)
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -34,11 +36,11 @@ func (k *randomKeys) event() *clientv3.Event {
 	key, rec := "", any(nil)
 	switch k.IntN(9) {
 	case 0:
-		key = prefixDaemons + k.daemon()
-		rec = daemonRecord{version: current(), CapacityBytes: 1 << 30, Draining: k.IntN(3) == 0, Media: "file"}
+		key = schema.PrefixDaemons + k.daemon()
+		rec = schema.DaemonRecord{Header: schema.NewHeader(), CapacityBytes: 1 << 30, Draining: k.IntN(3) == 0, Media: "file"}
 	case 1, 2:
 		d := k.daemon()
-		live := liveRecord{version: current(), FreeBytes: k.Int64N(1 << 30), Health: Health{Status: k.one("ok", "ok", "read-only", "unreachable")}}
+		live := schema.LiveRecord{Header: schema.NewHeader(), FreeBytes: k.Int64N(1 << 30), Health: Health{Status: k.one("ok", "ok", "read-only", "unreachable")}}
 		for i := range 8 {
 			r := fmt.Sprint("log", i, "-", k.IntN(3))
 			if k.IntN(6) == 0 {
@@ -46,25 +48,25 @@ func (k *randomKeys) event() *clientv3.Event {
 			}
 			live.Replicas = append(live.Replicas, ReplicaSummary{ReplicaID: r, Epoch: k.Uint64N(2), DurableLSN: k.Uint64N(3), Suspect: k.IntN(9) == 0})
 		}
-		key, rec = prefixLive+d, live
+		key, rec = schema.PrefixLive+d, live
 	case 3:
-		key, rec = prefixSpace+k.daemon(), spaceRecord{current(), k.Int64N(1 << 20)}
+		key, rec = schema.PrefixSpace+k.daemon(), schema.SpaceRecord{Header: schema.NewHeader(), ReservedBytes: k.Int64N(1 << 20)}
 	case 4, 5:
-		l := logRecord{version: current(), Name: "name of " + log, AckQuorum: 2, Epoch: k.Uint64N(3), ClosedEpoch: k.Uint64N(3)}
+		l := schema.LogRecord{Header: schema.NewHeader(), Name: "name of " + log, AckQuorum: 2, Epoch: k.Uint64N(3), ClosedEpoch: k.Uint64N(3)}
 		for i, d := range k.Perm(6)[:3] {
-			l.Replicas = append(l.Replicas, replicaRecord{
+			l.Replicas = append(l.Replicas, schema.ReplicaRecord{
 				ReplicaID: fmt.Sprint(log, "-", i), DaemonID: fmt.Sprint("d", d), State: ReplicaState(k.one("present", "present", "allocated", "learner")),
 			})
 		}
-		key, rec = prefixLogs+log, l
+		key, rec = schema.PrefixLogs+log, l
 	case 6:
-		key, rec = prefixWriters+log, writerRecord{version: current(), Writer: Writer{WriterID: log, Recovering: k.IntN(2) == 0}}
+		key, rec = schema.PrefixWriters+log, schema.WriterRecord{Header: schema.NewHeader(), Writer: Writer{WriterID: log, Recovering: k.IntN(2) == 0}}
 	case 7:
 		d := k.daemon()
-		key, rec = prefixCondemned+d+"/"+log+"-"+d, condemnedRecord{version: current(), LogID: log, Bytes: k.Int64N(1 << 20)}
+		key, rec = schema.PrefixCondemned+d+"/"+log+"-"+d, schema.CondemnedRecord{Header: schema.NewHeader(), LogID: log, Bytes: k.Int64N(1 << 20)}
 	case 8:
 		o := Operator{Kind: planner.Recover, State: planner.State(k.one("planned", "running", "done")), DaemonID: k.daemon(), LogID: log}
-		key, rec = prefixTasks+"recover-"+log, taskRecord{version: current(), Operator: o}
+		key, rec = schema.PrefixTasks+"recover-"+log, schema.TaskRecord{Header: schema.NewHeader(), Operator: o}
 	}
 	k.rev++
 	ev := &clientv3.Event{Type: mvccpb.PUT, Kv: &mvccpb.KeyValue{Key: []byte(key), ModRevision: k.rev}}
@@ -73,7 +75,7 @@ func (k *randomKeys) event() *clientv3.Event {
 		delete(k.values, key)
 		return ev
 	}
-	k.values[key] = encode(rec)
+	k.values[key] = schema.Encode(rec)
 	ev.Kv.Value = []byte(k.values[key])
 	return ev
 }
@@ -83,7 +85,7 @@ func (k *randomKeys) tables(t *testing.T) *tables {
 	t.Helper()
 	out := newTables()
 	for _, key := range slices.Sorted(maps.Keys(k.values)) {
-		if err := out.set(entry{key: key, value: []byte(k.values[key]), mod: k.rev}, time.Now()); err != nil {
+		if err := out.set(etcd.Entry{Key: key, Value: []byte(k.values[key]), ModRevision: k.rev}, time.Now()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -4,39 +4,40 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
 // diskTables is the view's content about disks and the copies of volumes on them.
 type diskTables struct {
-	disks      map[string]*diskRow         // by daemon ID
-	diskOwners map[string]string           // the daemon that offers each disk, by disk ID
-	sets       map[string]*copySetRecord   // by volume ID
-	onDisk     map[string]map[string]bool  // the IDs of the volumes whose sets have a copy on a disk, by disk ID
-	unneeded   map[string]map[string]int64 // by daemon ID and copy ID, since which revision
-	auditRound int64                       // the highest one that a record has had
-	arriving   map[string]map[string]bool  // like onDisk, for the copies that a disk has not reported as complete ones
-	room       *placement.Index            // the daemons, with the space on their disks that copies can take
-	ample      *placement.Index            // and can take before the disks are nearly full
+	disks      map[string]*diskRow              // by daemon ID
+	diskOwners map[string]string                // the daemon that offers each disk, by disk ID
+	sets       map[string]*schema.CopySetRecord // by volume ID
+	onDisk     map[string]map[string]bool       // the IDs of the volumes whose sets have a copy on a disk, by disk ID
+	unneeded   map[string]map[string]int64      // by daemon ID and copy ID, since which revision
+	auditRound int64                            // the highest one that a record has had
+	arriving   map[string]map[string]bool       // like onDisk, for the copies that a disk has not reported as complete ones
+	room       *placement.Index                 // the daemons, with the space on their disks that copies can take
+	ample      *placement.Index                 // and can take before the disks are nearly full
 
 	fullPercent int // see Options
 }
 
 type diskRow struct {
-	rec    *diskRecord
+	rec    *schema.DiskRecord
 	mod    int64
 	copies map[string]*StoredCopy // by ID
 }
 
 func newDiskTables() diskTables {
 	return diskTables{
-		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*copySetRecord),
+		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*schema.CopySetRecord),
 		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]int64), room: placement.NewIndex(),
 		arriving: make(map[string]map[string]bool), ample: placement.NewIndex(),
 	}
 }
 
-func (t *tables) setDisk(daemonID string, rec *diskRecord, mod int64) {
+func (t *tables) setDisk(daemonID string, rec *schema.DiskRecord, mod int64) {
 	if old := t.disks[daemonID]; old != nil && old.rec.DiskID != rec.DiskID {
 		t.removeDisk(daemonID)
 	}
@@ -69,12 +70,12 @@ func (t *tables) removeDisk(daemonID string) {
 	t.refresh(daemonID)
 }
 
-func (t *tables) setCopies(volumeID string, rec *copySetRecord, mod int64) {
+func (t *tables) setCopies(volumeID string, rec *schema.CopySetRecord, mod int64) {
 	t.removeCopies(volumeID)
 	t.sets[volumeID], t.auditRound = rec, max(t.auditRound, rec.AuditRound)
 	for i := range rec.Copies {
 		c := &rec.Copies[i]
-		c.mod = mod
+		c.SetRevision = mod
 		if t.onDisk[c.DiskID] == nil {
 			t.onDisk[c.DiskID], t.arriving[c.DiskID] = make(map[string]bool), make(map[string]bool)
 		}

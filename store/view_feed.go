@@ -12,6 +12,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 const (
@@ -38,7 +41,7 @@ func (s *Store) feedView(ctx context.Context) error {
 		}
 		s.view.noteTrouble(err)
 		s.log.Warn("the view lost its connection to etcd and will be rebuilt", "error", err)
-		if err := sleep(ctx, backoff(attempt)); err != nil {
+		if err := etcd.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
 		}
 	}
@@ -48,7 +51,7 @@ func (s *Store) feedView(ctx context.Context) error {
 func (s *Store) fillView(ctx context.Context, ended <-chan struct{}) (int64, error) {
 	t, now := newTables(), time.Now()
 	t.fullPercent = s.opts.FullPercent
-	start, end := prefix, clientv3.GetPrefixRangeEnd(prefix)
+	start, end := schema.Prefix, clientv3.GetPrefixRangeEnd(schema.Prefix)
 	var rev int64
 	for more := true; more; {
 		resp, err := s.page(ctx, start, end, rev)
@@ -59,7 +62,7 @@ func (s *Store) fillView(ctx context.Context, ended <-chan struct{}) (int64, err
 			rev = resp.Header.Revision
 		}
 		for _, kv := range resp.Kvs {
-			if err := t.set(entryOf(kv), now); err != nil {
+			if err := t.set(etcd.EntryOf(kv), now); err != nil {
 				return 0, err
 			}
 			start = string(kv.Key) + "\x00"
@@ -75,7 +78,7 @@ func (s *Store) fillView(ctx context.Context, ended <-chan struct{}) (int64, err
 func (s *Store) page(ctx context.Context, start, end string, rev int64) (*clientv3.GetResponse, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return s.etcd.get(ctx, start, clientv3.WithRange(end), clientv3.WithRev(rev),
+	return s.etcd.Get(ctx, start, clientv3.WithRange(end), clientv3.WithRev(rev),
 		clientv3.WithLimit(pageSize), clientv3.WithSort(clientv3.SortByKey, clientv3.SortAscend))
 }
 
@@ -140,7 +143,7 @@ func (s *Store) follow(ctx context.Context, from int64, ended <-chan struct{}) e
 		case <-ctx.Done():
 		}
 	})
-	for resp := range s.client.Watch(ctx, prefix, clientv3.WithPrefix(),
+	for resp := range s.client.Watch(ctx, schema.Prefix, clientv3.WithPrefix(),
 		clientv3.WithRev(from), clientv3.WithFragment()) {
 		if ctx.Err() != nil {
 			break
@@ -174,7 +177,7 @@ func (v *View) apply(resp *clientv3.WatchResponse) error {
 			v.t.remove(string(ev.Kv.Key), now)
 			continue
 		}
-		if err := v.t.set(entryOf(ev.Kv), now); err != nil {
+		if err := v.t.set(etcd.EntryOf(ev.Kv), now); err != nil {
 			return err
 		}
 	}
@@ -197,7 +200,7 @@ func (s *Store) requestProgress(ctx context.Context) {
 		case <-s.view.nudge:
 		}
 		// Usually an event arrives first, so wait a moment.
-		if sleep(ctx, 5*time.Millisecond) != nil {
+		if etcd.Sleep(ctx, 5*time.Millisecond) != nil {
 			return
 		}
 		if !s.view.behind() {
@@ -228,12 +231,12 @@ func (s *Store) probe(ctx context.Context) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	then, before := time.Now(), s.priorState()
-	resp, err := s.etcd.get(ctx, keyCluster)
+	resp, err := s.etcd.Get(ctx, schema.KeyCluster)
 	if err == nil {
 		err = s.checkRevision(ctx, before, resp.Header)
 	}
 	if err == nil && len(resp.Kvs) == 1 {
-		err = s.checkClusterRecord(ctx, before, entryOf(resp.Kvs[0]))
+		err = s.checkClusterRecord(ctx, before, etcd.EntryOf(resp.Kvs[0]))
 	}
 	if err != nil {
 		return // the view's lag shows it

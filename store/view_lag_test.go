@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A server whose view is behind must send nobody round in circles: what it
@@ -25,8 +27,8 @@ func TestALaggingServerHearsDaemons(t *testing.T) {
 	if err := reg(t.Context(), known); err != nil {
 		t.Fatal(err)
 	}
-	expire(t, s, prefixLive+expired.DaemonID)
-	expire(t, s, prefixLive+deleted.DaemonID)
+	expire(t, s, schema.PrefixLive+expired.DaemonID)
+	expire(t, s, schema.PrefixLive+deleted.DaemonID)
 	if err := s.DeleteDaemon(t.Context(), deleted.DaemonID, false, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +69,7 @@ func TestALaggingServerRegistersByEtcdsWord(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.close()
-	expire(t, s, prefixLive+r.DaemonID)
+	expire(t, s, schema.PrefixLive+r.DaemonID)
 	moved := r // it has moved meanwhile: by the view behind, a clone of what is live
 	moved.TCPPort += 20000
 	again := moved
@@ -80,11 +82,11 @@ func TestALaggingServerRegistersByEtcdsWord(t *testing.T) {
 	}
 	next := again
 	next.Incarnation = 3
-	_, before := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
+	_, before := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 	if _, err := late.Register(t.Context(), next); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("a registration that must wait for the view: %v", err)
 	}
-	if _, after := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID); after.mod != before.mod {
+	if _, after := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID); after.ModRevision != before.ModRevision {
 		t.Error("a registration that was not answered changed the record")
 	}
 	g.open()
@@ -104,7 +106,7 @@ func TestALaggingServerDrains(t *testing.T) {
 	s := shared.store
 	late, g := lagging(t, Options{CallTimeout: 20 * time.Second})
 	back := daemon(t, s)
-	expire(t, s, prefixLive+back.DaemonID)
+	expire(t, s, schema.PrefixLive+back.DaemonID)
 	if err := late.View().WaitRevision(t.Context(), etcdRevision(t, s)); err != nil {
 		t.Fatal(err)
 	}
@@ -121,10 +123,10 @@ func TestALaggingServerDrains(t *testing.T) {
 				t.Errorf("%s, to be %s: %v", name, want, err)
 				continue
 			}
-			_, record := recordOf[daemonRecord](t, prefixDaemons+r.DaemonID)
-			if got.State != want || got.ModRevision != record.mod || got.Incarnation != r.Incarnation || got.FreeBytes != r.Free {
+			_, record := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
+			if got.State != want || got.ModRevision != record.ModRevision || got.Incarnation != r.Incarnation || got.FreeBytes != r.Free {
 				t.Errorf("%s is shown as %s at revision %d, incarnation %d with %d bytes free; it was made %s at %d",
-					name, got.State, got.ModRevision, got.Incarnation, got.FreeBytes, want, record.mod)
+					name, got.State, got.ModRevision, got.Incarnation, got.FreeBytes, want, record.ModRevision)
 			}
 		}
 	}
@@ -144,7 +146,7 @@ func TestALaggingServerRenewsWriters(t *testing.T) {
 	}
 	g.close()
 	second := open(t, s, taken.LogID, takeover)
-	expire(t, s, prefixWriters+lost.LogID)
+	expire(t, s, schema.PrefixWriters+lost.LogID)
 	if err := errors.Join(s.CloseLog(t.Context(), ref(deletedBy)), s.DeleteLog(t.Context(), deleted.LogID, 0)); err != nil {
 		t.Fatal(err)
 	}

@@ -4,16 +4,18 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // snapshotTaskRow is a snapshot task in the view. made is the etcd revision at which it was created.
 type snapshotTaskRow struct {
-	rec  *snapshotTaskRecord
+	rec  *schema.SnapshotTaskRecord
 	made int64
 }
 
 // setSnapshotTask adds a task. key is its key without the table.
-func (t *tables) setSnapshotTask(key string, rec *snapshotTaskRecord, made int64) {
+func (t *tables) setSnapshotTask(key string, rec *schema.SnapshotTaskRecord, made int64) {
 	volumeID, taskID, _ := strings.Cut(key, "/")
 	v := t.volumeRow(volumeID)
 	if v.tasks == nil {

@@ -10,6 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/history"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -33,11 +35,11 @@ type tables struct {
 	history     *history.Table // nil until the view has these tables
 
 	volumes         map[string]*volumeRow
-	volumeNames     btree.Map[string, string] // volume name to ID
-	troubledVolumes map[string]struct{}       // whose last report names an error
-	retired         map[string]*retiredRecord // by volume ID
-	snapshotRecords map[string]snapshotRow    // by volume ID
-	snapshotWaits   map[string]chan struct{}  // by volume ID; see awaitSnapshots
+	volumeNames     btree.Map[string, string]        // volume name to ID
+	troubledVolumes map[string]struct{}              // whose last report names an error
+	retired         map[string]*schema.RetiredRecord // by volume ID
+	snapshotRecords map[string]snapshotRow           // by volume ID
+	snapshotWaits   map[string]chan struct{}         // by volume ID; see awaitSnapshots
 
 	diskTables
 
@@ -49,27 +51,27 @@ type tables struct {
 	// taskIDs has the IDs of all tasks, including removals of condemned replicas, sorted.
 	taskIDs    btree.Set[string]
 	liveness   planner.Liveness // of all daemons
-	planner    *plannerRecord
+	planner    *schema.PlannerRecord
 	plannerMod int64
 	candidates map[string]candidate // for the leader election, by key
 	servers    map[string]int       // their levels, by lease
 	schema     schemaRow
-	ring       *keyRing
+	ring       *schema.KeyRingRecord
 	period     periodRow
 }
 
 type daemonRow struct {
-	rec       *daemonRecord // nil if there are only other records about the daemon
+	rec       *schema.DaemonRecord // nil if there are only other records about the daemon
 	recMod    int64
 	live      *liveRow
 	reserved  int64
 	spaceMod  int64
-	replicas  map[string]string      // replica ID to log ID, from the logs' records
-	learners  map[string]string      // the same, for learners only
-	work      map[string]*taskRecord // tasks that the daemon carries out
-	counted   planner.Liveness       // its part of the tables' liveness
-	session   int64                  // changes whenever the daemon comes up; 0 if it has not since the view was filled
-	condemned map[string]condemnedRecord
+	replicas  map[string]string             // replica ID to log ID, from the logs' records
+	learners  map[string]string             // the same, for learners only
+	work      map[string]*schema.TaskRecord // tasks that the daemon carries out
+	counted   planner.Liveness              // its part of the tables' liveness
+	session   int64                         // changes whenever the daemon comes up; 0 if it has not since the view was filled
+	condemned map[string]schema.CondemnedRecord
 	heard     time.Time    // when this server last renewed its lease
 	downAt    time.Time    // when this server saw the lease expire
 	tried     atomic.Int64 // when this server last had another daemon dial it, in Unix nanoseconds
@@ -78,7 +80,7 @@ type daemonRow struct {
 
 // liveRow is a daemon's live record. lease is the lease that a heartbeat renews.
 type liveRow struct {
-	rec   *liveRecord
+	rec   *schema.LiveRecord
 	mod   int64
 	lease clientv3.LeaseID
 	at    time.Time // when this server saw it
@@ -86,9 +88,9 @@ type liveRow struct {
 	summaries map[string]*ReplicaSummary // from rec, by replica ID
 }
 
-func newLiveRow(rec *liveRecord, e entry, now time.Time) *liveRow {
+func newLiveRow(rec *schema.LiveRecord, e etcd.Entry, now time.Time) *liveRow {
 	l := &liveRow{
-		rec: rec, mod: e.mod, lease: e.lease, at: now,
+		rec: rec, mod: e.ModRevision, lease: e.Lease, at: now,
 		summaries: make(map[string]*ReplicaSummary, len(rec.Replicas)),
 	}
 	for i := range rec.Replicas {
@@ -98,14 +100,14 @@ func newLiveRow(rec *liveRecord, e entry, now time.Time) *liveRow {
 }
 
 type logRow struct {
-	rec    *logRecord
+	rec    *schema.LogRecord
 	mod    int64
 	writer *writerRow
 	lost   time.Time // when this server saw the last writer's lease expire
 }
 
 type writerRow struct {
-	rec   *writerRecord
+	rec   *schema.WriterRecord
 	mod   int64
 	lease clientv3.LeaseID
 }
@@ -127,7 +129,7 @@ func newTables() *tables {
 		troubledVolumes: make(map[string]struct{}),
 		snapshotRecords: make(map[string]snapshotRow),
 		snapshotWaits:   make(map[string]chan struct{}),
-		retired:         make(map[string]*retiredRecord),
+		retired:         make(map[string]*schema.RetiredRecord),
 		diskTables:      newDiskTables(),
 
 		condemned:  make(map[string]string),
@@ -178,7 +180,7 @@ func (d *daemonRow) free() int64 {
 }
 
 // unreserved returns the part of a daemon's capacity that is neither reserved nor quarantined.
-func unreserved(rec *daemonRecord, reserved int64) int64 {
+func unreserved(rec *schema.DaemonRecord, reserved int64) int64 {
 	return rec.CapacityBytes - rec.QuarantinedBytes - reserved
 }
 
@@ -245,7 +247,7 @@ func (t *tables) log(id string, l *logRow) Log {
 		out.Writer, out.State = &w, LogOpen
 	}
 	switch copies, members := out.Copies(); {
-	case copies < l.rec.needed():
+	case copies < l.rec.OpenQuorum():
 		out.State = LogUnavailable
 	case out.Writer != nil && out.Writer.Recovering:
 		out.State = LogRecovering
@@ -255,7 +257,7 @@ func (t *tables) log(id string, l *logRow) Log {
 	return out
 }
 
-func (t *tables) replica(r replicaRecord) Replica {
+func (t *tables) replica(r schema.ReplicaRecord) Replica {
 	out := Replica{ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: r.State, Replaces: r.Replaces}
 	d := t.daemons[r.DaemonID]
 	if d == nil || d.rec == nil {
@@ -274,7 +276,7 @@ func (t *tables) replica(r replicaRecord) Replica {
 }
 
 // endpoints returns the addresses of a log's replicas.
-func (t *tables) endpoints(replicas []replicaRecord) []Endpoint {
+func (t *tables) endpoints(replicas []schema.ReplicaRecord) []Endpoint {
 	out := make([]Endpoint, len(replicas))
 	for i, r := range replicas {
 		out[i] = Endpoint{ReplicaID: r.ReplicaID, DaemonID: r.DaemonID, State: r.State, Replaces: r.Replaces}

@@ -14,6 +14,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // startOwn runs a store on an etcd of the test's own.
@@ -112,7 +115,7 @@ func TestFolderInUse(t *testing.T) {
 
 func TestOccupiedPort(t *testing.T) {
 	t.Parallel()
-	port := serverOf(shared.etcd).Clients[0].Addr().(*net.TCPAddr).Port
+	port := etcd.ServerOf(shared.etcd).Clients[0].Addr().(*net.TCPAddr).Port
 	_, err := StartEmbedded(t.Context(), t.TempDir(), EmbeddedOptions{ClientPort: port, Logger: quiet()})
 	if err == nil || !strings.Contains(err.Error(), "address already in use") {
 		t.Errorf("StartEmbedded on an occupied port: %v", err)
@@ -135,7 +138,7 @@ func TestViewIsRebuiltAfterCompaction(t *testing.T) {
 	}
 	l := makeLog(t, s) // happens while the stale view looks away
 	gone := daemon(t, s)
-	expire(t, s, prefixLive+gone.DaemonID)
+	expire(t, s, schema.PrefixLive+gone.DaemonID)
 	if err := s.DeleteDaemon(t.Context(), gone.DaemonID, false, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +198,7 @@ func TestViewsAgree(t *testing.T) {
 		if err := drain(t.Context(), s, l.Replicas[0].DaemonID, true, 0); err != nil {
 			t.Fatal(err)
 		}
-		expire(t, s, prefixLive+l.Replicas[1].DaemonID)
+		expire(t, s, schema.PrefixLive+l.Replicas[1].DaemonID)
 	}
 	fresh := startOwn(t, e, Options{})
 	eventually(t, "both views show the same", func() bool {
@@ -231,7 +234,7 @@ func TestAValueOfALaterSchemaIsNotGuessedAt(t *testing.T) {
 	t.Parallel()
 	e := own(t, t.TempDir())
 	s := startOwn(t, e, Options{})
-	if _, err := e.Client.Put(t.Context(), prefixDaemons+"d1", `{"v":2}`); err != nil {
+	if _, err := e.Client.Put(t.Context(), schema.PrefixDaemons+"d1", `{"v":2}`); err != nil {
 		t.Fatal(err)
 	}
 	r := daemonReq(t)
@@ -243,7 +246,7 @@ func TestAValueOfALaterSchemaIsNotGuessedAt(t *testing.T) {
 		err := s.Ready()
 		return errors.Is(err, ErrUnavailable) && strings.Contains(err.Error(), "schema version 2")
 	})
-	if _, err := e.Client.Delete(t.Context(), prefixDaemons+"d1"); err != nil {
+	if _, err := e.Client.Delete(t.Context(), schema.PrefixDaemons+"d1"); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "ready again", func() bool { return s.Ready() == nil })
@@ -323,8 +326,8 @@ func TestAFullEtcdSaysSo(t *testing.T) {
 	e := own(t, t.TempDir())
 	s := startOwn(t, e, Options{})
 	r := daemon(t, s)
-	if _, err := serverOf(e).Server.Alarm(t.Context(), &pb.AlarmRequest{
-		MemberID: uint64(serverOf(e).Server.MemberID()), Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
+	if _, err := etcd.ServerOf(e).Server.Alarm(t.Context(), &pb.AlarmRequest{
+		MemberID: uint64(etcd.ServerOf(e).Server.MemberID()), Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -4,22 +4,24 @@ import (
 	"cmp"
 	"maps"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // volumeRow holds what etcd has about a volume. Either record may be missing for a moment.
 type volumeRow struct {
-	rec       *volumeRecord
+	rec       *schema.VolumeRecord
 	mod       int64
 	blockSize int // 0 without a record
 	report    *VolumeReport
 	snapshots []Snapshot
 	deleting  []string // IDs of the snapshots that its writer is about to delete
-	hosts     *hostsRecord
-	tasks     map[string]*snapshotTaskRow // by ID
-	clones    map[string]*cloneRecord     // by ID
+	hosts     *schema.HostsRecord
+	tasks     map[string]*snapshotTaskRow    // by ID
+	clones    map[string]*schema.CloneRecord // by ID
 }
 
-func (t *tables) setVolume(id string, rec *volumeRecord, mod int64) {
+func (t *tables) setVolume(id string, rec *schema.VolumeRecord, mod int64) {
 	v := t.volumeRow(id)
 	t.forgetName(id)
 	v.rec, v.mod = rec, mod
@@ -78,7 +80,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out := publicVolume(id, v.rec, t.log(v.rec.LogID, l))
 	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
-	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.in(t.life).Entries
+	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.InGeneration(t.life).Entries
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
 	out.Origins = t.origins(id)

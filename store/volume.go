@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -34,12 +35,7 @@ const (
 )
 
 // VolumeStore is where a volume keeps what its log no longer has.
-type VolumeStore struct {
-	// StoreID is in the store's marker, by which a gateway recognizes it.
-	StoreID string `json:"store_id"`
-	// URL names no secrets. The control plane does not read it.
-	URL string `json:"url"`
-}
+type VolumeStore = schema.VolumeStore
 
 // Volume is a block volume in the view.
 type Volume struct {
@@ -79,68 +75,7 @@ type Volume struct {
 }
 
 // VolumeReport is what a gateway reports about its volume.
-type VolumeReport struct {
-	At time.Time `json:"at"`
-	// UsedBytes is how much of the disk holds data, and StoredBytes what its objects take in the store.
-	UsedBytes   int64 `json:"used_bytes"`
-	StoredBytes int64 `json:"stored_bytes"`
-	// FreeingBytes is the part of StoredBytes that is about to be deleted.
-	FreeingBytes int64 `json:"freeing_bytes,omitempty"`
-	// UnstoredBytes is the part of the log that the store does not have yet, and UnstoredSince when the
-	// oldest write in it was acknowledged.
-	UnstoredBytes int64     `json:"unstored_bytes,omitempty"`
-	UnstoredSince time.Time `json:"unstored_since,omitzero"`
-	// StoreError says why the gateway can't write to the store, and Damage which object was found to be
-	// damaged first, or why the volume can't be opened; "" if all is well.
-	StoreError string `json:"store_error,omitempty"`
-	Damage     string `json:"damage,omitempty"`
-	// Checkpoint names the newest checkpoint in the store. The gateway keeps what it needs until a newer one is recorded here.
-	Checkpoint string `json:"checkpoint,omitempty"`
-	// LastSegment names the newest segment in the store; "" if the gateway is of an older release.
-	LastSegment string `json:"last_segment,omitempty"`
-	// FormatVersion is the format of the volume in its store.
-	FormatVersion int `json:"format_version,omitempty"`
-	// UncopiedBytes is what the copy that is being filled still lacks, or the store to which the volume is being moved, and UncopiedSeconds how long that will take; 0 if it is not known.
-	UncopiedBytes   int64 `json:"uncopied_bytes,omitempty"`
-	UncopiedSeconds int64 `json:"uncopied_seconds,omitempty"`
-	// CopyError says why the move of the volume, or the filling of a copy, does not go on; "" if it does.
-	CopyError string `json:"copy_error,omitempty"`
-	// WaitsFor says what writes wait for, or is "". WritesFail says that they fail, because store and log are full. WaitingSince is when either began.
-	WaitsFor     string    `json:"waits_for,omitempty"`
-	WritesFail   bool      `json:"writes_fail,omitempty"`
-	WaitingSince time.Time `json:"waiting_since,omitzero"`
-}
-
-// volumeRecord is a volume. What it shares with its log is in the log's record.
-type volumeRecord struct {
-	version
-	Name      string        `json:"name"`
-	SizeBytes int64         `json:"size_bytes"`
-	Stores    []VolumeStore `json:"stores"`
-	Former    []FormerStore `json:"former_stores,omitempty"`
-	LogID     string        `json:"log_id"`
-	CreatedAt time.Time     `json:"created_at"`
-	// InitialFormat is missing for volumes that the release before has created, whose gateways may go on serving them.
-	InitialFormat int `json:"initial_format,omitempty"`
-	// ForImport stands for the mark of an unfinished import until the volume's first writer has made that.
-	ForImport bool `json:"for_import,omitempty"`
-	// Origin is nil unless the volume is a clone.
-	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
-	// Adopted says that its objects are older than this record.
-	Adopted bool `json:"adopted,omitempty"`
-	// DeletingSince is when its deletion began.
-	DeletingSince time.Time `json:"deleting_since,omitzero"`
-}
-
-type volumeNameRecord struct {
-	version
-	VolumeID string `json:"volume_id"`
-}
-
-type volumeReportRecord struct {
-	version
-	VolumeReport
-}
+type VolumeReport = schema.VolumeReport
 
 const volumeLogPrefix = "v-"
 

@@ -10,6 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Adoption describes a volume whose objects are in a store, and that the cluster does not know: etcd was lost, or restored to a time before the volume was
@@ -97,7 +99,7 @@ func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoptio
 }
 
 // complete makes the record of the new log go on where the lost one has ended.
-func (a *Adoption) complete(rec *logRecord) {
+func (a *Adoption) complete(rec *schema.LogRecord) {
 	rec.EpochsFrom = a.Epoch
 	if a.Owner != "" {
 		rec.Owner, rec.Groups = a.Owner, a.Groups
@@ -106,17 +108,17 @@ func (a *Adoption) complete(rec *logRecord) {
 
 // readUnknown returns an error if the cluster knows a volume, and otherwise the comparisons that it still does not.
 func (s *Store) readUnknown(ctx context.Context, id string) ([]clientv3.Cmp, error) {
-	es, rev, err := s.read(ctx, prefixVolumes+id, prefixRetired+id)
+	es, rev, err := s.read(ctx, schema.PrefixVolumes+id, schema.PrefixRetired+id)
 	if err == nil {
 		err = s.view.WaitRevision(ctx, rev) // it has the reports of the disks
 	}
 	switch {
 	case err != nil:
 		return nil, err
-	case es[0].exists() || es[1].exists():
+	case es[0].Exists() || es[1].Exists():
 		return nil, &worded{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
 	}
-	return []clientv3.Cmp{es[0].unchanged(), es[1].unchanged()}, nil
+	return []clientv3.Cmp{es[0].Unchanged(), es[1].Unchanged()}, nil
 }
 
 // addAdopted returns the comparisons and writes for the copies of an adopted volume, and for its origins.
@@ -125,7 +127,7 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) 
 		return nil, nil, err
 	}
 	var c setChange
-	if err := s.adoptObjects(ctx, &c, v, v.id, v.copies.in(life)); err != nil {
+	if err := s.adoptObjects(ctx, &c, v, v.id, v.copies.InGeneration(life)); err != nil {
 		return nil, nil, err
 	}
 	clone, name := v.id, v.rec.Name
@@ -137,16 +139,16 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) 
 		if o.Checkpoint == "" || len(o.Checkpoint) > maxCheckpoint {
 			return nil, nil, &worded{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)}
 		}
-		left := retiredRecord{version: current(), RetiredVolume: RetiredVolume{o.Checkpoint, []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
+		left := schema.RetiredRecord{Header: schema.NewHeader(), RetiredVolume: RetiredVolume{Checkpoint: o.Checkpoint, Clones: []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
 		if i+1 < len(v.adopt.Origins) {
 			left.Origin = &v.adopt.Origins[i+1].VolumeOrigin
 		}
-		set := v.copies.in(life)
+		set := v.copies.InGeneration(life)
 		set.Owner, set.Groups = o.Owner, o.Groups
 		if err := s.adoptObjects(ctx, &c, v, o.VolumeID, set); err != nil {
 			return nil, nil, err
 		}
-		c.ops = append(c.ops, put(prefixRetired+o.VolumeID, left))
+		c.ops = append(c.ops, put(schema.PrefixRetired+o.VolumeID, left))
 		clone, name = o.VolumeID, o.Volume
 	}
 	return c.cmps, c.ops, nil
@@ -154,9 +156,9 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) 
 
 // adoptObjects adds that the cluster does not know a volume, and the list of its copies if it is on the daemons' disks. None counts as complete: the first
 // gateway compares them.
-func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreation, id string, set copySetRecord) error {
+func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreation, id string, set schema.CopySetRecord) error {
 	unknown, err := s.readUnknown(ctx, id)
-	if c.cmps = append(c.cmps, unknown...); err != nil || !v.rec.onDisks() {
+	if c.cmps = append(c.cmps, unknown...); err != nil || !v.rec.UsesStoreDisks() {
 		return err
 	}
 	daemons, found, err := s.remaining(ctx, s.view.unlistedOf(id))
@@ -175,39 +177,39 @@ func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreatio
 		}
 	}
 	for _, one := range found {
-		c.cmps = append(c.cmps, entry{key: unneededKey(one.DaemonID, one.CopyID)}.unchanged())
+		c.cmps = append(c.cmps, etcd.Entry{Key: schema.UnneededKey(one.DaemonID, one.CopyID)}.Unchanged())
 	}
 	set.Number, set.Copies = 1, found
-	c.ops = append(c.ops, put(prefixCopies+id, set))
+	c.ops = append(c.ops, put(schema.PrefixCopies+id, set))
 	return nil
 }
 
 // joinOrigin has an origin keep its objects for a clone, and reports whether the cluster knows the origin. The gateway of one that is not deleted has to
 // confirm that it holds the snapshot, as for a new clone.
 func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation, o *VolumeOrigin, clone, name string) (known bool, err error) {
-	es, _, err := s.read(ctx, prefixVolumes+o.VolumeID, prefixRetired+o.VolumeID)
+	es, _, err := s.read(ctx, schema.PrefixVolumes+o.VolumeID, schema.PrefixRetired+o.VolumeID)
 	switch {
 	case err != nil:
 		return false, err
-	case es[1].exists():
-		left, err := decodeEntry[retiredRecord](es[1])
+	case es[1].Exists():
+		left, err := decodeEntry[schema.RetiredRecord](es[1])
 		if !slices.Contains(left.Clones, clone) {
 			left.Clones = append(left.Clones, clone)
 		}
-		c.cmps, c.ops = append(c.cmps, es[1].unchanged()), append(c.ops, put(es[1].key, left))
+		c.cmps, c.ops = append(c.cmps, es[1].Unchanged()), append(c.ops, put(es[1].Key, left))
 		return true, err
-	case !es[0].exists():
+	case !es[0].Exists():
 		return false, nil
 	}
-	origin, err := decodeEntry[volumeRecord](es[0])
+	origin, err := decodeEntry[schema.VolumeRecord](es[0])
 	switch {
 	case err != nil:
 		return true, err
-	case !origin.DeletingSince.IsZero() || origin.isMoving():
+	case !origin.DeletingSince.IsZero() || origin.IsMoving():
 		return true, &worded{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)}
-	case origin.onDisks() != v.rec.onDisks() || !origin.onDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
+	case origin.UsesStoreDisks() != v.rec.UsesStoreDisks() || !origin.UsesStoreDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
 		return true, &worded{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)}
 	}
-	c.cmps, c.ops = append(c.cmps, es[0].unchanged()), append(c.ops, put(cloneKey(o.VolumeID, clone), newCloneRecord(o, name, cloneWanted)))
+	c.cmps, c.ops = append(c.cmps, es[0].Unchanged()), append(c.ops, put(schema.CloneKey(o.VolumeID, clone), newCloneRecord(o, name, schema.CloneWanted)))
 	return true, nil
 }

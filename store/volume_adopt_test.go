@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // adoptionReq returns the adoption of a volume in a folder.
@@ -22,17 +24,17 @@ func volumeAdoptionRaces() []race {
 		return AdoptedOrigin{VolumeOrigin: VolumeOrigin{VolumeID: id, SnapshotID: uuid.NewString(), Volume: "origin", Snapshot: "monday"}, Checkpoint: checkpoint}
 	}
 	// fromDisks returns the adoption of a volume of which two daemons have reported a copy, and these copies.
-	fromDisks := func(t *testing.T) (CreateVolumeRequest, []copyRecord) {
+	fromDisks := func(t *testing.T) (CreateVolumeRequest, []schema.CopyRecord) {
 		r := adoptionReq(t, s)
 		r.Stores[0].URL = ClusterStore
-		var copies []copyRecord
+		var copies []schema.CopyRecord
 		for _, d := range withDisks(t, s, 2) {
-			copies = append(copies, copyRecord{DaemonID: d.DaemonID, CopyID: found(t, s, &Volume{VolumeID: r.Adopt.VolumeID}, d)})
+			copies = append(copies, schema.CopyRecord{DaemonID: d.DaemonID, CopyID: found(t, s, &Volume{VolumeID: r.Adopt.VolumeID}, d)})
 		}
 		return r, copies
 	}
-	listsOnly := func(t *testing.T, r *CreateVolumeRequest, want copyRecord) error {
-		set, _ := recordOf[copySetRecord](t, prefixCopies+r.Adopt.VolumeID)
+	listsOnly := func(t *testing.T, r *CreateVolumeRequest, want schema.CopyRecord) error {
+		set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+r.Adopt.VolumeID)
 		if set == nil || len(set.Copies) != 1 || set.Copies[0].CopyID != want.CopyID {
 			return fmt.Errorf("the volume lists %+v, want only the copy on %s", set, want.DaemonID)
 		}
@@ -59,10 +61,10 @@ func volumeAdoptionRaces() []race {
 		return err
 	}
 	return []race{
-		{"CreateLog", "an adopted clone whose deleted origin is adopted meanwhile", tableRetired, func(t *testing.T, p *plan) error {
+		{"CreateLog", "an adopted clone whose deleted origin is adopted meanwhile", schema.TableRetired, func(t *testing.T, p *plan) error {
 			return twoClones(t, p, origin(uuid.NewString(), "last"))
 		}},
-		{"CreateLog", "an adopted clone whose deleted origin gets another clone meanwhile", tableRetired, func(t *testing.T, p *plan) error {
+		{"CreateLog", "an adopted clone whose deleted origin gets another clone meanwhile", schema.TableRetired, func(t *testing.T, p *plan) error {
 			o := origin(uuid.NewString(), "last")
 			r := adoptionReq(t, s, o)
 			if err := other(t, r)(); err != nil {
@@ -70,21 +72,21 @@ func volumeAdoptionRaces() []race {
 			}
 			return twoClones(t, p, o, r.Adopt.VolumeID)
 		}},
-		{"CreateLog", "an adopted clone and the deletion of its origin begun", tableVolumes, func(t *testing.T, p *plan) error {
+		{"CreateLog", "an adopted clone and the deletion of its origin begun", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			r := adoptionReq(t, s, origin(v.VolumeID, ""))
 			r.Stores = v.Stores
 			p.before = func() error { return s.DeleteVolume(t.Context(), v.VolumeID, 0, false) }
 			return answered(adopt(t, p, r), ErrConflict)
 		}},
-		{"CreateLog", "an adopted volume whose copy is to be removed meanwhile", tableUnneeded, func(t *testing.T, p *plan) error {
+		{"CreateLog", "an adopted volume whose copy is to be removed meanwhile", schema.TableUnneeded, func(t *testing.T, p *plan) error {
 			r, copies := fromDisks(t)
 			p.before = func() error { return s.RemoveCopy(t.Context(), copies[0].DaemonID, copies[0].CopyID) }
 			return errors.Join(adopt(t, p, r), listsOnly(t, &r, copies[1]))
 		}},
-		{"CreateLog", "an adopted volume and the daemon of a copy deleted meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"CreateLog", "an adopted volume and the daemon of a copy deleted meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			r, copies := fromDisks(t)
-			expire(t, s, prefixLive+copies[0].DaemonID)
+			expire(t, s, schema.PrefixLive+copies[0].DaemonID)
 			p.before = func() error { return s.DeleteDaemon(t.Context(), copies[0].DaemonID, false, 0) }
 			return errors.Join(adopt(t, p, r), listsOnly(t, &r, copies[1]))
 		}},

@@ -8,32 +8,28 @@ import (
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 const (
-	// newBlockSize is the logical block size of a new volume, and VolumeBlock that of one without a blockSizeRecord.
+	// newBlockSize is the logical block size of a new volume, and VolumeBlock that of one without a schema.BlockSizeRecord.
 	newBlockSize = 512
 	// blockSizesLevel is the first level of servers that tell gateways a volume's block size.
 	blockSizesLevel = 3
 )
 
-// blockSizeRecord is the logical block size of a volume's attached disks. It has a key of its own, since older servers drop what they don't know
-// from the volume's record. Each change rewrites that record, too, so a comparison of that covers both.
-type blockSizeRecord struct {
-	version
-	Bytes int `json:"bytes"`
-}
-
 func putBlockSize(volumeID string, bytes int) clientv3.Op {
-	return put(prefixBlockSizes+volumeID, blockSizeRecord{current(), bytes})
+	return put(schema.PrefixBlockSizes+volumeID, schema.BlockSizeRecord{Header: schema.NewHeader(), Bytes: bytes})
 }
 
 func (s *Store) readBlockSize(ctx context.Context, volumeID string) (int, error) {
-	es, _, err := s.read(ctx, prefixBlockSizes+volumeID)
+	es, _, err := s.read(ctx, schema.PrefixBlockSizes+volumeID)
 	if err != nil {
 		return 0, err
 	}
-	rec, err := decodeIf[blockSizeRecord](es[0])
+	rec, err := decodeIf[schema.BlockSizeRecord](es[0])
 	return cmp.Or(rec.Bytes, VolumeBlock), err
 }
 
@@ -49,7 +45,7 @@ func (v *View) checkBlockSize(bytes int) error {
 	defer v.mu.RUnlock()
 	var older []string
 	for key, c := range v.t.candidates {
-		if v.t.servers[strings.TrimPrefix(key, keyElection+"/")] < blockSizesLevel {
+		if v.t.servers[strings.TrimPrefix(key, schema.KeyElection+"/")] < blockSizesLevel {
 			older = append(older, c.name)
 		}
 	}
@@ -82,7 +78,7 @@ func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) er
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("set the block size of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("set the block size of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
 			return false, err
@@ -116,7 +112,7 @@ func (s *Store) trySetBlockSize(ctx context.Context, v *volumeEntries, l *logEnt
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{v.volume.unchanged(), l.writer.unchanged()},
-		[]clientv3.Op{put(v.volume.key, v.rec), putBlockSize(v.id, bytes), told})
+		[]clientv3.Cmp{v.volume.Unchanged(), l.writer.Unchanged()},
+		[]clientv3.Op{put(v.volume.Key, v.rec), putBlockSize(v.id, bytes), told})
 	return ok, err
 }

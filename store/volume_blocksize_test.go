@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func hasBlockSize(s *Store, v *Volume, want int) error {
@@ -37,8 +39,8 @@ func TestBlockSize(t *testing.T) {
 	}
 	gone := makeVolume(t, s)
 	err = errors.Join(s.DeleteVolume(ctx, gone.Name, 0, false), s.DeleteVolume(ctx, gone.Name, 0, true))
-	if _, left := recordOf[blockSizeRecord](t, prefixBlockSizes+gone.VolumeID); err != nil || left.exists() {
-		t.Errorf("the record of a deleted volume is left: %t, %v", left.exists(), err)
+	if _, left := recordOf[schema.BlockSizeRecord](t, schema.PrefixBlockSizes+gone.VolumeID); err != nil || left.Exists() {
+		t.Errorf("the record of a deleted volume is left: %t, %v", left.Exists(), err)
 	}
 }
 
@@ -47,7 +49,7 @@ func TestBlockSizeOfAnOlderVolume(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	v, _ := withSnapshot(t, s)
-	err := handed(s.client.Do(t.Context(), clientv3.OpDelete(prefixBlockSizes+v.VolumeID)))
+	err := handed(s.client.Do(t.Context(), clientv3.OpDelete(schema.PrefixBlockSizes+v.VolumeID)))
 	if err := errors.Join(err, hasBlockSize(s, makeClone(t, s, v), 4096), hasBlockSize(s, v, 4096)); err != nil {
 		t.Error(err)
 	}
@@ -56,12 +58,12 @@ func TestBlockSizeOfAnOlderVolume(t *testing.T) {
 func blockSizeRaces() []race {
 	s := shared.store
 	return []race{
-		{"SetBlockSize", "opened meanwhile", tableWriters, func(t *testing.T, p *plan) error {
+		{"SetBlockSize", "opened meanwhile", schema.TableWriters, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			p.before = opened(t, v.Log.LogID, asGateway)
 			return answered(shared.edges.SetBlockSize(p.in(t.Context()), v.VolumeID, 4096), ErrLogInUse)
 		}},
-		{"SetBlockSize", "its deletion begun", tableVolumes, func(t *testing.T, p *plan) error {
+		{"SetBlockSize", "its deletion begun", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			p.before = func() error { return s.DeleteVolume(t.Context(), v.VolumeID, 0, false) }
 			return answered(shared.edges.SetBlockSize(p.in(t.Context()), v.VolumeID, 4096), ErrConflict)
@@ -73,7 +75,7 @@ func lostOfBlockSizes() []lostAnswer {
 	return []lostAnswer{{action: "SetBlockSize", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 		v := makeVolume(t, s)
 		return func(ctx context.Context, s *Store) (any, error) { return nil, s.SetBlockSize(ctx, v.VolumeID, 4096) }, func() error {
-			rec, _ := recordOf[blockSizeRecord](t, prefixBlockSizes+v.VolumeID)
+			rec, _ := recordOf[schema.BlockSizeRecord](t, schema.PrefixBlockSizes+v.VolumeID)
 			return equal("the block size", rec.Bytes, 4096)
 		}
 	}}}

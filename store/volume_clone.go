@@ -8,18 +8,15 @@ import (
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // SnapshotOf names a snapshot of a volume, each by its ID or name.
 type SnapshotOf struct{ Volume, Snapshot string }
 
 // VolumeOrigin is the snapshot as which a clone began, with the names at that time.
-type VolumeOrigin struct {
-	VolumeID   string `json:"volume_id"`
-	SnapshotID string `json:"snapshot_id"`
-	Volume     string `json:"volume"`
-	Snapshot   string `json:"snapshot"`
-}
+type VolumeOrigin = schema.VolumeOrigin
 
 // ClonedFrom is the origin of a clone, and whether the gateway of the first volume keeps the snapshot for it.
 type ClonedFrom struct {
@@ -39,30 +36,8 @@ type Clone struct {
 	Error      string // see ClonedFrom
 }
 
-// cloneState is what a volume's gateway has to do about a clone.
-type cloneState string
-
-const (
-	cloneWanted  cloneState = "wanted"  // it shall keep the snapshot, unless it has reported that it can't
-	cloneHeld    cloneState = "held"    // it keeps the snapshot
-	cloneDeleted cloneState = "deleted" // it shall no longer keep the snapshot, and then the record goes
-)
-
-// cloneRecord stands by the volume of which the clone is. Only a deletion of the clone ends its need for the snapshot, never a missing record:
-// after a restore of etcd, the records of clones may be missing that still live.
-type cloneRecord struct {
-	version
-	Name       string     `json:"name"` // the clone's
-	SnapshotID string     `json:"snapshot_id"`
-	Snapshot   string     `json:"snapshot"`
-	State      cloneState `json:"state"`
-	Error      string     `json:"error,omitempty"`
-}
-
-func cloneKey(volumeID, cloneID string) string { return prefixClones + volumeID + "/" + cloneID }
-
-func newCloneRecord(o *VolumeOrigin, name string, state cloneState) cloneRecord {
-	return cloneRecord{version: current(), Name: name, SnapshotID: o.SnapshotID, Snapshot: o.Snapshot, State: state}
+func newCloneRecord(o *VolumeOrigin, name string, state schema.CloneState) schema.CloneRecord {
+	return schema.CloneRecord{Header: schema.NewHeader(), Name: name, SnapshotID: o.SnapshotID, Snapshot: o.Snapshot, State: state}
 }
 
 // addClone completes the record of a clone, and returns the comparisons and writes that keep its origin from being deleted.
@@ -74,7 +49,7 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 	if err != nil {
 		return nil, nil, err
 	}
-	if parent.rec.isMoving() {
+	if parent.rec.IsMoving() {
 		return nil, nil, fmt.Errorf("volume %s is being moved to another store: clone it when that is done: %w", parent.rec.Name, ErrConflict)
 	}
 	from := findSnapshot(parent.snapshots, v.from.Snapshot)
@@ -87,7 +62,7 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 	}
 	v.rec.SizeBytes, v.rec.Stores = from.SizeBytes, parent.rec.Stores
 	v.rec.Origin = &VolumeOrigin{VolumeID: parent.id, SnapshotID: from.SnapshotID, Volume: parent.rec.Name, Snapshot: from.Name}
-	return append(cmps, parent.volume.unchanged()), []clientv3.Op{put(cloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, cloneWanted))}, nil
+	return append(cmps, parent.volume.Unchanged()), []clientv3.Op{put(schema.CloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, schema.CloneWanted))}, nil
 }
 
 // mayEnd returns an error if the volume has clones, and otherwise the comparison that none is being created. l is its log.
@@ -105,17 +80,17 @@ func (s *Store) mayEnd(ctx context.Context, v *volumeEntries, l *logEntries) (cl
 
 // noNewerClone compares that no clone of a volume has changed since a revision.
 func noNewerClone(volumeID string, seen int64) clientv3.Cmp {
-	return clientv3.Compare(clientv3.ModRevision(cloneKey(volumeID, "")), "<", seen+1).WithPrefix()
+	return clientv3.Compare(clientv3.ModRevision(schema.CloneKey(volumeID, "")), "<", seen+1).WithPrefix()
 }
 
 // applyCloneResult returns the write after a gateway's result for a clone, and false if it changes nothing.
-func applyCloneResult(c cloneRecord, key string, r *SnapshotTaskResult) (clientv3.Op, bool) {
+func applyCloneResult(c schema.CloneRecord, key string, r *SnapshotTaskResult) (clientv3.Op, bool) {
 	switch {
-	case r.Kind == SnapshotHold && c.State == cloneWanted && r.Error == "":
-		c.State, c.Error = cloneHeld, ""
-	case r.Kind == SnapshotHold && c.State == cloneWanted:
+	case r.Kind == SnapshotHold && c.State == schema.CloneWanted && r.Error == "":
+		c.State, c.Error = schema.CloneHeld, ""
+	case r.Kind == SnapshotHold && c.State == schema.CloneWanted:
 		c.Error = r.Error
-	case r.Kind == SnapshotRelease && c.State == cloneDeleted && r.Error == "":
+	case r.Kind == SnapshotRelease && c.State == schema.CloneDeleted && r.Error == "":
 		return clientv3.OpDelete(key), true
 	default:
 		return clientv3.Op{}, false
@@ -124,12 +99,12 @@ func applyCloneResult(c cloneRecord, key string, r *SnapshotTaskResult) (clientv
 }
 
 // taskForClone returns what the volume's gateway has to do for a clone, or nil.
-func taskForClone(c *cloneRecord, cloneID string) *SnapshotTask {
+func taskForClone(c *schema.CloneRecord, cloneID string) *SnapshotTask {
 	t := SnapshotTask{TaskID: cloneID, SnapshotID: c.SnapshotID, Name: c.Snapshot}
 	switch {
-	case c.waits():
+	case c.AwaitsHold():
 		t.Kind = SnapshotHold
-	case c.State == cloneDeleted:
+	case c.State == schema.CloneDeleted:
 		t.Kind = SnapshotRelease
 	default:
 		return nil
@@ -143,8 +118,8 @@ func (v *View) Clones(volumeID string) (all []Clone, seen int64) {
 	defer v.mu.RUnlock()
 	if row := v.t.volumes[volumeID]; row != nil {
 		for id, c := range row.clones {
-			if c.State != cloneDeleted {
-				all = append(all, Clone{VolumeID: id, Name: v.t.volumeName(id, c.Name), SnapshotID: c.SnapshotID, Held: c.State == cloneHeld, Error: c.Error})
+			if c.State != schema.CloneDeleted {
+				all = append(all, Clone{VolumeID: id, Name: v.t.volumeName(id, c.Name), SnapshotID: c.SnapshotID, Held: c.State == schema.CloneHeld, Error: c.Error})
 			}
 		}
 	}
@@ -155,7 +130,7 @@ func (v *View) Clones(volumeID string) (all []Clone, seen int64) {
 // cloneCount returns how many clones are not deleted.
 func (v *volumeRow) cloneCount() (n int) {
 	for _, c := range v.clones {
-		if c.State != cloneDeleted {
+		if c.State != schema.CloneDeleted {
 			n++
 		}
 	}
@@ -177,11 +152,11 @@ func (v *volumeRow) cloneTask(releases bool) (next *SnapshotTask) {
 }
 
 // setClone adds a clone. key is its key without the table.
-func (t *tables) setClone(key string, rec *cloneRecord) {
+func (t *tables) setClone(key string, rec *schema.CloneRecord) {
 	volumeID, cloneID, _ := strings.Cut(key, "/")
 	v := t.volumeRow(volumeID)
 	if v.clones == nil {
-		v.clones = make(map[string]*cloneRecord)
+		v.clones = make(map[string]*schema.CloneRecord)
 	}
 	v.clones[cloneID] = rec
 	t.snapshotsChanged(volumeID)
@@ -209,7 +184,7 @@ func (t *tables) clonedFrom(id string, o *VolumeOrigin) *ClonedFrom {
 		out.Error = "the volume was deleted before"
 	case parent.clones[id] != nil:
 		c := parent.clones[id]
-		out.Held, out.Error = c.State == cloneHeld, c.Error
+		out.Held, out.Error = c.State == schema.CloneHeld, c.Error
 	}
 	return out
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // withSnapshot returns a served volume that has the snapshot monday, and its gateway.
@@ -199,7 +201,7 @@ func cloneRaces() []race {
 		return v
 	}
 	both := func(t *testing.T, v *Volume) error { // that is: a clone of a volume that is being deleted
-		rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+		rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
 		now, _ := s.View().Volume(v.VolumeID)
 		if !rec.DeletingSince.IsZero() && now.Clones > 0 {
 			return fmt.Errorf("the volume is being deleted since %s, and has a clone", rec.DeletingSince.Format(time.TimeOnly))
@@ -207,14 +209,14 @@ func cloneRaces() []race {
 		return nil
 	}
 	return []race{
-		{"CreateLog", "the deletion of its origin begun", tableVolumes, func(t *testing.T, p *plan) error {
+		{"CreateLog", "the deletion of its origin begun", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := idle(t)
 			r := cloneReq(t, s, v)
 			p.before = func() error { return s.DeleteVolume(t.Context(), v.VolumeID, 0, false) }
 			_, err := shared.edges.CreateVolume(p.in(t.Context()), r)
 			return errors.Join(answered(err, ErrConflict), both(t, v))
 		}},
-		{"DeleteVolume", "cloned meanwhile", tableClones, func(t *testing.T, p *plan) error {
+		{"DeleteVolume", "cloned meanwhile", schema.TableClones, func(t *testing.T, p *plan) error {
 			v := idle(t)
 			r := cloneReq(t, s, v)
 			p.before = func() error {
@@ -224,13 +226,13 @@ func cloneRaces() []race {
 			err := shared.edges.DeleteVolume(p.in(t.Context()), v.VolumeID, 0, false)
 			return errors.Join(answered(err, ErrConflict), both(t, v))
 		}},
-		{"ReportSnapshots", "the clone deleted before it is held", tableClones, func(t *testing.T, p *plan) error {
+		{"ReportSnapshots", "the clone deleted before it is held", schema.TableClones, func(t *testing.T, p *plan) error {
 			v, w := withSnapshot(t, s)
 			c := makeClone(t, s, v)
 			p.before = func() error { return endVolume(t.Context(), s, c) }
 			err := shared.edges.ReportSnapshots(p.in(t.Context()), v.VolumeID, w, result(&SnapshotTask{TaskID: c.VolumeID, Kind: SnapshotHold}, ""))
-			rec, _ := recordOf[cloneRecord](t, cloneKey(v.VolumeID, c.VolumeID))
-			return errors.Join(err, equal("state", rec.State, cloneDeleted))
+			rec, _ := recordOf[schema.CloneRecord](t, schema.CloneKey(v.VolumeID, c.VolumeID))
+			return errors.Join(err, equal("state", rec.State, schema.CloneDeleted))
 		}},
 	}
 }

@@ -6,15 +6,14 @@ import (
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A new clone waits until the writer of its origin's log holds the snapshot for it. This file keeps the snapshot from being deleted meanwhile.
 
 // commandName is the writer's name of a command that opens a volume, in all releases.
 const commandName = "volume command"
-
-// waits reports whether the snapshot has yet to be held for the clone.
-func (c *cloneRecord) waits() bool { return c.State == cloneWanted && c.Error == "" }
 
 // isDeleting reports whether the volume's writer is about to delete a snapshot, or a client has asked for that.
 func (v *volumeRow) isDeleting(snapshotID string) bool {
@@ -29,7 +28,7 @@ func (v *volumeRow) isDeleting(snapshotID string) bool {
 // urgentHold returns the task for a waiting clone whose snapshot is about to be deleted, or nil.
 func (v *volumeRow) urgentHold() *SnapshotTask {
 	for id, c := range v.clones {
-		if c.waits() && v.isDeleting(c.SnapshotID) {
+		if c.AwaitsHold() && v.isDeleting(c.SnapshotID) {
 			return taskForClone(c, id)
 		}
 	}
@@ -52,8 +51,8 @@ func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot)
 		return nil, &worded{ErrConflict, fmt.Sprintf("a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
 			"repeat the request when that command has ended", w.Host, v.rec.Name)}
 	}
-	noNewerTask := clientv3.Compare(clientv3.CreateRevision(snapshotTaskKey(v.id, "")), "<", seen+1).WithPrefix()
-	return append(v.list.unchanged(), v.log.writer.unchanged(), noNewerTask), nil
+	noNewerTask := clientv3.Compare(clientv3.CreateRevision(schema.SnapshotTaskKey(v.id, "")), "<", seen+1).WithPrefix()
+	return append(v.list.unchanged(), v.log.writer.Unchanged(), noNewerTask), nil
 }
 
 // spareClones refuses a command of a release that deletes snapshots without regard to waiting clones, while the volume has one. Such a command does not
@@ -87,11 +86,11 @@ func (t *tables) waitingClone(volumeID string, r *OpenLogRequest) (name string, 
 		return "", false
 	}
 	for id, c := range row.clones {
-		if c.waits() {
+		if c.AwaitsHold() {
 			name = t.volumeName(id, c.Name)
 		}
 		// A gateway may give its host another name than the machine's, by which it opens the origin.
-		if w := t.volumeWriter(id); w != nil && w.PID == r.PID && (w.Host == r.Host || c.waits()) {
+		if w := t.volumeWriter(id); w != nil && w.PID == r.PID && (w.Host == r.Host || c.AwaitsHold()) {
 			return "", true
 		}
 	}
@@ -99,7 +98,7 @@ func (t *tables) waitingClone(volumeID string, r *OpenLogRequest) (name string, 
 }
 
 // volumeWriter returns the writer of a volume's log, or nil.
-func (t *tables) volumeWriter(id string) *writerRecord {
+func (t *tables) volumeWriter(id string) *schema.WriterRecord {
 	if v := t.volumes[id]; v != nil && v.rec != nil {
 		if l := t.logs[v.rec.LogID]; l != nil && l.writer != nil {
 			return l.writer.rec

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func olderCommand(r *OpenLogRequest) { r.Volume, r.Clone, r.Name = true, true, commandName }
@@ -41,7 +43,7 @@ func askToDelete(ctx context.Context, s *Store, v *Volume) error {
 		return err
 	}
 	task := SnapshotTask{TaskID: uuid.NewString(), Kind: SnapshotDelete, SnapshotID: e.snapshots[0].SnapshotID}
-	return s.addSnapshotTask(ctx, e, &snapshotTaskRecord{version: current(), SnapshotTask: task})
+	return s.addSnapshotTask(ctx, e, &schema.SnapshotTaskRecord{Header: schema.NewHeader(), SnapshotTask: task})
 }
 
 func cloning(ctx context.Context, s *Store, r CreateVolumeRequest) error {
@@ -123,19 +125,19 @@ func waitingCloneRaces() []race {
 		}
 	}
 	return []race{
-		{"CreateLog", "the deletion of its snapshot announced", tableSnapshots, refused(func(t *testing.T) (*Volume, func() error) {
+		{"CreateLog", "the deletion of its snapshot announced", schema.TableSnapshots, refused(func(t *testing.T) (*Volume, func() error) {
 			v, w := withSnapshot(t, s)
 			return v, func() error { return s.ReportSnapshots(t.Context(), v.VolumeID, w, announced(s, v, 2)) }
 		})},
-		{"CreateLog", "the deletion of its snapshot asked for", tableSnapshotTasks, refused(func(t *testing.T) (*Volume, func() error) {
+		{"CreateLog", "the deletion of its snapshot asked for", schema.TableSnapshotTasks, refused(func(t *testing.T) (*Volume, func() error) {
 			v, _ := withSnapshot(t, s)
 			return v, func() error { return askToDelete(t.Context(), s, v) }
 		})},
-		{"CreateLog", "an older command opens its origin", tableWriters, refused(func(t *testing.T) (*Volume, func() error) {
+		{"CreateLog", "an older command opens its origin", schema.TableWriters, refused(func(t *testing.T) (*Volume, func() error) {
 			v := idleWithSnapshot(t, s)
 			return v, func() error { return openOn(t.Context(), s, v, olderCommand) }
 		})},
-		{"OpenLog", "cloned under an older command", tableClones, func(t *testing.T, p *plan) error {
+		{"OpenLog", "cloned under an older command", schema.TableClones, func(t *testing.T, p *plan) error {
 			v := idleWithSnapshot(t, s)
 			r := cloneReq(t, s, v)
 			p.before = func() error { return cloning(t.Context(), s, r) }

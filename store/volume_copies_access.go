@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // CopySet answers ChangeCopies.
@@ -35,7 +37,7 @@ func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopie
 	defer cancel()
 	use := copyUse{key: r.Writer.ClientKey}
 	var c *copyChange
-	err := retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err := etcd.Retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		switch {
 		case errors.Is(err, ErrNotFound) && isUUID(idOrName):
@@ -65,25 +67,25 @@ type copyUse struct {
 }
 
 // ownersAt returns the owners that a record names, as a grant has them.
-func (u *copyUse) ownersAt(record entry, owner string, groups []string) grant.Owners {
-	return grant.Owners{Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.life, Revision: record.mod}
+func (u *copyUse) ownersAt(record etcd.Entry, owner string, groups []string) grant.Owners {
+	return grant.Owners{Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.life, Revision: record.ModRevision}
 }
 
 // copiesFor checks the client's rights, and changes the copies of a volume if that is wanted. It returns nil if the change has to be tried again.
 func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
-	if !v.rec.onDisks() {
+	if !v.rec.UsesStoreDisks() {
 		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w", v.rec.Name, ErrNotFound)
 	}
 	gateway := r.Writer.WriterID != ""
 	if r.changes() && !gateway {
 		return nil, invalid("writer_id", "is required for a change: only the volume's gateway may change its copies")
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, prefixCopies+v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixCopies+v.id)
 	if err != nil {
 		return nil, err
 	}
 	if gateway {
-		err = errors.Join(s.mayWrite(ctx, l, l.rec.recovering()), l.checkWriter(r.Writer))
+		err = errors.Join(s.mayWrite(ctx, l, l.rec.IsRecovering()), l.checkWriter(r.Writer))
 	} else {
 		err = s.mayWrite(ctx, l, true) // a daemon that tends the volume asks before it opens the log
 	}
@@ -95,11 +97,11 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	}
 	use.volumeID, use.logID, use.origin, use.write = v.id, v.rec.LogID, v.rec.Origin, gateway || !v.rec.DeletingSince.IsZero()
 	use.owners = use.ownersAt(l.log, l.rec.Owner, l.rec.Groups)
-	rec, err := decodeIf[copySetRecord](l.extra[0]) // there is none if a server of an older release has cloned the volume
+	rec, err := decodeIf[schema.CopySetRecord](l.extra[0]) // there is none if a server of an older release has cloned the volume
 	if err != nil {
 		return nil, err
 	}
-	set := rec.in(use.ident.life)
+	set := rec.InGeneration(use.ident.life)
 	if !r.changes() {
 		return &copyChange{set: &set}, nil
 	}
@@ -143,7 +145,7 @@ func idsOfCopies(cs []VolumeCopy) []string {
 
 // copiesWithOrigins returns the copies of a volume, and those of the volumes from which it was cloned, the nearest first. If these are too many for
 // a grant, each volume is left with its best ones. snapshots has, by the ID of each origin, the snapshot through which the volume descends from it.
-func (v *View) copiesWithOrigins(id string, set *copySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
+func (v *View) copiesWithOrigins(id string, set *schema.CopySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	own, snapshots = v.t.shownCopies(id, set), map[string]string{}

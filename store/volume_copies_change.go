@@ -9,6 +9,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // ChangeCopiesRequest changes a volume's copies on behalf of its gateway. Without a change it only asks for them.
@@ -48,17 +50,17 @@ func (r *ChangeCopiesRequest) check() error {
 
 // copyChange is a change of a set, as far as it is decided.
 type copyChange struct {
-	set            *copySetRecord
-	removed, added []copyRecord
+	set            *schema.CopySetRecord
+	removed, added []schema.CopyRecord
 	told           []string // what the journal says about it
 	noDisk         string
 	guard          placeGuard
 }
 
 // apply makes all changes except for the new copy. adopted has the copies that were found.
-func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []copyRecord) error {
-	before := c.set.complete()
-	tell := func(what string, cs ...copyRecord) { c.told = append(c.told, what+" "+describeCopies(cs)) }
+func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []schema.CopyRecord) error {
+	before := c.set.CompleteCopies()
+	tell := func(what string, cs ...schema.CopyRecord) { c.told = append(c.told, what+" "+describeCopies(cs)) }
 	for _, a := range adopted {
 		c.set.Copies = append(c.set.Copies, a)
 		tell("found again:", a)
@@ -69,7 +71,7 @@ func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []copyRecord) error {
 		what     string
 	}{{r.Incomplete, false, "incomplete:"}, {r.Complete, true, "complete:"}} {
 		for _, id := range step.ids {
-			one := c.set.find(id)
+			one := c.set.Find(id)
 			if one == nil {
 				return fmt.Errorf("copy %s is not in the volume's list: %w", id, ErrConflict)
 			}
@@ -80,26 +82,26 @@ func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []copyRecord) error {
 		}
 	}
 	for _, id := range r.Remove {
-		one := c.set.find(id)
+		one := c.set.Find(id)
 		if one == nil {
 			return fmt.Errorf("copy %s is not in the volume's list: %w", id, ErrConflict)
 		}
 		tell("removed:", *one)
 		c.removed = append(c.removed, *one)
-		c.set.Copies = slices.DeleteFunc(c.set.Copies, func(o copyRecord) bool { return o.CopyID == id })
+		c.set.Copies = slices.DeleteFunc(c.set.Copies, func(o schema.CopyRecord) bool { return o.CopyID == id })
 	}
-	if c.set.complete() == 0 && (before > 0 || len(c.removed) > 0) {
+	if c.set.CompleteCopies() == 0 && (before > 0 || len(c.removed) > 0) {
 		return fmt.Errorf("no complete copy of the volume would remain: %w", ErrConflict)
 	}
 	return nil
 }
 
 // tryChangeCopies makes the change, and returns nil if it has to be tried again.
-func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEntries, set *copySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
+func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEntries, set *schema.CopySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
 	if r.Number != set.Number {
 		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.rec.Name, set.Number, r.Number, ErrConflict)
 	}
-	next := set.in(set.Life) // a copy
+	next := set.InGeneration(set.Generation) // a copy
 	c := &copyChange{set: &next}
 	adopted := s.view.findCopies(v.id, set, r.Adopt)
 	if err := c.apply(r, adopted); err != nil {
@@ -126,7 +128,7 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 	if err != nil {
 		return nil, err
 	}
-	cmps, ops = append(append(cmps, ifs...), l.log.unchanged(), l.extra[0].unchanged()), append(ops, put(prefixCopies+v.id, next))
+	cmps, ops = append(append(cmps, ifs...), l.log.Unchanged(), l.extra[0].Unchanged()), append(ops, put(schema.PrefixCopies+v.id, next))
 	cmps, ops = c.guard.add(cmps, ops)
 	if len(c.told) > 0 {
 		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: clipDetail(strings.Join(c.told, "; "))})
@@ -167,7 +169,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 }
 
 // findCopies returns those of the copies that a daemon has reported for this volume, that are not in the set, and that were not removed from it.
-func (v *View) findCopies(volumeID string, set *copySetRecord, ids []string) (found []copyRecord) {
+func (v *View) findCopies(volumeID string, set *schema.CopySetRecord, ids []string) (found []schema.CopyRecord) {
 	if len(ids) == 0 {
 		return nil
 	}
@@ -177,50 +179,43 @@ func (v *View) findCopies(volumeID string, set *copySetRecord, ids []string) (fo
 		row := v.t.disks[daemonID]
 		for _, id := range ids {
 			_, removed := v.t.unneeded[daemonID][id]
-			if c := row.copies[id]; c != nil && c.VolumeID == volumeID && !removed && set.find(id) == nil {
-				found = append(found, copyRecord{CopyID: id, DaemonID: daemonID, DiskID: diskID})
+			if c := row.copies[id]; c != nil && c.VolumeID == volumeID && !removed && set.Find(id) == nil {
+				found = append(found, schema.CopyRecord{CopyID: id, DaemonID: daemonID, DiskID: diskID})
 			}
 		}
 	}
 	return found
 }
 
-// unneededRecord is a copy that its daemon has to remove.
-type unneededRecord struct {
-	version
-	VolumeID string    `json:"volume_id"`
-	Since    time.Time `json:"since"`
-}
-
 // discard returns the change after which the copies' daemons remove them.
-func (s *Store) discard(ctx context.Context, volumeID string, copies []copyRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
+func (s *Store) discard(ctx context.Context, volumeID string, copies []schema.CopyRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
 	cmps, exist, err := s.remaining(ctx, s.view.located(copies))
 	if err != nil {
 		return nil, nil, err
 	}
 	var ops []clientv3.Op
 	for _, c := range exist {
-		ops = append(ops, put(unneededKey(c.DaemonID, c.CopyID), unneededRecord{version: current(), VolumeID: volumeID, Since: time.Now().UTC()}))
+		ops = append(ops, put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{Header: schema.NewHeader(), VolumeID: volumeID, Since: time.Now().UTC()}))
 	}
 	return cmps, ops, nil
 }
 
 // discardAll returns the change after which nothing is left of a volume's copies.
 func (s *Store) discardAll(ctx context.Context, volumeID string) ([]clientv3.Cmp, []clientv3.Op, error) {
-	es, _, err := s.read(ctx, prefixCopies+volumeID)
-	if err != nil || !es[0].exists() {
+	es, _, err := s.read(ctx, schema.PrefixCopies+volumeID)
+	if err != nil || !es[0].Exists() {
 		return nil, nil, err
 	}
-	set, err := decodeEntry[copySetRecord](es[0])
+	set, err := decodeEntry[schema.CopySetRecord](es[0])
 	if err != nil {
 		return nil, nil, err
 	}
 	cmps, ops, err := s.discard(ctx, volumeID, set.Copies)
-	return append(cmps, es[0].unchanged()), append(ops, clientv3.OpDelete(es[0].key)), err
+	return append(cmps, es[0].Unchanged()), append(ops, clientv3.OpDelete(es[0].Key)), err
 }
 
 // located returns the copies with the daemons that offer their disks now.
-func (v *View) located(copies []copyRecord) []copyRecord {
+func (v *View) located(copies []schema.CopyRecord) []schema.CopyRecord {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	copies = slices.Clone(copies)

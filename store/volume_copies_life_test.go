@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // clonedOnDisks returns a volume with a copy on each of two disks, and its clone, for which it keeps its snapshot. No gateway serves it.
@@ -226,7 +227,7 @@ func TestDeleteDaemonWithCopies(t *testing.T) {
 		t.Errorf("its disk is shown as %+v", d.Disk)
 	}
 	for _, d := range ds {
-		expire(t, s, prefixLive+d.DaemonID)
+		expire(t, s, schema.PrefixLive+d.DaemonID)
 	}
 	del := func(i int, lost bool) error { return s.DeleteDaemon(t.Context(), ds[i].DaemonID, lost, 0) }
 	if err := errors.Join(answered(del(0, false), ErrDaemonBusy), answered(del(1, false), ErrDaemonBusy), answered(del(0, true), ErrLastCopies), answered(del(1, true), nil)); err != nil {
@@ -235,7 +236,7 @@ func TestDeleteDaemonWithCopies(t *testing.T) {
 	if set := changed(t, s, v, ChangeCopiesRequest{}); set.Copies[1].State != CopyLost || set.Copies[0].State != CopyDown {
 		t.Errorf("after it was lost: %+v", set.Copies)
 	}
-	if rec, _ := recordOf[diskRecord](t, prefixStores+ds[1].DaemonID); rec != nil {
+	if rec, _ := recordOf[schema.DiskRecord](t, schema.PrefixDisks+ds[1].DaemonID); rec != nil {
 		t.Error("its disk is still on record")
 	}
 }
@@ -247,7 +248,7 @@ func TestDeleteDaemonWhileTheOtherCopyIsAway(t *testing.T) {
 	ds := withDisks(t, s, 2)
 	v, _ := diskVolume(t, s, ds...)
 	for _, d := range ds {
-		expire(t, s, prefixLive+d.DaemonID)
+		expire(t, s, schema.PrefixLive+d.DaemonID)
 	}
 	if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); !errors.Is(err, ErrLastCopies) || !strings.Contains(err.Error(), "no other complete copy of volume "+v.Name) {
 		t.Errorf("both are away: %v", err)
@@ -366,7 +367,7 @@ func TestTend(t *testing.T) {
 		t.Fatal(err)
 	}
 	tended("both are to be moved", 0)
-	expire(t, s, prefixLive+ds[0].DaemonID)
+	expire(t, s, schema.PrefixLive+ds[0].DaemonID)
 	tended("one is down, the other one is to be moved", 1)
 	if err := s.DeleteVolume(t.Context(), v.VolumeID, 0, false); err != nil {
 		t.Fatal(err)
@@ -427,7 +428,7 @@ func TestCopyEvents(t *testing.T) {
 				t.Fatal(err)
 			}
 		}, CopyDraining},
-		{func() { expire(t, s, prefixLive+ds[0].DaemonID) }, CopyDown},
+		{func() { expire(t, s, schema.PrefixLive+ds[0].DaemonID) }, CopyDown},
 	} {
 		change.make()
 		if ev := next(t, sub, v.VolumeID); ev.Volume == nil || ev.Volume.Copies[0].State != change.want {
@@ -462,7 +463,7 @@ func TestWeakCopies(t *testing.T) {
 	if w := weak(); w == nil || !w.Known || w.Title != "volume "+v.Name || w.NoDisk != "" {
 		t.Errorf("one complete copy: %+v", w)
 	}
-	expire(t, s, prefixLive+ds[1].DaemonID)
+	expire(t, s, schema.PrefixLive+ds[1].DaemonID)
 	if w := weak(); w == nil || !w.Known || w.Copies[1].AtHand() {
 		t.Errorf("none at hand: %+v", w)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
 
@@ -57,7 +58,7 @@ type wishes struct {
 
 // placeCopies adds n incomplete copies to a set, on disks in failure domains in which it has none yet. The error is a NoDiskError if there
 // are too few. guard is for the transaction that records the set.
-func (v *View) placeCopies(set *copySetRecord, n int, w wishes) (added []copyRecord, guard placeGuard, err error) {
+func (v *View) placeCopies(set *schema.CopySetRecord, n int, w wishes) (added []schema.CopyRecord, guard placeGuard, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	ids, err := v.t.place(set, n, w)
@@ -66,7 +67,7 @@ func (v *View) placeCopies(set *copySetRecord, n int, w wishes) (added []copyRec
 	}
 	for _, id := range ids {
 		disk := v.t.disks[id].rec
-		added = append(added, copyRecord{CopyID: uuid.NewString(), DaemonID: id, DiskID: disk.DiskID})
+		added = append(added, schema.CopyRecord{CopyID: uuid.NewString(), DaemonID: id, DiskID: disk.DiskID})
 		if v.t.largest(set) > disk.FreeBytes/smallCopies {
 			guard.seen = v.revision
 		}
@@ -87,11 +88,11 @@ func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp,
 	if g.seen == 0 {
 		return cmps, ops
 	}
-	return append(cmps, clientv3.Compare(clientv3.ModRevision(keyPlaced), "<", g.seen+1)), append(ops, put(keyPlaced, current()))
+	return append(cmps, clientv3.Compare(clientv3.ModRevision(schema.KeyPlaced), "<", g.seen+1)), append(ops, put(schema.KeyPlaced, schema.NewHeader()))
 }
 
 // place returns daemons whose disks can take n more copies, if possible without becoming nearly full. The error is a NoDiskError if there are too few.
-func (t *tables) place(set *copySetRecord, n int, w wishes) ([]string, error) {
+func (t *tables) place(set *schema.CopySetRecord, n int, w wishes) ([]string, error) {
 	r := t.roomFor(set, n, w)
 	ids, err := t.ample.Place(r, rand.Uint64())
 	if err != nil {
@@ -104,7 +105,7 @@ func (t *tables) place(set *copySetRecord, n int, w wishes) ([]string, error) {
 }
 
 // roomFor returns the request for n more copies. Each needs as much room as the largest one that there is.
-func (t *tables) roomFor(set *copySetRecord, n int, w wishes) placement.Request {
+func (t *tables) roomFor(set *schema.CopySetRecord, n int, w wishes) placement.Request {
 	r := placement.Request{
 		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
 		Exclude: slices.Concat(w.exclude, t.cutOff()), Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],
@@ -126,17 +127,17 @@ func (v *View) HasDisks() bool {
 }
 
 // remaining compares that none of the copies' daemons is deleted meanwhile, and returns those that exist.
-func (s *Store) remaining(ctx context.Context, copies []copyRecord) (cmps []clientv3.Cmp, exist []copyRecord, err error) {
+func (s *Store) remaining(ctx context.Context, copies []schema.CopyRecord) (cmps []clientv3.Cmp, exist []schema.CopyRecord, err error) {
 	keys := make([]string, len(copies))
 	for i, c := range copies {
-		keys[i] = prefixDaemons + c.DaemonID
+		keys[i] = schema.PrefixDaemons + c.DaemonID
 	}
 	es, _, err := s.read(ctx, keys...)
 	if err != nil {
 		return nil, nil, err
 	}
 	for i, e := range es {
-		if cmps = append(cmps, e.notRecreated()); e.exists() {
+		if cmps = append(cmps, e.NotRecreated()); e.Exists() {
 			exist = append(exist, copies[i])
 		}
 	}
@@ -151,7 +152,7 @@ func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, life uint64)
 	if err := s.view.checkOrigins(v.rec.Origin); err != nil {
 		return nil, clientv3.Op{}, err
 	}
-	set := v.copies.in(life)
+	set := v.copies.InGeneration(life)
 	if v.rec.Origin != nil && v.copies.MinCopies == 0 {
 		set.MinCopies = s.view.minCopies(v.rec.Origin.VolumeID)
 	}
@@ -164,7 +165,7 @@ func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, life uint64)
 		err = fmt.Errorf("a daemon was deleted meanwhile: %w", ErrConflict) // the caller tries again
 	}
 	set.Number = 1
-	return cmps, put(prefixCopies+v.id, set), err
+	return cmps, put(schema.PrefixCopies+v.id, set), err
 }
 
 func (v *View) minCopies(volumeID string) int {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Copies are placed by the rules that the volume was created with: labels hold for good, and excluded daemons get none at first.
@@ -58,16 +60,16 @@ func TestChainOfClones(t *testing.T) {
 	origins := 1
 	longer := func(n int) {
 		t.Helper()
-		rec, _ := recordIn[volumeRecord](t, s, prefixVolumes+v.VolumeID)
+		rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+v.VolumeID)
 		for ; origins < n; origins++ {
 			id := uuid.NewString()
-			set := copySetRecord{version: current(), Number: 1}
+			set := schema.CopySetRecord{Header: schema.NewHeader(), Number: 1}
 			for _, d := range ds {
-				set.Copies = append(set.Copies, copyRecord{CopyID: uuid.NewString(), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true})
+				set.Copies = append(set.Copies, schema.CopyRecord{CopyID: uuid.NewString(), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true})
 			}
-			left := retiredRecord{version: current(), Name: "old", Origin: rec.Origin}
+			left := schema.RetiredRecord{Header: schema.NewHeader(), Name: "old", Origin: rec.Origin}
 			rec.Origin = &VolumeOrigin{VolumeID: id, SnapshotID: uuid.NewString(), Volume: "old", Snapshot: "monday"}
-			rev, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixRetired+id, left), put(prefixCopies+id, set), put(prefixVolumes+v.VolumeID, rec)})
+			rev, _, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+id, left), put(schema.PrefixCopies+id, set), put(schema.PrefixVolumes+v.VolumeID, rec)})
 			if err == nil {
 				err = s.View().WaitRevision(t.Context(), rev)
 			}

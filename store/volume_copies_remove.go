@@ -5,12 +5,14 @@ import (
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // auditBeforeRemoval keeps a gateway of an older release from removing a copy before the daemons have audited the remaining ones, which are in next. That
 // gateway does not notice that a copy has lost objects, but it repairs those that a daemon names, and repeats its request. The error is ErrConflict until
 // then. Without an error, false means that the change has to be tried again.
-func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *logEntries, set, next *copySetRecord) (bool, error) {
+func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *logEntries, set, next *schema.CopySetRecord) (bool, error) {
 	if !s.view.removalWaits(v.id, next) {
 		next.AuditRound = 0
 		return true, nil
@@ -18,7 +20,7 @@ func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *log
 	if !answers(set.AuditRound, set.AuditRound) {
 		asked := *set
 		asked.AuditRound = s.view.nextAuditRound()
-		if _, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.unchanged(), l.extra[0].unchanged()}, []clientv3.Op{put(prefixCopies+v.id, asked)}); err != nil || !ok {
+		if _, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.extra[0].Unchanged()}, []clientv3.Op{put(schema.PrefixCopies+v.id, asked)}); err != nil || !ok {
 			return false, err
 		}
 	}
@@ -27,7 +29,7 @@ func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *log
 
 // removalWaits says whether the remaining copies of a volume have to be audited or repaired before another copy goes. A gateway that reports its last segment
 // has seen to that itself. Nothing tells the release of whoever repairs a deleted volume, so its copies are always audited.
-func (v *View) removalWaits(volumeID string, remaining *copySetRecord) bool {
+func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	a, known := v.t.auditOf(volumeID)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // After a restore of etcd, the record's complete copies may be old. So no daemon with a copy is given up before a gateway knows which are complete.
@@ -16,7 +18,7 @@ func TestDeleteDaemonAfterARestore(t *testing.T) {
 	v, r := diskVolume(t, s, ds...)
 	setBack(t, "other", s)
 	r.Writer = ref(open(t, s, v.Log.LogID, asGateway, takeover))
-	expire(t, s, prefixLive+ds[0].DaemonID)
+	expire(t, s, schema.PrefixLive+ds[0].DaemonID)
 	err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0)
 	if !errors.Is(err, ErrLastCopies) || !strings.Contains(err.Error(), "since etcd was restored") {
 		t.Errorf("before a gateway knows: %v", err)
@@ -49,7 +51,7 @@ func TestRetiredCopiesAfterARestore(t *testing.T) {
 	if len(set.Copies) != 3 || set.Copies[2].CopyID != moved || set.Copies[2].Complete {
 		t.Fatalf("found: %+v", set.Copies)
 	}
-	expire(t, s, prefixLive+ds[0].DaemonID)
+	expire(t, s, schema.PrefixLive+ds[0].DaemonID)
 	if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); err != nil {
 		t.Errorf("one of the other copies is lost for good: %v", err)
 	}

@@ -7,23 +7,24 @@ import (
 	"slices"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // retiredCopiesFor is copiesFor for a volume that was deleted before its clones. It has no gateway any more, so its copies are changed without a
 // writer, or with that of a clone. See mayKeep for who may do that.
 func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
-	es, at, err := s.readAt(ctx, prefixRetired+id, prefixCopies+id)
+	es, at, err := s.readAt(ctx, schema.PrefixRetired+id, schema.PrefixCopies+id)
 	if err != nil {
 		return nil, err
 	}
-	if !es[0].exists() || !es[1].exists() {
+	if !es[0].Exists() || !es[1].Exists() {
 		return nil, fmt.Errorf("volume %s: %w", id, ErrNotFound)
 	}
-	left, err := decodeEntry[retiredRecord](es[0])
+	left, err := decodeEntry[schema.RetiredRecord](es[0])
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decodeEntry[copySetRecord](es[1])
+	rec, err := decodeEntry[schema.CopySetRecord](es[1])
 	if err != nil {
 		return nil, err
 	}
@@ -32,13 +33,13 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	}
 	use.volumeID, use.origin, use.write = id, left.Origin, true
 	use.owners = use.ownersAt(es[0], rec.Owner, rec.Groups)
-	set := rec.in(use.ident.life)
+	set := rec.InGeneration(use.ident.life)
 	// Without a clone's log, the deleted volume's record stands in the place of one.
 	l := &logEntries{log: es[0]}
 	if r.Writer.WriterID == "" {
 		err = s.mayKeep(ctx, id, &left, &set, false)
 	} else if l, err = s.cloneLogOf(ctx, id, &left, r.Writer); err == nil {
-		err = s.mayKeep(ctx, id, &left, &set, l.rec.recovering())
+		err = s.mayKeep(ctx, id, &left, &set, l.rec.IsRecovering())
 	}
 	if err != nil {
 		return nil, err
@@ -51,20 +52,20 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: found}
 	}
 	l.extra = es[1:]
-	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: volumeRecord{Name: left.Name}}, l, &set, r)
+	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: left.Name}}, l, &set, r)
 }
 
 // movedCopies returns copies of a deleted volume that daemons have reported and its set lacks, if no copy is known to be complete. After a restore of etcd,
 // all may have moved since the backup, and there is no log that names them.
-func (v *View) movedCopies(id string, set *copySetRecord) (ids []string) {
-	if set.complete() > 0 {
+func (v *View) movedCopies(id string, set *schema.CopySetRecord) (ids []string) {
+	if set.CompleteCopies() > 0 {
 		return nil
 	}
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	for _, daemonID := range v.t.diskOwners {
 		for _, c := range v.t.unlisted(daemonID) {
-			if c.VolumeID == id && set.find(c.CopyID) == nil {
+			if c.VolumeID == id && set.Find(c.CopyID) == nil {
 				ids = append(ids, c.CopyID)
 			}
 		}
@@ -98,7 +99,7 @@ func (v *View) cloneServedBy(retiredID, writerID string) string {
 }
 
 // cloneLogOf returns the log of the clone of a deleted volume that the caller serves as this writer.
-func (s *Store) cloneLogOf(ctx context.Context, id string, left *retiredRecord, w WriterRef) (*logEntries, error) {
+func (s *Store) cloneLogOf(ctx context.Context, id string, left *schema.RetiredRecord, w WriterRef) (*logEntries, error) {
 	clone := s.view.cloneServedBy(id, w.WriterID)
 	if clone == "" {
 		return nil, fmt.Errorf("volume %s was deleted, and this gateway serves none of its clones: %w", left.Name, ErrNotFound)
@@ -107,14 +108,14 @@ func (s *Store) cloneLogOf(ctx context.Context, id string, left *retiredRecord, 
 	if err != nil {
 		return nil, err
 	}
-	return l, errors.Join(s.mayWrite(ctx, l, l.rec.recovering()), l.checkWriter(w))
+	return l, errors.Join(s.mayWrite(ctx, l, l.rec.IsRecovering()), l.checkWriter(w))
 }
 
 // mayKeep returns an error unless the caller may read and change all copies of a deleted volume: its last owners may, and a daemon that has one
 // of the copies, or has opened a clone to repair it. To own a clone gives no such right, because other clients' clones need the same objects.
-func (s *Store) mayKeep(ctx context.Context, id string, left *retiredRecord, set *copySetRecord, repairsClone bool) error {
+func (s *Store) mayKeep(ctx context.Context, id string, left *schema.RetiredRecord, set *schema.CopySetRecord, repairsClone bool) error {
 	p, ok := caller.In(ctx)
-	former := logRecord{Owner: set.Owner, Groups: set.Groups}
+	former := schema.LogRecord{Owner: set.Owner, Groups: set.Groups}
 	if !ok || isOwnedBy(&former, p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.isHolder(id, set, p.Name)) {
 		return nil
 	}
@@ -122,15 +123,15 @@ func (s *Store) mayKeep(ctx context.Context, id string, left *retiredRecord, set
 }
 
 // isHolder reports whether a daemon whose ID is bound to this name has a copy of a deleted volume.
-func (v *View) isHolder(id string, set *copySetRecord, name string) bool {
+func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	for diskID, daemonID := range v.t.diskOwners {
-		if d := v.t.daemons[daemonID]; d == nil || d.rec == nil || !d.rec.isBoundTo(name) {
+		if d := v.t.daemons[daemonID]; d == nil || d.rec == nil || !d.rec.IsBoundTo(name) {
 			continue
 		}
-		listed := slices.ContainsFunc(set.Copies, func(c copyRecord) bool { return c.DiskID == diskID })
-		if listed || set.complete() == 0 && slices.ContainsFunc(v.t.unlisted(daemonID), func(c StoredCopy) bool { return c.VolumeID == id }) {
+		listed := slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool { return c.DiskID == diskID })
+		if listed || set.CompleteCopies() == 0 && slices.ContainsFunc(v.t.unlisted(daemonID), func(c StoredCopy) bool { return c.VolumeID == id }) {
 			return true
 		}
 	}
@@ -146,7 +147,7 @@ func (t *tables) retiredToTend(daemonID, diskID string) (ids []string) {
 		}
 	}
 	for _, c := range t.unlisted(daemonID) { // see movedCopies
-		if set := t.retiredSet(c.VolumeID); set != nil && set.complete() == 0 && t.tender(set) == "" {
+		if set := t.retiredSet(c.VolumeID); set != nil && set.CompleteCopies() == 0 && t.tender(set) == "" {
 			ids = append(ids, c.VolumeID)
 		}
 	}
@@ -154,9 +155,9 @@ func (t *tables) retiredToTend(daemonID, diskID string) (ids []string) {
 }
 
 // retiredSet returns the copies of a volume that was deleted before its clones, or nil for another volume.
-func (t *tables) retiredSet(id string) *copySetRecord {
+func (t *tables) retiredSet(id string) *schema.CopySetRecord {
 	if t.retired[id] == nil || t.sets[id] == nil {
 		return nil
 	}
-	return new(t.sets[id].in(t.life))
+	return new(t.sets[id].InGeneration(t.life))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // give makes a client the owner of a volume.
@@ -42,7 +43,7 @@ func retire(t *testing.T, s *Store, v *Volume) {
 // refusedCopies checks that a client gets neither a grant for a deleted volume's copies nor a change of their list, with or without a gateway.
 func refusedCopies(ctx context.Context, t *testing.T, s *Store, what string, v *Volume, w WriterRef) {
 	t.Helper()
-	before, _ := recordIn[copySetRecord](t, s, prefixCopies+v.VolumeID)
+	before, _ := recordIn[schema.CopySetRecord](t, s, schema.PrefixCopies+v.VolumeID)
 	last := []string{before.Copies[len(before.Copies)-1].CopyID}
 	for name, r := range map[string]ChangeCopiesRequest{
 		"a grant": {}, "add": {Add: true}, "adopt": {Adopt: []string{uuid.NewString()}}, "complete": {Complete: last}, "incomplete": {Incomplete: last}, "remove": {Remove: last},
@@ -54,7 +55,7 @@ func refusedCopies(ctx context.Context, t *testing.T, s *Store, what string, v *
 			}
 		}
 	}
-	if after, _ := recordIn[copySetRecord](t, s, prefixCopies+v.VolumeID); after.Number != before.Number {
+	if after, _ := recordIn[schema.CopySetRecord](t, s, schema.PrefixCopies+v.VolumeID); after.Number != before.Number {
 		t.Errorf("%s: the list has changed: %+v", what, after)
 	}
 }
@@ -262,7 +263,7 @@ func TestDaemonFindsMovedCopiesOfDeletedOrigin(t *testing.T) {
 	retire(t, s, v)
 	setBack(t, "other", s)
 	for _, d := range ds {
-		expire(t, s, prefixLive+d.DaemonID)
+		expire(t, s, schema.PrefixLive+d.DaemonID)
 	}
 	r := daemonReq(t)
 	ctx, d := as(t, "cert-"+r.DaemonID, caller.RoleDaemon), disk(r)

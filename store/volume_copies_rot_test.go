@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // A complete copy that has damaged objects, or that its disk no longer has, is repaired also while no gateway serves the volume. Until then, the other one is needed.
@@ -35,7 +37,7 @@ func TestCopyIsDamagedOrMissing(t *testing.T) {
 		if spoil(&ds[1]); !isTended() {
 			t.Errorf("%s: it is not tended", what)
 		}
-		expire(t, s, prefixLive+ds[0].DaemonID)
+		expire(t, s, schema.PrefixLive+ds[0].DaemonID)
 		if err := s.DeleteDaemon(t.Context(), ds[0].DaemonID, true, 0); !errors.Is(err, ErrLastCopies) {
 			t.Errorf("%s: the intact copy is given up: %v", what, err)
 		}
@@ -51,7 +53,7 @@ func TestTendWaitsForTheGraceTime(t *testing.T) {
 	if err := s.CloseLog(t.Context(), r.Writer); err != nil {
 		t.Fatal(err)
 	}
-	expire(t, s, prefixLive+ds[0].DaemonID)
+	expire(t, s, schema.PrefixLive+ds[0].DaemonID)
 	if tend := report(t, s, ds[1]).Tend; len(tend) > 0 {
 		t.Errorf("at once: %v", tend)
 	}

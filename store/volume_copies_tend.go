@@ -3,6 +3,8 @@ package store
 import (
 	"slices"
 	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // tend returns the idle volumes that the daemon has to serve, because their copies need a gateway. Only one daemon has to: see tender.
@@ -21,8 +23,8 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 		if l == nil || !t.recoverable(l, after) {
 			continue
 		}
-		set := t.sets[id].in(t.life)
-		if v.rec.Stores[0].URL != ClusterStore && set.complete() == 0 { // a move to the disks has not begun; only the log says whether one has ended
+		set := t.sets[id].InGeneration(t.life)
+		if v.rec.Stores[0].URL != ClusterStore && set.CompleteCopies() == 0 { // a move to the disks has not begun; only the log says whether one has ended
 			continue
 		}
 		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.differ(id, &set) || t.originNeedsGateway(id)) {
@@ -44,7 +46,7 @@ func (t *tables) originNeedsGateway(id string) bool {
 		seen[o.VolumeID] = true
 		left, rec := t.retired[o.VolumeID], t.sets[o.VolumeID]
 		if left != nil && rec != nil && len(left.Clones) > 0 && slices.Min(left.Clones) == id {
-			if set := rec.in(t.life); t.needsGateway(&set, false) {
+			if set := rec.InGeneration(t.life); t.needsGateway(&set, false) {
 				return true
 			}
 		}
@@ -54,8 +56,8 @@ func (t *tables) originNeedsGateway(id string) bool {
 
 // tender returns the first daemon, by ID, with a complete copy that can be used, or with any copy if none is known to be complete. A draining
 // daemon comes last.
-func (t *tables) tender(set *copySetRecord) string {
-	complete, best, draining := set.complete(), "", true
+func (t *tables) tender(set *schema.CopySetRecord) string {
+	complete, best, draining := set.CompleteCopies(), "", true
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
@@ -72,7 +74,7 @@ func (t *tables) tender(set *copySetRecord) string {
 
 // needsGateway says whether a gateway could bring the volume closer to having two complete copies that can be used. One that was never
 // opened has no objects, so its copies lack nothing.
-func (t *tables) needsGateway(set *copySetRecord, neverOpened bool) bool {
+func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
 	good, wanted := 0, false
 	for i := range set.Copies {
 		c := &set.Copies[i]

@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // disk returns the report of a daemon's new disk.
@@ -58,12 +60,12 @@ func diskVolume(t *testing.T, s *Store, ds ...ReportDiskRequest) (*Volume, Chang
 	if err != nil {
 		t.Fatal(err)
 	}
-	set, _ := recordIn[copySetRecord](t, s, prefixCopies+v.VolumeID)
+	set, _ := recordIn[schema.CopySetRecord](t, s, schema.PrefixCopies+v.VolumeID)
 	set.Copies = nil
 	for _, d := range ds {
-		set.Copies = append(set.Copies, copyRecord{CopyID: uuid.NewString(), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true})
+		set.Copies = append(set.Copies, schema.CopyRecord{CopyID: uuid.NewString(), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true})
 	}
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixCopies+v.VolumeID, set)}); err != nil || !ok {
+	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixCopies+v.VolumeID, set)}); err != nil || !ok {
 		t.Fatal(err)
 	}
 	w := ref(open(t, s, v.Log.LogID, asGateway))
@@ -224,7 +226,7 @@ func TestCopyStates(t *testing.T) {
 	want("it works again", CopyDraining)
 
 	// The disk is put into another host.
-	expire(t, s, prefixLive+ds[0].DaemonID)
+	expire(t, s, schema.PrefixLive+ds[0].DaemonID)
 	want("down", CopyDown)
 	moved := disk(daemon(t, s))
 	moved.DiskID = ds[0].DiskID
@@ -247,9 +249,9 @@ func found(t *testing.T, s *Store, v *Volume, d ReportDiskRequest) string {
 // needed says that a daemon has a record if it has a copy of the volume.
 func needed(t *testing.T, v *Volume, daemonID string) error {
 	t.Helper()
-	d, _ := recordOf[daemonRecord](t, prefixDaemons+daemonID)
-	set, _ := recordOf[copySetRecord](t, prefixCopies+v.VolumeID)
-	on := slices.ContainsFunc(set.Copies, func(c copyRecord) bool { return c.DaemonID == daemonID })
+	d, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+daemonID)
+	set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
+	on := slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool { return c.DaemonID == daemonID })
 	return equal("a copy on a daemon that was deleted", on && d == nil, false)
 }
 
@@ -260,9 +262,9 @@ func copyRaces() []race {
 			ds := withDisks(t, s, 3)
 			v, r := diskVolume(t, s, ds[:2]...)
 			id := found(t, s, v, ds[2])
-			expire(t, s, prefixLive+ds[2].DaemonID)
+			expire(t, s, schema.PrefixLive+ds[2].DaemonID)
 			eventually(t, "the leading server notes that the daemon is down, which would be another change", func() bool {
-				rec, _ := recordOf[daemonRecord](t, prefixDaemons+ds[2].DaemonID)
+				rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+ds[2].DaemonID)
 				return rec != nil && !rec.DownSince.IsZero()
 			})
 			p.before = func() error {
@@ -284,8 +286,8 @@ func copyRaces() []race {
 		}
 	}
 	orphans := func(t *testing.T, v *Volume, daemonID, id string) error {
-		set, _ := recordOf[copySetRecord](t, prefixCopies+v.VolumeID)
-		left, _ := recordOf[unneededRecord](t, unneededKey(daemonID, id))
+		set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
+		left, _ := recordOf[schema.UnneededRecord](t, schema.UnneededKey(daemonID, id))
 		return errors.Join(equal("list", set != nil, false), equal("to be removed", left != nil, true))
 	}
 	change := func(t *testing.T, p *plan, v *Volume, r ChangeCopiesRequest) error {
@@ -293,7 +295,7 @@ func copyRaces() []race {
 		return err
 	}
 	return []race{
-		{"ReportDisk", "a later process has registered meanwhile", tableLive, func(t *testing.T, p *plan) error {
+		{"ReportDisk", "a later process has registered meanwhile", schema.TableLive, func(t *testing.T, p *plan) error {
 			r := daemon(t, s)
 			d := disk(r)
 			r.Incarnation++
@@ -301,13 +303,13 @@ func copyRaces() []race {
 			_, err := shared.edges.ReportDisk(p.in(t.Context()), d)
 			return answered(err, ErrStaleIncarnation)
 		}},
-		{"DeleteDaemon", "a copy found on it meanwhile", tableCopies, deletes(false)},
-		{"GiveUpDaemon", "the last complete copy found on it meanwhile", tableCopies, deletes(true)},
-		{"DeleteLog", "with a volume whose last gateway is late with a change of its copies", tableCopies, func(t *testing.T, p *plan) error {
+		{"DeleteDaemon", "a copy found on it meanwhile", schema.TableCopies, deletes(false)},
+		{"GiveUpDaemon", "the last complete copy found on it meanwhile", schema.TableCopies, deletes(true)},
+		{"DeleteLog", "with a volume whose last gateway is late with a change of its copies", schema.TableCopies, func(t *testing.T, p *plan) error {
 			ds := withDisks(t, s, 3)
 			v, r := diskVolume(t, s, ds[:2]...)
 			r.Adopt = []string{found(t, s, v, ds[2])}
-			expire(t, s, prefixWriters+v.Log.LogID)
+			expire(t, s, schema.PrefixWriters+v.Log.LogID)
 			if err := s.DeleteVolume(t.Context(), v.VolumeID, 0, false); err != nil {
 				return err
 			}
@@ -318,32 +320,32 @@ func copyRaces() []race {
 			err := shared.edges.DeleteVolume(p.in(t.Context()), v.VolumeID, 0, true)
 			return errors.Join(err, orphans(t, v, ds[2].DaemonID, r.Adopt[0]))
 		}},
-		{"DropOrigin", "its copies changed meanwhile", tableCopies, func(t *testing.T, p *plan) error {
+		{"DropOrigin", "its copies changed meanwhile", schema.TableCopies, func(t *testing.T, p *plan) error {
 			v, clone, ds := retiredOnDisks(t, s)
-			late := copyRecord{CopyID: uuid.NewString(), DaemonID: ds[0].DaemonID, DiskID: ds[0].DiskID}
+			late := schema.CopyRecord{CopyID: uuid.NewString(), DaemonID: ds[0].DaemonID, DiskID: ds[0].DiskID}
 			p.before = func() error {
-				set, _ := recordOf[copySetRecord](t, prefixCopies+v.VolumeID)
+				set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
 				set.Copies = append(set.Copies, late)
-				return byHand(t.Context(), prefixCopies+v.VolumeID, *set)
+				return byHand(t.Context(), schema.PrefixCopies+v.VolumeID, *set)
 			}
 			err := shared.edges.DropOrigin(p.in(t.Context()), clone.VolumeID, v.VolumeID, 0)
 			return errors.Join(err, orphans(t, v, late.DaemonID, late.CopyID))
 		}},
-		{"DropOrigin", "a daemon with a copy deleted meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"DropOrigin", "a daemon with a copy deleted meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			v, clone, ds := retiredOnDisks(t, s)
-			expire(t, s, prefixLive+ds[0].DaemonID)
-			p.before = func() error { return gone(t.Context(), prefixDaemons+ds[0].DaemonID) }
+			expire(t, s, schema.PrefixLive+ds[0].DaemonID)
+			p.before = func() error { return gone(t.Context(), schema.PrefixDaemons+ds[0].DaemonID) }
 			err := shared.edges.DropOrigin(p.in(t.Context()), clone.VolumeID, v.VolumeID, 0)
-			left, _ := recordOf[unneededRecord](t, unneededKey(ds[0].DaemonID, v.Copies[0].CopyID))
+			left, _ := recordOf[schema.UnneededRecord](t, schema.UnneededKey(ds[0].DaemonID, v.Copies[0].CopyID))
 			return errors.Join(err, equal("to be removed there", left != nil, false))
 		}},
-		{"ChangeCopies", "taken over meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"ChangeCopies", "taken over meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			v, r := diskVolume(t, s, withDisks(t, s, 2)...)
 			r.Incomplete = []string{v.Copies[0].CopyID}
 			p.before = opened(t, v.Log.LogID, asGateway, takeover)
 			return answered(change(t, p, v, r), ErrSuperseded)
 		}},
-		{"ChangeCopies", "called incomplete meanwhile", tableCopies, func(t *testing.T, p *plan) error {
+		{"ChangeCopies", "called incomplete meanwhile", schema.TableCopies, func(t *testing.T, p *plan) error {
 			v, r := diskVolume(t, s, withDisks(t, s, 2)...)
 			other := r
 			r.Complete, r.Incomplete, other.Incomplete = []string{v.Copies[0].CopyID}, []string{v.Copies[1].CopyID}, []string{v.Copies[0].CopyID}
@@ -353,14 +355,14 @@ func copyRaces() []race {
 			}
 			return answered(change(t, p, v, r), ErrConflict)
 		}},
-		{"ChangeCopies", "the daemon of a removed copy deleted meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"ChangeCopies", "the daemon of a removed copy deleted meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			ds := withDisks(t, s, 2)
 			v, r := diskVolume(t, s, ds...)
 			r.Remove = []string{v.Copies[0].CopyID}
-			expire(t, s, prefixLive+ds[0].DaemonID)
-			p.before = func() error { return gone(t.Context(), prefixDaemons+ds[0].DaemonID) }
+			expire(t, s, schema.PrefixLive+ds[0].DaemonID)
+			p.before = func() error { return gone(t.Context(), schema.PrefixDaemons+ds[0].DaemonID) }
 			err := change(t, p, v, r)
-			left, _ := recordOf[unneededRecord](t, unneededKey(ds[0].DaemonID, r.Remove[0]))
+			left, _ := recordOf[schema.UnneededRecord](t, schema.UnneededKey(ds[0].DaemonID, r.Remove[0]))
 			return errors.Join(answered(err, nil), equal("to be removed there", left != nil, false))
 		}},
 	}
@@ -371,7 +373,7 @@ func lostOfCopies() []lostAnswer {
 		{action: "ReportDisk", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 			d := disk(daemon(t, s))
 			return func(ctx context.Context, s *Store) (any, error) { return s.ReportDisk(ctx, d) }, func() error {
-				rec, _ := recordIn[diskRecord](t, s, prefixStores+d.DaemonID)
+				rec, _ := recordIn[schema.DiskRecord](t, s, schema.PrefixDisks+d.DaemonID)
 				return equal("disk", rec.DiskID, d.DiskID)
 			}
 		}},
@@ -379,7 +381,7 @@ func lostOfCopies() []lostAnswer {
 			v, r := diskVolume(t, s, withDisks(t, s, 2)...)
 			r.Incomplete = []string{v.Copies[0].CopyID}
 			return func(ctx context.Context, s *Store) (any, error) { return s.ChangeCopies(ctx, v.VolumeID, r) }, func() error {
-				rec, _ := recordIn[copySetRecord](t, s, prefixCopies+v.VolumeID)
+				rec, _ := recordIn[schema.CopySetRecord](t, s, schema.PrefixCopies+v.VolumeID)
 				return equal("number", rec.Number, r.Number+1)
 			}
 		}},

@@ -3,6 +3,8 @@ package store
 import (
 	"cmp"
 	"slices"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // WeakCopies is a volume that has fewer than two complete copies at hand.
@@ -32,11 +34,11 @@ func (v *View) WeakCopies() []WeakCopies {
 	defer v.mu.RUnlock()
 	var out []WeakCopies
 	for id, rec := range v.t.sets {
-		set := rec.in(v.t.life)
+		set := rec.InGeneration(v.t.life)
 		if v.t.completeAtHand(&set) >= newCopies {
 			continue
 		}
-		weak := WeakCopies{VolumeID: id, Title: v.t.titleOfVolume(id), Known: set.complete() > 0}
+		weak := WeakCopies{VolumeID: id, Title: v.t.titleOfVolume(id), Known: set.CompleteCopies() > 0}
 		if vol := v.t.volumes[id]; vol != nil && vol.rec != nil {
 			weak.LogID = vol.rec.LogID
 			l := v.t.logs[weak.LogID]
@@ -60,7 +62,7 @@ func (v *View) WeakCopies() []WeakCopies {
 	return out
 }
 
-func (t *tables) completeAtHand(set *copySetRecord) (n int) {
+func (t *tables) completeAtHand(set *schema.CopySetRecord) (n int) {
 	for i := range set.Copies {
 		if state, _ := t.copyState(&set.Copies[i]); set.Copies[i].Complete && (state == CopyOK || state == CopyDraining) && t.reported(&set.Copies[i]).Missing == 0 {
 			n++
@@ -96,7 +98,7 @@ func (v *View) CountDisks() DiskCounts {
 		}
 	}
 	for _, rec := range v.t.sets {
-		set := rec.in(v.t.life)
+		set := rec.InGeneration(v.t.life)
 		for i := range set.Copies {
 			state, _ := v.t.copyState(&set.Copies[i])
 			out.Copies[CopySort{state, set.Copies[i].Complete}]++

@@ -7,6 +7,9 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // CreateVolumeRequest creates a volume.
@@ -41,10 +44,10 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	v := volumeCreation{id: uuid.NewString(), from: r.From, blockSize: r.BlockSize, rec: volumeRecord{
-		version: current(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
+	v := volumeCreation{id: uuid.NewString(), from: r.From, blockSize: r.BlockSize, rec: schema.VolumeRecord{
+		Header: schema.NewHeader(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
-	}, copies: copySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, wishes: wishes{exclude: r.Exclude}}
+	}, copies: schema.CopySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, wishes: wishes{exclude: r.Exclude}}
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err
@@ -105,16 +108,16 @@ type volumeCreation struct {
 	id     string
 	from   *SnapshotOf
 	adopt  *Adoption
-	rec    volumeRecord
-	copies copySetRecord // without copies
-	wishes               // for the copies
+	rec    schema.VolumeRecord
+	copies schema.CopySetRecord // without copies
+	wishes                      // for the copies
 
 	blockSize int // 0 for the default
 }
 
 // add returns the comparisons and writes for the log's transaction. name is the entry of the volume's name.
-func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life uint64, name entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
-	if name.exists() {
+func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life uint64, name etcd.Entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
+	if name.Exists() {
 		return nil, nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNameTaken)
 	}
 	if v.from != nil {
@@ -126,7 +129,7 @@ func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life u
 		if cmps, ops, err = s.addAdopted(ctx, v, life); err != nil {
 			return nil, nil, err
 		}
-	} else if v.rec.onDisks() {
+	} else if v.rec.UsesStoreDisks() {
 		ifs, then, err := s.firstCopies(ctx, v, life)
 		if err != nil {
 			return nil, nil, err
@@ -138,8 +141,8 @@ func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life u
 		return nil, nil, err
 	}
 	v.rec.LogID, ops = logID, append(ops, putBlockSize(v.id, blockSize))
-	return append(cmps, name.unchanged()),
-		append(ops, put(prefixVolumes+v.id, v.rec), put(name.key, volumeNameRecord{version: current(), VolumeID: v.id})), nil
+	return append(cmps, name.Unchanged()),
+		append(ops, put(schema.PrefixVolumes+v.id, v.rec), put(name.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id})), nil
 }
 
 // CreatedVolume returns the volume that CreateVolume made under this idempotency key and request hash, or nil. See
@@ -161,13 +164,13 @@ func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
 		return nil, err
 	}
 	out := publicVolume(v.id, &v.rec, *log)
-	out.ModRevision, out.Copies = v.volume.mod, s.view.volumeCopies(v.id)
+	out.ModRevision, out.Copies = v.volume.ModRevision, s.view.volumeCopies(v.id)
 	out.BlockSize, err = s.readBlockSize(ctx, v.id)
 	return &out, err
 }
 
 // publicVolume returns the public form of a volume.
-func publicVolume(id string, rec *volumeRecord, log Log) Volume {
+func publicVolume(id string, rec *schema.VolumeRecord, log Log) Volume {
 	out := Volume{
 		VolumeID: id, Name: rec.Name, State: volumeState(rec, log.Writer), SizeBytes: rec.SizeBytes, Stores: rec.Stores, Former: rec.Former, Log: log, CreatedAt: rec.CreatedAt,
 		InitialFormat: max(1, rec.InitialFormat),
@@ -179,7 +182,7 @@ func publicVolume(id string, rec *volumeRecord, log Log) Volume {
 }
 
 // volumeState returns the volume's state while its log has this writer, or none.
-func volumeState(v *volumeRecord, w *Writer) VolumeState {
+func volumeState(v *schema.VolumeRecord, w *Writer) VolumeState {
 	switch {
 	case !v.DeletingSince.IsZero():
 		return VolumeDeleting
@@ -192,8 +195,8 @@ func volumeState(v *volumeRecord, w *Writer) VolumeState {
 // volumeEntries holds a volume's record, as read from etcd.
 type volumeEntries struct {
 	id     string
-	volume entry
-	rec    volumeRecord
+	volume etcd.Entry
+	rec    schema.VolumeRecord
 }
 
 // readVolume reads a volume by ID or name.
@@ -203,27 +206,27 @@ func (s *Store) readVolume(ctx context.Context, idOrName string) (*volumeEntries
 		if err := checkID("volume", id); err != nil {
 			return nil, err
 		}
-		es, _, err := s.read(ctx, prefixVolumeNames+id)
+		es, _, err := s.read(ctx, schema.PrefixVolumeNames+id)
 		if err != nil {
 			return nil, err
 		}
-		if !es[0].exists() {
+		if !es[0].Exists() {
 			return nil, fmt.Errorf("volume %s: %w", idOrName, ErrNotFound)
 		}
-		rec, err := decodeEntry[volumeNameRecord](es[0])
+		rec, err := decodeEntry[schema.VolumeNameRecord](es[0])
 		if err != nil {
 			return nil, err
 		}
 		id = rec.VolumeID
 	}
-	es, _, err := s.read(ctx, prefixVolumes+id)
+	es, _, err := s.read(ctx, schema.PrefixVolumes+id)
 	if err != nil {
 		return nil, err
 	}
-	if !es[0].exists() {
+	if !es[0].Exists() {
 		return nil, fmt.Errorf("volume %s: %w", clip(idOrName), ErrNotFound)
 	}
-	rec, err := decodeEntry[volumeRecord](es[0])
+	rec, err := decodeEntry[schema.VolumeRecord](es[0])
 	return &volumeEntries{id: id, volume: es[0], rec: rec}, err
 }
 
@@ -233,11 +236,11 @@ func (s *Store) ownerVolume(ctx context.Context, l *logEntries) (*volumeEntries,
 	if id == "" {
 		return nil, nil
 	}
-	es, _, err := s.read(ctx, prefixVolumes+id)
-	if err != nil || !es[0].exists() {
+	es, _, err := s.read(ctx, schema.PrefixVolumes+id)
+	if err != nil || !es[0].Exists() {
 		return nil, err
 	}
-	rec, err := decodeEntry[volumeRecord](es[0])
+	rec, err := decodeEntry[schema.VolumeRecord](es[0])
 	if err != nil || rec.LogID != l.id {
 		return nil, err
 	}

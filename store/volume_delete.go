@@ -7,6 +7,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // DeleteVolume begins the deletion of a volume: no gateway can open it any more. After its objects have been removed
@@ -23,12 +26,12 @@ func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64
 		return err
 	}
 	id := v.id // once: another volume may have the name by the second attempt
-	return retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, id)
 		if err != nil {
 			return false, err
 		}
-		if ifMatch != 0 && ifMatch != v.volume.mod {
+		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
 			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
 		if emptied {
@@ -66,8 +69,8 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{v.volume.unchanged(), l.writer.unchanged(), noClones},
-		[]clientv3.Op{put(v.volume.key, next), told})
+		[]clientv3.Cmp{v.volume.Unchanged(), l.writer.Unchanged(), noClones},
+		[]clientv3.Op{put(v.volume.Key, next), told})
 	return ok, err
 }
 
@@ -97,16 +100,16 @@ type volumeEnd struct {
 // records returns the writes that delete everything that is on record about a volume.
 func (v *volumeEntries) records() []clientv3.Op {
 	return []clientv3.Op{
-		clientv3.OpDelete(v.volume.key), clientv3.OpDelete(prefixVolumeNames + v.rec.Name), clientv3.OpDelete(prefixVolumeReports + v.id),
-		clientv3.OpDelete(prefixSnapshots + v.id), clientv3.OpDelete(snapshotTaskKey(v.id, ""), clientv3.WithPrefix()),
-		clientv3.OpDelete(cloneKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(prefixHosts + v.id),
-		clientv3.OpDelete(gatewayKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(prefixSnapshotChanges + v.id),
-		clientv3.OpDelete(prefixBlockSizes + v.id),
+		clientv3.OpDelete(v.volume.Key), clientv3.OpDelete(schema.PrefixVolumeNames + v.rec.Name), clientv3.OpDelete(schema.PrefixVolumeReports + v.id),
+		clientv3.OpDelete(schema.PrefixSnapshots + v.id), clientv3.OpDelete(schema.SnapshotTaskKey(v.id, ""), clientv3.WithPrefix()),
+		clientv3.OpDelete(schema.CloneKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixHosts + v.id),
+		clientv3.OpDelete(schema.GatewayKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixSnapshotChanges + v.id),
+		clientv3.OpDelete(schema.PrefixBlockSizes + v.id),
 	}
 }
 
 // describeVolume summarizes the volume in one line.
-func describeVolume(v *volumeRecord) string {
+func describeVolume(v *schema.VolumeRecord) string {
 	text := fmt.Sprintf("%d bytes", v.SizeBytes)
 	if v.Adopted {
 		text += ", adopted from its store"
@@ -142,7 +145,7 @@ func (v *volumeEntries) unchanged() []clientv3.Cmp {
 	if v == nil {
 		return nil
 	}
-	return []clientv3.Cmp{v.volume.unchanged()}
+	return []clientv3.Cmp{v.volume.Unchanged()}
 }
 
 func (v *volumeEntries) logError(l *logEntries) error {

@@ -29,7 +29,3 @@ func (s *Store) spareTarget(ctx context.Context, o *opening, v *volumeEntries) e
 	}
 	return s.noTarget(ctx, v)
 }
-
-// rewrittenIn reports whether a command has changed the volume's disk since a gateway last opened the log. A record of an earlier cluster generation
-// does not count: guests may have started since.
-func (l *logRecord) rewrittenIn(life uint64) bool { return l.Rewritten && l.Life >= life }

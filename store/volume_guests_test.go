@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -50,7 +51,7 @@ func TestRewritten(t *testing.T) {
 	after("another command", true, none, olderCommand)
 	after("a gateway", false, none, gateway)
 	after("a rollback by an older command", true, SnapshotReport{RolledBackTo: "monday"}, olderCommand)
-	if rec, _ := recordOf[logRecord](t, prefixLogs+v.Log.LogID); rec.rewrittenIn(rec.Life + 1) {
+	if rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+v.Log.LogID); rec.RewrittenIn(rec.Generation + 1) {
 		t.Error("it counts after a restore of etcd")
 	}
 }
@@ -60,7 +61,7 @@ func TestHostsVersionAcrossReleases(t *testing.T) {
 	t.Parallel()
 	versionWith := func(socket string, rewritten bool) string {
 		list := hostlist.List{Entries: []hostlist.Entry{{ID: "a", Host: "h1", Socket: socket}}}
-		h := (&hostEntries{volumeEntries: &volumeEntries{}, log: &logEntries{rec: logRecord{Rewritten: rewritten}}, list: list}).public()
+		h := (&hostEntries{volumeEntries: &volumeEntries{}, log: &logEntries{rec: schema.LogRecord{Rewritten: rewritten}}, list: list}).public()
 		if h.Entries[0].Socket != socket || h.Rewritten != rewritten {
 			t.Errorf("the hosts are %+v", h)
 		}

@@ -10,6 +10,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
@@ -43,29 +45,15 @@ type ListHostRequest struct {
 	Replaces string
 }
 
-// hostsRecord is a volume's list of hosts. One of an earlier cluster generation does not count: the guest may have moved since.
-type hostsRecord struct {
-	version
-	Life uint64 `json:"life"`
-	hostlist.List
-}
-
-func (r *hostsRecord) in(life uint64) hostlist.List {
-	if r == nil || r.Life < life {
-		return hostlist.List{}
-	}
-	return r.List
-}
-
 // hostEntries holds a volume with its log and its hosts, as read from etcd.
 type hostEntries struct {
 	*volumeEntries
 	log      *logEntries
-	hosts    entry
+	hosts    etcd.Entry
 	life     uint64
 	list     hostlist.List
 	former   hostlist.List // of an earlier generation, if there is none of this one
-	gateways []entry       // of the listed hosts, while there are two
+	gateways []etcd.Entry  // of the listed hosts, while there are two
 }
 
 func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, error) {
@@ -73,7 +61,7 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, prefixHosts+v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixHosts+v.id)
 	if err != nil {
 		return nil, err
 	}
@@ -81,20 +69,20 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decodeIf[hostsRecord](l.extra[0])
-	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], life: ident.life, list: rec.in(ident.life)}
-	if rec.Life < ident.life {
+	rec, err := decodeIf[schema.HostsRecord](l.extra[0])
+	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], life: ident.life, list: rec.InGeneration(ident.life)}
+	if rec.Generation < ident.life {
 		h.former = rec.List
 	}
 	if err == nil && len(h.list.Entries) > 1 {
-		h.gateways, _, err = s.read(ctx, gatewayKey(v.id, h.list.Entries[0].ID), gatewayKey(v.id, h.list.Entries[1].ID))
+		h.gateways, _, err = s.read(ctx, schema.GatewayKey(v.id, h.list.Entries[0].ID), schema.GatewayKey(v.id, h.list.Entries[1].ID))
 	}
 	return h, err
 }
 
 func (h *hostEntries) now() hostlist.Now {
 	now := h.log.user()
-	now.Former, now.Second = h.former, len(h.gateways) > 1 && h.gateways[1].exists()
+	now.Former, now.Second = h.former, len(h.gateways) > 1 && h.gateways[1].Exists()
 	return now
 }
 
@@ -160,7 +148,7 @@ func (s *Store) ReleaseHost(ctx context.Context, idOrName, entryID string) error
 
 // changeHosts writes the list that change returns.
 func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*hostEntries) (hostlist.List, error)) (out *VolumeHosts, err error) {
-	err = retry(ctx, fmt.Errorf("hosts of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	err = etcd.Retry(ctx, fmt.Errorf("hosts of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		h, err := s.readHosts(ctx, idOrName)
 		if err != nil {
 			return false, err
@@ -185,7 +173,7 @@ func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*h
 }
 
 func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.List) (bool, error) {
-	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, hostsRecord{current(), h.life, next})
+	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, schema.HostsRecord{Header: schema.NewHeader(), Generation: h.life, List: next})
 	if err != nil {
 		return false, err
 	}
@@ -196,13 +184,13 @@ func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.L
 		}
 		ops = append(ops, heard)
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{h.hosts.unchanged(), h.volume.unchanged(), h.log.writer.unchanged()}, ops)
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{h.hosts.Unchanged(), h.volume.Unchanged(), h.log.writer.Unchanged()}, ops)
 	return ok, err
 }
 
 // hostsOps returns the writes of a list, and of the journal's entry if hosts come or go.
-func (s *Store) hostsOps(ctx context.Context, v *volumeEntries, l *logEntries, before hostlist.List, next hostsRecord) ([]clientv3.Op, error) {
-	ops := []clientv3.Op{put(prefixHosts+v.id, next)}
+func (s *Store) hostsOps(ctx context.Context, v *volumeEntries, l *logEntries, before hostlist.List, next schema.HostsRecord) ([]clientv3.Op, error) {
+	ops := []clientv3.Op{put(schema.PrefixHosts+v.id, next)}
 	e, ok := tellHosts(before, next.List)
 	if !ok {
 		return ops, nil

@@ -5,12 +5,14 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // hostOpen is what the open of a volume's log by a gateway does to the volume's list of hosts.
 type hostOpen struct {
-	hosts        entry
+	hosts        etcd.Entry
 	before, next hostlist.List
 	fences       bool // the writer that has the lease is on another host, and has to give way
 }
@@ -21,15 +23,15 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 	if v == nil || r.Recovering || r.HostEntry == "" && r.Name != gatewayName {
 		return nil, nil //nolint:nilnil // there is nothing to do
 	}
-	es, _, err := s.read(ctx, prefixHosts+v.id)
+	es, _, err := s.read(ctx, schema.PrefixHosts+v.id)
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decodeIf[hostsRecord](es[0])
+	rec, err := decodeIf[schema.HostsRecord](es[0])
 	if err != nil {
 		return nil, err
 	}
-	h := &hostOpen{hosts: es[0], before: rec.in(o.ident.life)}
+	h := &hostOpen{hosts: es[0], before: rec.InGeneration(o.ident.life)}
 	if r.HostEntry == "" {
 		h.next, err = h.before.OpenUnlisted(r.Host, r.Takeover)
 	} else {
@@ -50,9 +52,9 @@ func (h *hostOpen) change(ctx context.Context, s *Store, v *volumeEntries, l *lo
 		return nil, nil, nil
 	}
 	if !h.next.Equal(h.before) {
-		ops, err = s.hostsOps(ctx, v, l, h.before, hostsRecord{current(), life, h.next})
+		ops, err = s.hostsOps(ctx, v, l, h.before, schema.HostsRecord{Header: schema.NewHeader(), Generation: life, List: h.next})
 	}
-	return []clientv3.Cmp{h.hosts.unchanged()}, ops, err
+	return []clientv3.Cmp{h.hosts.Unchanged()}, ops, err
 }
 
 // migrates reports whether the open is a step of a live migration, and so no takeover.

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func hostReq(action HostAction, host string) ListHostRequest {
@@ -71,7 +72,7 @@ func TestVolumeHosts(t *testing.T) {
 	must(refused(hostReq(HostJoin, "h2"), ErrNotServed), openOn(ctx, s, v, onHost("h1", h1, false)))
 	h2 := listHost(t, s, v, HostJoin, "h2")
 	must(refused(hostReq(HostJoin, "h3"), ErrOtherHost), answered(openOn(ctx, s, v, onHost("h2", h2, false)), ErrLogInUse))
-	expire(t, s, gatewayKey(v.VolumeID, h2))
+	expire(t, s, schema.GatewayKey(v.VolumeID, h2))
 	h3 := listHost(t, s, v, HostJoin, "h3")
 	if seen, _ := s.View().Volume(v.Name); len(seen.Hosts) != 2 || seen.Hosts[1].ID != h3 {
 		t.Errorf("the view has %+v", seen.Hosts)
@@ -125,7 +126,7 @@ func TestListHostGuards(t *testing.T) {
 	if err := errors.Join(s.DeleteVolume(t.Context(), v.Name, 0, false), s.DeleteVolume(t.Context(), v.Name, 0, true)); err != nil {
 		t.Fatal(err)
 	}
-	if rec, _ := recordOf[hostsRecord](t, prefixHosts+v.VolumeID); rec != nil {
+	if rec, _ := recordOf[schema.HostsRecord](t, schema.PrefixHosts+v.VolumeID); rec != nil {
 		t.Errorf("a deleted volume has left %+v", rec)
 	}
 }
@@ -136,13 +137,13 @@ func TestWaitForHosts(t *testing.T) {
 	s, ctx := shared.store, t.Context()
 	v := makeVolume(t, s)
 	var h1 string
-	gateway := HostGateway{"127.0.0.1:7100", strings.Repeat("a", 64)}
+	gateway := HostGateway{Address: "127.0.0.1:7100", Key: strings.Repeat("a", 64)}
 	for i, change := range []func(){
 		func() { h1 = listHost(t, s, v, HostEnter, "h1") },
 		func() { open(t, s, v.Log.LogID, onHost("h1", h1, false)) },
 		func() { listHost(t, s, v, HostJoin, "h2") },
 		func() { _ = s.AnnounceGateway(ctx, v.Name, h1, gateway, false) },
-		func() { expire(t, s, prefixWriters+v.Log.LogID) },
+		func() { expire(t, s, schema.PrefixWriters+v.Log.LogID) },
 	} {
 		before, err := s.VolumeHosts(ctx, v.Name, "", nil)
 		if err != nil {
@@ -214,26 +215,26 @@ func hostRaces() []race {
 		return err
 	}
 	return []race{
-		{"OpenLog", "its volume taken over by another host", tableHosts, func(t *testing.T, p *plan) error {
+		{"OpenLog", "its volume taken over by another host", schema.TableHosts, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			h1 := listHost(t, s, v, HostEnter, "h1")
 			p.before = func() error { listHost(t, s, v, HostTakeover, "h2"); return nil }
 			return errors.Join(answered(openOn(p.in(t.Context()), shared.edges, v, onHost("h1", h1, false)), ErrOtherHost), hasHosts(t, s, v, "h2"))
 		}},
-		{"change hosts", "joined by another host", tableHosts, func(t *testing.T, p *plan) error {
+		{"change hosts", "joined by another host", schema.TableHosts, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			open(t, s, v.Log.LogID, onHost("h1", listHost(t, s, v, HostEnter, "h1"), false))
 			p.before = func() error { listHost(t, s, v, HostJoin, "h2"); return nil }
 			return errors.Join(answered(list(p.in(t.Context()), v, HostJoin, "h3"), ErrOtherHost), hasHosts(t, s, v, "h1 h2"))
 		}},
-		{"change hosts", "the gateway of the listed host is back", tableWriters, func(t *testing.T, p *plan) error {
+		{"change hosts", "the gateway of the listed host is back", schema.TableWriters, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			a := open(t, s, v.Log.LogID, onHost("h1", listHost(t, s, v, HostEnter, "h1"), false))
-			expire(t, s, prefixWriters+v.Log.LogID)
+			expire(t, s, schema.PrefixWriters+v.Log.LogID)
 			p.before = restored(t, a)
 			return errors.Join(answered(list(p.in(t.Context()), v, HostEnter, "h2"), ErrOtherHost), hasHosts(t, s, v, "h1"))
 		}},
-		{"change hosts", "deleted meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"change hosts", "deleted meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			p.before = func() error {
 				return errors.Join(s.DeleteVolume(t.Context(), v.VolumeID, 0, false), s.DeleteVolume(t.Context(), v.VolumeID, 0, true))
@@ -249,17 +250,17 @@ func renameRaces() []race {
 		return answered(shared.edges.RenameVolume(p.in(t.Context()), v.VolumeID, v.Name+"-new"), want)
 	}
 	return []race{
-		{"RenameVolume", "the name taken", tableVolumeNames, func(t *testing.T, p *plan) error {
+		{"RenameVolume", "the name taken", schema.TableVolumeNames, func(t *testing.T, p *plan) error {
 			v, other := makeVolume(t, s), makeVolume(t, s)
 			p.before = func() error { return s.RenameVolume(t.Context(), other.Name, v.Name+"-new") }
 			return rename(t, p, v, ErrNameTaken)
 		}},
-		{"RenameVolume", "opened meanwhile", tableWriters, func(t *testing.T, p *plan) error {
+		{"RenameVolume", "opened meanwhile", schema.TableWriters, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			p.before = opened(t, v.Log.LogID, asGateway)
 			return rename(t, p, v, ErrLogInUse)
 		}},
-		{"RenameVolume", "its deletion begun", tableVolumes, func(t *testing.T, p *plan) error {
+		{"RenameVolume", "its deletion begun", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			p.before = func() error { return s.DeleteVolume(t.Context(), v.VolumeID, 0, false) }
 			return rename(t, p, v, ErrConflict)
@@ -279,7 +280,7 @@ func lostOfHosts() []lostAnswer {
 			return func(ctx context.Context, s *Store) (any, error) {
 					return nil, s.RenameVolume(ctx, v.VolumeID, v.Name+"-new")
 				}, func() error {
-					rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+					rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
 					return equal("the name", rec.Name, v.Name+"-new")
 				}
 		}},

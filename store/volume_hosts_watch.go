@@ -10,21 +10,12 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // HostGateway is how the other gateway of a live migration reaches and recognizes one.
-type HostGateway struct {
-	Address string `json:"address,omitempty"` // "" while it does not listen
-	Key     string `json:"key,omitempty"`     // the SHA-256 of its TLS key
-}
-
-type gatewayRecord struct {
-	version
-	HostGateway
-}
-
-func gatewayKey(volumeID, entryID string) string { return prefixGateways + volumeID + "/" + entryID }
+type HostGateway = schema.HostGateway
 
 // VolumeHosts is all that a volume's gateways obey.
 type VolumeHosts struct {
@@ -40,9 +31,9 @@ type VolumeHosts struct {
 }
 
 func (h *hostEntries) public() *VolumeHosts {
-	out := &VolumeHosts{Generation: h.life, List: h.list, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.rewrittenIn(h.life), Gateways: map[string]HostGateway{}}
+	out := &VolumeHosts{Generation: h.life, List: h.list, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.life), Gateways: map[string]HostGateway{}}
 	for i, e := range h.gateways {
-		if rec, err := decodeIf[gatewayRecord](e); err == nil && rec.Key != "" { // its gateway writes a damaged one again
+		if rec, err := decodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // its gateway writes a damaged one again
 			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway
 		}
 	}
@@ -60,7 +51,7 @@ func (h *VolumeHosts) digest() string {
 	for i := range known.Entries {
 		known.Entries[i].Socket = ""
 	}
-	sum := sha256.Sum256([]byte(encode(known)))
+	sum := sha256.Sum256([]byte(schema.Encode(known)))
 	return hex.EncodeToString(sum[:8])
 }
 
@@ -129,6 +120,6 @@ func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g
 
 // heard returns the write that shows an entry's gateway for joinedTTL.
 func (s *Store) heard(ctx context.Context, volumeID, entryID string, g HostGateway) (clientv3.Op, error) {
-	lease, _, err := s.etcd.grantLease(ctx, joinedTTL)
-	return put(gatewayKey(volumeID, entryID), gatewayRecord{current(), g}, clientv3.WithLease(lease)), err
+	lease, _, err := s.etcd.GrantLease(ctx, joinedTTL)
+	return put(schema.GatewayKey(volumeID, entryID), schema.GatewayRecord{Header: schema.NewHeader(), HostGateway: g}, clientv3.WithLease(lease)), err
 }

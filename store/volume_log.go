@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"fmt"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // ReplaceVolumeLog gives a volume a new, empty log in place of the one with the ID old, all of whose replicas are lost. The new log has the name,
@@ -37,7 +39,7 @@ type logReplacement struct {
 }
 
 // add returns the change of the volume and its old log, and completes the record of the new one. It returns nil if the old log has to be read again.
-func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *logRecord) (*setChange, error) {
+func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *schema.LogRecord) (*setChange, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, err
 	}
@@ -61,21 +63,21 @@ func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *l
 		return nil, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
 	r.volume, r.old = v, l
-	rec.Owner, rec.Groups, rec.EpochsFrom = l.rec.Owner, l.rec.Groups, l.rec.lastEpoch()
+	rec.Owner, rec.Groups, rec.EpochsFrom = l.rec.Owner, l.rec.Groups, l.rec.LastEpoch()
 	change, err := s.end(ctx, l)
 	if change == nil || err != nil {
 		return nil, err
 	}
 	next := v.rec
 	next.LogID = newID
-	return &setChange{append(change.cmps, v.volume.unchanged()), append(change.ops, put(v.volume.key, next))}, nil
+	return &setChange{append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next))}, nil
 }
 
 // entry returns what the journal gets.
-func (r *logReplacement) entry(rec *logRecord) JournalEntry {
+func (r *logReplacement) entry(rec *schema.LogRecord) JournalEntry {
 	return JournalEntry{
 		Kind: JournalVolumeLogReplaced, Volume: r.volume.rec.Name,
-		Detail: clipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.id, r.old.rec.lastEpoch(), describeLog(&r.old.rec))),
+		Detail: clipDetail(fmt.Sprintf("%s; the old log %s, up to epoch %d: %s", describeLog(rec), r.old.id, r.old.rec.LastEpoch(), describeLog(&r.old.rec))),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -23,7 +24,7 @@ func lostGateway(t *testing.T, s *Store) (*Volume, *OpenAnswer) {
 	v := makeVolume(t, s)
 	open(t, s, v.Log.LogID, asGateway)
 	a := open(t, s, v.Log.LogID, asGateway, takeover)
-	expire(t, s, prefixWriters+v.Log.LogID)
+	expire(t, s, schema.PrefixWriters+v.Log.LogID)
 	return v, a
 }
 
@@ -52,7 +53,7 @@ func TestReplaceVolumeLog(t *testing.T) {
 		t.Error("the old log is still there")
 	}
 	for _, r := range v.Log.Replicas {
-		if rec, _ := recordOf[condemnedRecord](t, condemnedKey(r.DaemonID, r.ReplicaID)); rec == nil {
+		if rec, _ := recordOf[schema.CondemnedRecord](t, schema.CondemnedKey(r.DaemonID, r.ReplicaID)); rec == nil {
 			t.Errorf("the old replica on %s is not condemned", r.DaemonID)
 		}
 	}
@@ -88,7 +89,7 @@ func TestReplaceVolumeLog(t *testing.T) {
 	refused("after the next one")
 
 	// Once more: nobody opens the third log before the fourth.
-	expire(t, s, prefixWriters+next.LogID)
+	expire(t, s, schema.PrefixWriters+next.LogID)
 	for range 2 {
 		if now, err = s.ReplaceVolumeLog(ctx, v.Name, now.Log.LogID, newLogReq(t, s)); err != nil {
 			t.Fatal(err)
@@ -179,7 +180,7 @@ func newLogRaces() []race {
 		return err
 	}
 	keeps := func(t *testing.T, v *Volume) error {
-		rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+		rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
 		return equal("the volume's log", rec.LogID, v.Log.LogID)
 	}
 	return []race{
@@ -188,12 +189,12 @@ func newLogRaces() []race {
 			p.before = opened(t, v.Log.LogID, asGateway)
 			return errors.Join(answered(replace(p.in(t.Context()), t, v), ErrLogInUse), keeps(t, v))
 		}},
-		{"CreateLog", "for a volume whose gateway is back", tableWriters, func(t *testing.T, p *plan) error {
+		{"CreateLog", "for a volume whose gateway is back", schema.TableWriters, func(t *testing.T, p *plan) error {
 			v, a := lostGateway(t, s)
 			p.before = restored(t, a)
 			return errors.Join(answered(replace(p.in(t.Context()), t, v), ErrLogInUse), keeps(t, v))
 		}},
-		{"CreateLog", "for a volume whose deletion has begun", tableVolumes, func(t *testing.T, p *plan) error {
+		{"CreateLog", "for a volume whose deletion has begun", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			p.before = func() error { return s.DeleteVolume(t.Context(), v.VolumeID, 0, false) }
 			return errors.Join(answered(replace(p.in(t.Context()), t, v), ErrConflict), keeps(t, v))
@@ -206,7 +207,7 @@ func newLogRaces() []race {
 			}
 			return answered(replace(p.in(t.Context()), t, v), ErrPrecondition)
 		}},
-		{"CreateLog", "for a volume whose log gets a replica", tableLogs, func(t *testing.T, p *plan) error {
+		{"CreateLog", "for a volume whose log gets a replica", schema.TableLogs, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			var learner Replica
 			p.before = func() error {
@@ -217,7 +218,7 @@ func newLogRaces() []race {
 				return err
 			}
 			err := replace(p.in(t.Context()), t, v)
-			rec, _ := recordOf[condemnedRecord](t, condemnedKey(learner.DaemonID, learner.ReplicaID))
+			rec, _ := recordOf[schema.CondemnedRecord](t, schema.CondemnedKey(learner.DaemonID, learner.ReplicaID))
 			return errors.Join(answered(err, nil), equal("condemned", rec != nil, true))
 		}},
 	}
@@ -232,8 +233,8 @@ func TestReplaceVolumeLogEndsTasks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, _ := recordOf[logRecord](t, prefixLogs+v.Log.LogID)
-	task := rec.replica(learnerOf(t, l).ReplicaID).Operator
+	rec, _ := recordOf[schema.LogRecord](t, schema.PrefixLogs+v.Log.LogID)
+	task := rec.Replica(learnerOf(t, l).ReplicaID).Operator
 	if got := stateOf(t, task); got != planner.Running {
 		t.Fatalf("the task is %q", got)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/gravenio/graven/store/internal/etcd"
 )
 
 // MoveVolumeStore records where a volume's store is now. It may have another ID if etcd was restored to a state from before a move: the volume's log knows the
@@ -16,7 +18,7 @@ func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeS
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("move the store of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("move the store of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
 			return false, err
@@ -28,7 +30,7 @@ func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeS
 		if err := l.mayOwn(ctx); err != nil {
 			return false, err
 		}
-		if ifMatch != 0 && ifMatch != v.volume.mod {
+		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
 			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
 		return s.tryMoveVolumeStore(ctx, v, l, to)
@@ -40,7 +42,7 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, v *volumeEntries, l *log
 	next.Stores = slices.Clone(v.rec.Stores)
 	i := slices.IndexFunc(next.Stores, func(st VolumeStore) bool { return st.StoreID == to.StoreID })
 	switch {
-	case i < 0 && v.rec.isMoving():
+	case i < 0 && v.rec.IsMoving():
 		return false, invalid("store_id", "must be that of one of the volume's stores while it is being moved, not %s", to.StoreID)
 	case i < 0:
 		i = 0
@@ -67,7 +69,7 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, v *volumeEntries, l *log
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, append(change.cmps, v.volume.unchanged()), append(change.ops, put(v.volume.key, next), told))
+	_, ok, err := s.commit(ctx, append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next), told))
 	return ok, err
 }
 

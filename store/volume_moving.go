@@ -8,6 +8,9 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // maxFormer is how many of its former stores a volume remembers.
@@ -15,11 +18,7 @@ const maxFormer = 64
 
 // FormerStore is a store that a volume has left, or that it gave up on its way there. It never returns: a gateway that was stopped while it removed the
 // volume's objects there may go on later.
-type FormerStore struct {
-	VolumeStore
-	// Emptied says that nothing of the volume is left there.
-	Emptied bool `json:"emptied,omitempty"`
-}
+type FormerStore = schema.FormerStore
 
 // MoveVolume has a volume move to another store while it is used. Its record has both until the gateway says that it has arrived, the one to which it moves
 // last. On its way, a volume can only move back. One that no gateway serves moves when the next one opens it.
@@ -70,7 +69,7 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 // Errors: those of ReportVolume; ErrConflict if the volume shall be elsewhere by now.
 func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef, storeID string, emptied bool) error {
 	return s.changeStores(ctx, idOrName, func(v *volumeEntries, l *logEntries) (*storeChange, error) {
-		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 			return nil, err
 		}
 		if err := l.checkWriter(w); err != nil {
@@ -83,7 +82,7 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 		switch {
 		case there.StoreID != storeID:
 			return nil, fmt.Errorf("volume %s moves to the store %s, not to %s: %w", v.rec.Name, there.StoreID, clip(storeID), ErrConflict)
-		case !v.rec.isMoving():
+		case !v.rec.IsMoving():
 			return nil, nil
 		}
 		change, err := s.giveUpStores(ctx, v, []VolumeStore{there})
@@ -91,20 +90,20 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 			return nil, err
 		}
 		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("to %s; it has left %s", there.URL, v.rec.Stores[0].URL))})
-		change.cmps, change.ops = append(change.cmps, l.log.unchanged()), append(change.ops, told)
+		change.cmps, change.ops = append(change.cmps, l.log.Unchanged()), append(change.ops, told)
 		return change, err
 	})
 }
 
 // markEmptied returns the change after which a former store has nothing of the volume, or nil if that is known.
-func markEmptied(v *volumeRecord, l *logEntries, storeID string) *storeChange {
+func markEmptied(v *schema.VolumeRecord, l *logEntries, storeID string) *storeChange {
 	former := slices.Clone(v.Former)
 	i := slices.IndexFunc(former, func(f FormerStore) bool { return f.StoreID == storeID && !f.Emptied })
 	if i < 0 {
 		return nil
 	}
 	former[i].Emptied = true
-	return &storeChange{stores: v.Stores, former: former, cmps: []clientv3.Cmp{l.log.unchanged()}}
+	return &storeChange{stores: v.Stores, former: former, cmps: []clientv3.Cmp{l.log.Unchanged()}}
 }
 
 // storeChange gives a volume other stores.
@@ -119,7 +118,7 @@ type storeChange struct {
 func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*volumeEntries, *logEntries) (*storeChange, error)) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("change the store of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("change the store of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
 			return false, err
@@ -134,7 +133,7 @@ func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*
 		}
 		next := v.rec
 		next.Stores, next.Former = change.stores, change.former
-		_, ok, err := s.commit(ctx, append(change.cmps, v.volume.unchanged()), append(change.ops, put(v.volume.key, next)))
+		_, ok, err := s.commit(ctx, append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next)))
 		return ok, err
 	})
 }
@@ -182,7 +181,7 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 	if err != nil {
 		return nil, err
 	}
-	copies := &volumeCreation{id: v.id, copies: l.rec.copySet()}
+	copies := &volumeCreation{id: v.id, copies: l.rec.EmptyCopySet()}
 	for _, r := range l.rec.Replicas {
 		copies.prefer = append(copies.prefer, r.DaemonID)
 	}
@@ -191,15 +190,10 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 	return change, err
 }
 
-// copySet returns the set for a volume with this log, without copies.
-func (l *logRecord) copySet() copySetRecord {
-	return copySetRecord{FailureDomain: l.Placement.FailureDomain, Labels: l.Placement.Labels}
-}
-
 // giveUpStores returns the change that leaves a volume some of its stores, and adds the others to the former ones. The daemons remove copies that it has no longer.
 func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
 	change := keepOnlyStores(&v.rec, left)
-	if next := (volumeRecord{Stores: left}); !v.rec.onDisks() || next.onDisks() {
+	if next := (schema.VolumeRecord{Stores: left}); !v.rec.UsesStoreDisks() || next.UsesStoreDisks() {
 		return change, nil
 	}
 	var err error
@@ -208,7 +202,7 @@ func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []Volum
 }
 
 // keepOnlyStores returns the change of the record alone. A store that the volume has is no former one: a gateway would empty it.
-func keepOnlyStores(v *volumeRecord, left []VolumeStore) *storeChange {
+func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 	former := slices.Clone(v.Former)
 	for _, st := range v.Stores {
 		if st.URL != ClusterStore { // copies there have IDs of their own
@@ -230,27 +224,27 @@ func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, 
 	if err != nil {
 		return nil, err
 	}
-	es, _, err := s.read(ctx, prefixCopies+v.id)
+	es, _, err := s.read(ctx, schema.PrefixCopies+v.id)
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decodeIf[copySetRecord](es[0])
+	rec, err := decodeIf[schema.CopySetRecord](es[0])
 	if err != nil {
 		return nil, err
 	}
-	change.cmps = append(change.cmps, es[0].unchanged())
-	switch set := rec.in(ident.life); {
-	case to.URL != ClusterStore && set.complete() > 0:
+	change.cmps = append(change.cmps, es[0].Unchanged())
+	switch set := rec.InGeneration(ident.life); {
+	case to.URL != ClusterStore && set.CompleteCopies() > 0:
 		return nil, invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: `graven volume move` copies it to %s", ClusterStore, v.rec.Name, clip(to.URL))
-	case to.URL != ClusterStore && es[0].exists():
-		change.ops = append(change.ops, clientv3.OpDelete(es[0].key))
-	case to.URL != ClusterStore, es[0].exists():
+	case to.URL != ClusterStore && es[0].Exists():
+		change.ops = append(change.ops, clientv3.OpDelete(es[0].Key))
+	case to.URL != ClusterStore, es[0].Exists():
 	case !s.view.hasCopyOf(v.id):
 		return nil, invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: `graven volume move` copies it there", ClusterStore, v.rec.Name)
 	default:
-		set = l.rec.copySet().in(ident.life)
+		set = l.rec.EmptyCopySet().InGeneration(ident.life)
 		set.Number = 1
-		change.ops = append(change.ops, put(es[0].key, set))
+		change.ops = append(change.ops, put(es[0].Key, set))
 	}
 	return change, nil
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func elsewhere() VolumeStore {
@@ -24,7 +26,7 @@ func moving(t *testing.T, s *Store, v *Volume, to VolumeStore) WriterRef {
 
 func storesOf(t *testing.T, v *Volume) (stores []VolumeStore, former []FormerStore) {
 	t.Helper()
-	rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+	rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
 	if rec == nil {
 		return nil, nil
 	}
@@ -69,7 +71,7 @@ func TestMoveVolume(t *testing.T) {
 		t.Error(err)
 	}
 	is("back", first)
-	if _, former := storesOf(t, v); !slices.Equal(former, []FormerStore{{second, false}}) {
+	if _, former := storesOf(t, v); !slices.Equal(former, []FormerStore{{VolumeStore: second, Emptied: false}}) {
 		t.Errorf("it was in %v", former)
 	}
 	for range 2 {
@@ -77,10 +79,10 @@ func TestMoveVolume(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, former := storesOf(t, v); !slices.Equal(former, []FormerStore{{second, true}}) {
+	if _, former := storesOf(t, v); !slices.Equal(former, []FormerStore{{VolumeStore: second, Emptied: true}}) {
 		t.Errorf("it was in %v", former)
 	}
-	expire(t, s, prefixWriters+v.Log.LogID)
+	expire(t, s, schema.PrefixWriters+v.Log.LogID)
 	move(second, ErrConflict)
 	is("not moved to where it was", first)
 }
@@ -100,17 +102,17 @@ func TestMoveVolumeToDisks(t *testing.T) {
 	if err := s.VolumeArrived(ctx, v.VolumeID, w, disks.StoreID, false); err != nil {
 		t.Fatal(err)
 	}
-	expire(t, s, prefixWriters+v.Log.LogID)
+	expire(t, s, schema.PrefixWriters+v.Log.LogID)
 	w = moving(t, s, v, elsewhere())
 	now, _ := storesOf(t, v)
 	if err := s.VolumeArrived(ctx, v.VolumeID, w, now[1].StoreID, false); err != nil {
 		t.Fatal(err)
 	}
-	if left, _ := recordOf[copySetRecord](t, prefixCopies+v.VolumeID); left != nil {
+	if left, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID); left != nil {
 		t.Errorf("it still has the copies %+v", left.Copies)
 	}
 	for _, c := range set.Copies {
-		if left, _ := recordOf[unneededRecord](t, unneededKey(c.DaemonID, c.CopyID)); left == nil {
+		if left, _ := recordOf[schema.UnneededRecord](t, schema.UnneededKey(c.DaemonID, c.CopyID)); left == nil {
 			t.Errorf("daemon %s keeps copy %s", c.DaemonID, c.CopyID)
 		}
 	}
@@ -128,13 +130,13 @@ func TestVolumeFoundElsewhere(t *testing.T) {
 	if err := s.MoveVolumeStore(ctx, v.VolumeID, to, 0); err != nil {
 		t.Fatal(err)
 	}
-	if now, former := storesOf(t, v); !slices.Equal(now, []VolumeStore{to}) || !slices.Equal(former, []FormerStore{{first, false}}) {
+	if now, former := storesOf(t, v); !slices.Equal(now, []VolumeStore{to}) || !slices.Equal(former, []FormerStore{{VolumeStore: first, Emptied: false}}) {
 		t.Errorf("it is in %v, and was in %v", now, former)
 	}
 	if err := s.MoveVolumeStore(ctx, v.VolumeID, first, 0); err != nil { // the operator was wrong
 		t.Fatal(err)
 	}
-	if _, former := storesOf(t, v); !slices.Equal(former, []FormerStore{{to, false}}) {
+	if _, former := storesOf(t, v); !slices.Equal(former, []FormerStore{{VolumeStore: to, Emptied: false}}) {
 		t.Errorf("it is in %v again, and a gateway would empty %v", first, former)
 	}
 	disks := VolumeStore{StoreID: v.VolumeID, URL: ClusterStore}
@@ -145,7 +147,7 @@ func TestVolumeFoundElsewhere(t *testing.T) {
 	if err := s.MoveVolumeStore(ctx, v.VolumeID, disks, 0); err != nil {
 		t.Fatal(err)
 	}
-	if set, _ := recordOf[copySetRecord](t, prefixCopies+v.VolumeID); set == nil || len(set.Copies) > 0 {
+	if set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID); set == nil || len(set.Copies) > 0 {
 		t.Errorf("its copies are %+v, which only its log knows", set)
 	}
 }
@@ -164,7 +166,7 @@ func TestSetStoreRemovesNoCopy(t *testing.T) {
 		t.Errorf("after a restore: %v", err)
 	}
 	for _, c := range v.Copies {
-		if left, _ := recordIn[unneededRecord](t, s, unneededKey(c.DaemonID, c.CopyID)); left != nil {
+		if left, _ := recordIn[schema.UnneededRecord](t, s, schema.UnneededKey(c.DaemonID, c.CopyID)); left != nil {
 			t.Errorf("daemon %s has to remove its copy", c.DaemonID)
 		}
 	}
@@ -180,12 +182,12 @@ func moveRaces() []race {
 		return shared.edges.VolumeArrived(p.in(t.Context()), v.VolumeID, w, now[len(now)-1].StoreID, false)
 	}
 	return []race{
-		{"MoveVolume", "its deletion begun meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"MoveVolume", "its deletion begun meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			p.before = func() error { return s.DeleteVolume(t.Context(), v.VolumeID, 0, false) }
 			return answered(move(t, p, v), ErrConflict)
 		}},
-		{"MoveVolume", "cloned meanwhile", tableClones, func(t *testing.T, p *plan) error {
+		{"MoveVolume", "cloned meanwhile", schema.TableClones, func(t *testing.T, p *plan) error {
 			v, _ := withClones(t, s, 0)
 			r := cloneReq(t, s, v)
 			p.before = func() error {
@@ -194,23 +196,23 @@ func moveRaces() []race {
 			}
 			return answered(move(t, p, v), ErrConflict)
 		}},
-		{"VolumeArrived", "taken over meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"VolumeArrived", "taken over meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			w := moving(t, s, v, elsewhere())
 			p.before = opened(t, v.Log.LogID, asGateway, takeover)
 			return answered(arrived(t, p, v, w), ErrSuperseded)
 		}},
-		{"VolumeArrived", "called back meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"VolumeArrived", "called back meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			w := moving(t, s, v, elsewhere())
-			expire(t, s, prefixWriters+v.Log.LogID) // else the gateway would be asked
+			expire(t, s, schema.PrefixWriters+v.Log.LogID) // else the gateway would be asked
 			p.before = func() error { return s.MoveVolume(t.Context(), v.VolumeID, v.Stores[0]) }
 			return answered(arrived(t, p, v, w), ErrConflict)
 		}},
-		{"VolumeArrived", "its copies on disks changed meanwhile", tableCopies, func(t *testing.T, p *plan) error {
+		{"VolumeArrived", "its copies on disks changed meanwhile", schema.TableCopies, func(t *testing.T, p *plan) error {
 			ds := withDisks(t, s, 3)
 			v, r := diskVolume(t, s, ds[:2]...)
-			expire(t, s, prefixWriters+v.Log.LogID)
+			expire(t, s, schema.PrefixWriters+v.Log.LogID)
 			w := moving(t, s, v, elsewhere())
 			r.Adopt, r.Writer = []string{found(t, s, v, ds[2])}, w
 			p.before = func() error {
@@ -218,18 +220,18 @@ func moveRaces() []race {
 				return err
 			}
 			err := arrived(t, p, v, w)
-			left, _ := recordOf[unneededRecord](t, unneededKey(ds[2].DaemonID, r.Adopt[0]))
+			left, _ := recordOf[schema.UnneededRecord](t, schema.UnneededKey(ds[2].DaemonID, r.Adopt[0]))
 			return errors.Join(err, equal("to be removed", left != nil, true))
 		}},
-		{"VolumeArrived", "a daemon with a copy deleted meanwhile", tableDaemons, func(t *testing.T, p *plan) error {
+		{"VolumeArrived", "a daemon with a copy deleted meanwhile", schema.TableDaemons, func(t *testing.T, p *plan) error {
 			ds := withDisks(t, s, 2)
 			v, _ := diskVolume(t, s, ds...)
-			expire(t, s, prefixWriters+v.Log.LogID)
+			expire(t, s, schema.PrefixWriters+v.Log.LogID)
 			w := moving(t, s, v, elsewhere())
-			expire(t, s, prefixLive+ds[0].DaemonID)
-			p.before = func() error { return gone(t.Context(), prefixDaemons+ds[0].DaemonID) }
+			expire(t, s, schema.PrefixLive+ds[0].DaemonID)
+			p.before = func() error { return gone(t.Context(), schema.PrefixDaemons+ds[0].DaemonID) }
 			err := arrived(t, p, v, w)
-			left, _ := recordOf[unneededRecord](t, unneededKey(ds[0].DaemonID, v.Copies[0].CopyID))
+			left, _ := recordOf[schema.UnneededRecord](t, schema.UnneededKey(ds[0].DaemonID, v.Copies[0].CopyID))
 			return errors.Join(err, equal("to be removed there", left != nil, false))
 		}},
 	}

@@ -3,6 +3,8 @@ package store
 import (
 	"fmt"
 	"slices"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // OriginCopies is a volume from which another one was cloned, also indirectly, with its copies on the daemons' disks. The clone reads them, too.
@@ -67,10 +69,10 @@ func (t *tables) isServed(id string) bool {
 // isUnreadable says whether a volume has complete copies, and none of them is at hand.
 func (t *tables) isUnreadable(id string) bool {
 	set := t.sets[id]
-	if v := t.volumes[id]; set == nil || set.Life < t.life || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
+	if v := t.volumes[id]; set == nil || set.Generation < t.life || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
 		return false
 	}
-	return set.complete() > 0 && !slices.ContainsFunc(set.Copies, func(c copyRecord) bool {
+	return set.CompleteCopies() > 0 && !slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool {
 		state, _ := t.copyState(&c)
 		return c.Complete && (state == CopyOK || state == CopyDraining)
 	})

@@ -7,14 +7,16 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // rewrite changes a volume's record.
-func rewrite(t *testing.T, s *Store, id string, edit func(*volumeRecord)) {
+func rewrite(t *testing.T, s *Store, id string, edit func(*schema.VolumeRecord)) {
 	t.Helper()
-	rec, _ := recordIn[volumeRecord](t, s, prefixVolumes+id)
+	rec, _ := recordIn[schema.VolumeRecord](t, s, schema.PrefixVolumes+id)
 	edit(rec)
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixVolumes+id, rec)}); err != nil || !ok {
+	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixVolumes+id, rec)}); err != nil || !ok {
 		t.Fatal(err)
 	}
 }
@@ -30,12 +32,12 @@ func TestJournalKnowsTheOriginsOfAClone(t *testing.T) {
 	}
 	clone, gateway := diskVolume(t, s, ds[2], ds[3])
 	middle := uuid.NewString()
-	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(prefixRetired+middle, retiredRecord{
-		version: current(), Name: "middle", RetiredVolume: RetiredVolume{Clones: []string{clone.VolumeID}}, Origin: &VolumeOrigin{VolumeID: template.VolumeID},
+	if _, ok, err := s.commit(t.Context(), nil, []clientv3.Op{put(schema.PrefixRetired+middle, schema.RetiredRecord{
+		Header: schema.NewHeader(), Name: "middle", RetiredVolume: RetiredVolume{Clones: []string{clone.VolumeID}}, Origin: &VolumeOrigin{VolumeID: template.VolumeID},
 	})}); err != nil || !ok {
 		t.Fatal(err)
 	}
-	rewrite(t, s, clone.VolumeID, func(r *volumeRecord) { r.Origin = &VolumeOrigin{VolumeID: middle} })
+	rewrite(t, s, clone.VolumeID, func(r *schema.VolumeRecord) { r.Origin = &VolumeOrigin{VolumeID: middle} })
 	reports := func(text string) {
 		if err := s.ReportVolume(t.Context(), clone.VolumeID, gateway.Writer, VolumeReport{StoreError: text}); err != nil {
 			t.Fatal(err)
@@ -73,7 +75,7 @@ func TestTendWhileMoving(t *testing.T) {
 	ds[0].Copies = []StoredCopy{{CopyID: v.Copies[0].CopyID, VolumeID: v.VolumeID}}
 	folder := VolumeStore{StoreID: uuid.NewString(), URL: "file:///srv/volumes"}
 	for _, stores := range [][]VolumeStore{{v.Stores[0], folder}, {folder, v.Stores[0]}} {
-		rewrite(t, s, v.VolumeID, func(r *volumeRecord) { r.Stores = stores })
+		rewrite(t, s, v.VolumeID, func(r *schema.VolumeRecord) { r.Stores = stores })
 		if tend := report(t, s, ds[0]).Tend; !slices.Equal(tend, []string{v.VolumeID}) {
 			t.Errorf("on its way to %s, the daemon tends %v", stores[1].URL, tend)
 		}

@@ -5,6 +5,9 @@ import (
 	"fmt"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // RenameVolume gives a volume another name. Its snapshots and clones stay.
@@ -17,13 +20,13 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("rename volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("rename volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
 			return false, err
 		}
 		idOrName = v.id // once: another volume may have the name by the second attempt
-		l, err := s.readLog(ctx, v.rec.LogID, prefixVolumeNames+name)
+		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeNames+name)
 		if err != nil {
 			return false, err
 		}
@@ -33,7 +36,7 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 		switch {
 		case v.rec.Name == name:
 			return true, nil
-		case l.extra[0].exists():
+		case l.extra[0].Exists():
 			return false, fmt.Errorf("volume %s: %w", name, ErrNameTaken)
 		case !v.rec.DeletingSince.IsZero():
 			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
@@ -53,10 +56,10 @@ func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, 
 	next, free := v.rec, l.extra[0]
 	next.Name = name
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{v.volume.unchanged(), free.unchanged(), l.writer.unchanged()},
+		[]clientv3.Cmp{v.volume.Unchanged(), free.Unchanged(), l.writer.Unchanged()},
 		[]clientv3.Op{
-			put(v.volume.key, next), put(free.key, volumeNameRecord{version: current(), VolumeID: v.id}),
-			clientv3.OpDelete(prefixVolumeNames + v.rec.Name), told,
+			put(v.volume.Key, next), put(free.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id}),
+			clientv3.OpDelete(schema.PrefixVolumeNames + v.rec.Name), told,
 		})
 	return ok, err
 }

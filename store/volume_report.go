@@ -6,6 +6,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // ReportVolume records what a gateway reports about its volume. w is the writer of the volume's log; its Log field is
@@ -20,7 +23,7 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	r.At = time.Now().UTC()
-	return retry(ctx, fmt.Errorf("report on volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("report on volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
 			return false, err
@@ -29,15 +32,15 @@ func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, 
 		if err != nil {
 			return false, err
 		}
-		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 			return false, err
 		}
 		if err := l.checkWriter(w); err != nil {
 			return false, err
 		}
 		_, ok, err := s.commit(ctx,
-			[]clientv3.Cmp{l.log.unchanged()},
-			[]clientv3.Op{put(prefixVolumeReports+v.id, volumeReportRecord{version: current(), VolumeReport: r})})
+			[]clientv3.Cmp{l.log.Unchanged()},
+			[]clientv3.Op{put(schema.PrefixVolumeReports+v.id, schema.VolumeReportRecord{Header: schema.NewHeader(), VolumeReport: r})})
 		return ok, err
 	})
 }

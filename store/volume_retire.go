@@ -8,27 +8,13 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // RetiredVolume is what is left of a volume that was deleted before its clones: objects in its store that they need.
-type RetiredVolume struct {
-	// Checkpoint names the last one on record, which says what the clones need.
-	Checkpoint string `json:"checkpoint"`
-	// Clones has the IDs of the clones that are left.
-	Clones []string `json:"clones"`
-}
-
-// retiredRecord keeps the objects of a deleted volume for its clones. The deletion of the last clone removes the objects, then the record. Servers
-// of older releases do not know this table, so none of them takes the objects for those of a volume whose deletion was cut off.
-type retiredRecord struct {
-	version
-	RetiredVolume
-	Name      string        `json:"name"`
-	Origin    *VolumeOrigin `json:"cloned_from,omitempty"` // it keeps its snapshot until the record goes
-	DeletedAt time.Time     `json:"deleted_at"`
-	// AllClones says that Clones has never lacked one. The clones of an adopted volume arrive one after the other.
-	AllClones bool `json:"all_clones,omitempty"`
-}
+type RetiredVolume = schema.RetiredVolume
 
 // RetireVolume deletes a volume that has clones, with its log and its name. What the clones need stays in the store: see [Store.DropOrigin]. It may be
 // repeated with the volume's ID. ifMatch is the ModRevision that the volume must have, or 0.
@@ -47,13 +33,13 @@ func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64
 		return nil, err
 	}
 	id := v.id // once: another volume may have the name by the second attempt
-	var rec *retiredRecord
-	err = retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	var rec *schema.RetiredRecord
+	err = etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, id)
 		if err != nil {
 			return false, err
 		}
-		if ifMatch != 0 && ifMatch != v.volume.mod {
+		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
 			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
 		end := &volumeEnd{volumeEntries: v}
@@ -68,7 +54,7 @@ func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64
 	return retiredOf(rec), nil
 }
 
-func retiredOf(rec *retiredRecord) *RetiredVolume {
+func retiredOf(rec *schema.RetiredRecord) *RetiredVolume {
 	if rec == nil {
 		return nil
 	}
@@ -76,7 +62,7 @@ func retiredOf(rec *retiredRecord) *RetiredVolume {
 }
 
 // keepForClones completes the end of a volume whose objects stay for its clones, and returns the record for them.
-func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredRecord, error) {
+func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*schema.RetiredRecord, error) {
 	v := end.volumeEntries
 	if !v.rec.DeletingSince.IsZero() {
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
@@ -84,7 +70,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredReco
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, prefixVolumeReports+v.id, prefixCopies+v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeReports+v.id, schema.PrefixCopies+v.id)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +81,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredReco
 		return nil, err
 	}
 	clones, seen := s.view.Clones(v.id)
-	rec := &retiredRecord{version: current(), Name: v.rec.Name, Origin: v.rec.Origin, DeletedAt: time.Now().UTC(), AllClones: true}
+	rec := &schema.RetiredRecord{Header: schema.NewHeader(), Name: v.rec.Name, Origin: v.rec.Origin, DeletedAt: time.Now().UTC(), AllClones: true}
 	for _, c := range clones {
 		switch {
 		case c.Held:
@@ -107,33 +93,33 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*retiredReco
 	if len(rec.Clones) == 0 {
 		return nil, fmt.Errorf("volume %s has no clones that need it: delete it: %w", v.rec.Name, ErrConflict)
 	}
-	last, err := decodeIf[volumeReportRecord](l.extra[0])
+	last, err := decodeIf[schema.VolumeReportRecord](l.extra[0])
 	if err != nil {
 		return nil, err
 	}
 	rec.Checkpoint = last.Checkpoint
 	// The record of a deleted clone goes without a trace, but only when a gateway has opened the log.
-	end.cmps = []clientv3.Cmp{v.volume.unchanged(), noNewerClone(v.id, seen), l.log.unchanged(), l.writer.unchanged()}
-	end.ops = append(v.records(), put(prefixRetired+v.id, rec))
-	if copies := l.extra[1]; copies.exists() {
-		set, err := decodeEntry[copySetRecord](copies)
+	end.cmps = []clientv3.Cmp{v.volume.Unchanged(), noNewerClone(v.id, seen), l.log.Unchanged(), l.writer.Unchanged()}
+	end.ops = append(v.records(), put(schema.PrefixRetired+v.id, rec))
+	if copies := l.extra[1]; copies.Exists() {
+		set, err := decodeEntry[schema.CopySetRecord](copies)
 		if err != nil {
 			return nil, err
 		}
 		set.Owner, set.Groups = l.rec.Owner, l.rec.Groups
-		end.cmps, end.ops = append(end.cmps, copies.unchanged()), append(end.ops, put(copies.key, set))
+		end.cmps, end.ops = append(end.cmps, copies.Unchanged()), append(end.ops, put(copies.Key, set))
 	}
 	end.detail = "; its store keeps what its clones need"
 	return rec, nil
 }
 
 // readRetired reads what is left of a deleted volume; nil if that is nothing.
-func (s *Store) readRetired(ctx context.Context, id string) (*retiredRecord, entry, error) {
-	es, _, err := s.read(ctx, prefixRetired+id)
-	if err != nil || !es[0].exists() {
-		return nil, entry{}, err
+func (s *Store) readRetired(ctx context.Context, id string) (*schema.RetiredRecord, etcd.Entry, error) {
+	es, _, err := s.read(ctx, schema.PrefixRetired+id)
+	if err != nil || !es[0].Exists() {
+		return nil, etcd.Entry{}, err
 	}
-	rec, err := decodeEntry[retiredRecord](es[0])
+	rec, err := decodeEntry[schema.RetiredRecord](es[0])
 	return &rec, es[0], err
 }
 
@@ -150,24 +136,24 @@ func notAgain(err error) error {
 
 // letGo returns the change after which the volume o no longer keeps its snapshot for the clone with this ID. of is the record that names o. It returns a
 // lastCloneError if o was deleted, and is kept for nothing else.
-func (s *Store) letGo(ctx context.Context, of entry, o *VolumeOrigin, id, name string) ([]clientv3.Cmp, []clientv3.Op, error) {
+func (s *Store) letGo(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, name string) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if o == nil {
 		return nil, nil, nil
 	}
-	es, rev, err := s.read(ctx, of.key, prefixVolumes+o.VolumeID, prefixRetired+o.VolumeID)
+	es, rev, err := s.read(ctx, of.Key, schema.PrefixVolumes+o.VolumeID, schema.PrefixRetired+o.VolumeID)
 	if err != nil {
 		return nil, nil, err
 	}
 	origin, left := es[1], es[2]
 	switch {
-	case es[0].mod != of.mod:
+	case es[0].ModRevision != of.ModRevision:
 		return nil, nil, errReadAgain
-	case !left.exists() && !origin.exists(): // this clone has never had its snapshot
+	case !left.Exists() && !origin.Exists(): // this clone has never had its snapshot
 		return nil, nil, nil
-	case !left.exists():
-		return []clientv3.Cmp{origin.notRecreated()}, []clientv3.Op{put(cloneKey(o.VolumeID, id), newCloneRecord(o, name, cloneDeleted))}, nil
+	case !left.Exists():
+		return []clientv3.Cmp{origin.NotRecreated()}, []clientv3.Op{put(schema.CloneKey(o.VolumeID, id), newCloneRecord(o, name, schema.CloneDeleted))}, nil
 	}
-	rec, err := decodeEntry[retiredRecord](left)
+	rec, err := decodeEntry[schema.RetiredRecord](left)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -182,7 +168,7 @@ func (s *Store) letGo(ctx context.Context, of entry, o *VolumeOrigin, id, name s
 		return nil, nil, &lastCloneError{rec.Name, o.VolumeID}
 	}
 	rec.Clones = others
-	return []clientv3.Cmp{left.unchanged()}, []clientv3.Op{put(left.key, rec)}, nil
+	return []clientv3.Cmp{left.Unchanged()}, []clientv3.Op{put(left.Key, rec)}, nil
 }
 
 // lastCloneError means that a volume is the last one for which the objects of a deleted one are kept.
@@ -204,7 +190,7 @@ func (s *Store) DropOrigin(ctx context.Context, idOrName, originID string, ifMat
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
 			return false, err
@@ -217,7 +203,7 @@ func (s *Store) DropOrigin(ctx context.Context, idOrName, originID string, ifMat
 			return false, err
 		}
 		switch {
-		case ifMatch != 0 && ifMatch != v.volume.mod:
+		case ifMatch != 0 && ifMatch != v.volume.ModRevision:
 			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		case v.rec.DeletingSince.IsZero():
 			return false, fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove any objects: %w", v.rec.Name, ErrConflict)
@@ -252,8 +238,8 @@ func (s *Store) tryDropOrigin(ctx context.Context, v *volumeEntries, originID st
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, slices.Concat(cmps, ifs, []clientv3.Cmp{v.volume.unchanged(), left.unchanged()}),
-		slices.Concat(ops, discarded, []clientv3.Op{put(v.volume.key, next), clientv3.OpDelete(left.key)}))
+	_, ok, err := s.commit(ctx, slices.Concat(cmps, ifs, []clientv3.Cmp{v.volume.Unchanged(), left.Unchanged()}),
+		slices.Concat(ops, discarded, []clientv3.Op{put(v.volume.Key, next), clientv3.OpDelete(left.Key)}))
 	return ok, err
 }
 
@@ -267,5 +253,5 @@ func (s *Store) standIn(ctx context.Context, o *VolumeOrigin, id string) ([]clie
 		return nil, nil, errReadAgain
 	}
 	rec.Clones = []string{id}
-	return []clientv3.Cmp{left.unchanged()}, []clientv3.Op{put(left.key, rec)}, nil
+	return []clientv3.Cmp{left.Unchanged()}, []clientv3.Op{put(left.Key, rec)}, nil
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // heldClone returns a clone of a served volume that has the snapshot monday, which its gateway keeps.
@@ -36,7 +38,7 @@ func withClones(t *testing.T, s *Store, n int) (v *Volume, clones []*Volume) {
 
 func retiredOn(t *testing.T, v *Volume) []string {
 	t.Helper()
-	rec, _ := recordOf[retiredRecord](t, prefixRetired+v.VolumeID)
+	rec, _ := recordOf[schema.RetiredRecord](t, schema.PrefixRetired+v.VolumeID)
 	if rec == nil {
 		return nil
 	}
@@ -150,8 +152,8 @@ func TestGenerations(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, v := range slices.Backward(between) {
-		rec, _ := recordOf[cloneRecord](t, cloneKey(first.VolumeID, child))
-		if rec.State != cloneHeld {
+		rec, _ := recordOf[schema.CloneRecord](t, schema.CloneKey(first.VolumeID, child))
+		if rec.State != schema.CloneHeld {
 			t.Fatalf("the snapshot is %s, and %s is still there", rec.State, v.Name)
 		}
 		now, _ := s.View().Volume(last.VolumeID)
@@ -162,8 +164,8 @@ func TestGenerations(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	rec, _ := recordOf[cloneRecord](t, cloneKey(first.VolumeID, child))
-	if err := s.DeleteVolume(ctx, last.VolumeID, 0, true); err != nil || rec.State != cloneDeleted {
+	rec, _ := recordOf[schema.CloneRecord](t, schema.CloneKey(first.VolumeID, child))
+	if err := s.DeleteVolume(ctx, last.VolumeID, 0, true); err != nil || rec.State != schema.CloneDeleted {
 		t.Errorf("%v; the first volume's snapshot is %s", err, rec.State)
 	}
 }
@@ -181,7 +183,7 @@ func retireRaces() []race {
 		return nil
 	}
 	return []race{
-		{"DeleteLog", "with a volume that is retired, and cloned meanwhile", tableClones, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "with a volume that is retired, and cloned meanwhile", schema.TableClones, func(t *testing.T, p *plan) error {
 			v, _ := withClones(t, s, 1)
 			r := cloneReq(t, s, v)
 			p.before = func() error {
@@ -191,10 +193,10 @@ func retireRaces() []race {
 			_, err := shared.edges.RetireVolume(p.in(t.Context()), v.VolumeID, 0)
 			return answered(err, ErrConflict)
 		}},
-		{"DeleteLog", "with a volume that is retired, and its store moved meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "with a volume that is retired, and its store moved meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v, clones := withClones(t, s, 1)
 			p.before = func() error {
-				return s.MoveVolumeStore(t.Context(), v.VolumeID, VolumeStore{v.Stores[0].StoreID, "file:///elsewhere"}, 0)
+				return s.MoveVolumeStore(t.Context(), v.VolumeID, VolumeStore{StoreID: v.Stores[0].StoreID, URL: "file:///elsewhere"}, 0)
 			}
 			_, err := shared.edges.RetireVolume(p.in(t.Context()), v.VolumeID, v.ModRevision)
 			if errors.Is(err, ErrPrecondition) {
@@ -202,7 +204,7 @@ func retireRaces() []race {
 			}
 			return errors.Join(fmt.Errorf("retired though it had changed: %w", err), kept(t, v, clones...))
 		}},
-		{"DeleteLog", "with a clone whose origin is retired meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "with a clone whose origin is retired meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v, clones := withClones(t, s, 2)
 			if err := s.DeleteVolume(t.Context(), clones[0].VolumeID, 0, false); err != nil {
 				return err
@@ -214,7 +216,7 @@ func retireRaces() []race {
 			err := shared.edges.DeleteVolume(p.in(t.Context()), clones[0].VolumeID, 0, true)
 			return errors.Join(err, kept(t, v, clones[1]))
 		}},
-		{"DeleteLog", "with a clone of a retired volume, and another one meanwhile", tableRetired, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "with a clone of a retired volume, and another one meanwhile", schema.TableRetired, func(t *testing.T, p *plan) error {
 			v, clones := withClones(t, s, 3)
 			if _, err := s.RetireVolume(t.Context(), v.VolumeID, 0); err != nil {
 				return err
@@ -226,7 +228,7 @@ func retireRaces() []race {
 			err := shared.edges.DeleteVolume(p.in(t.Context()), clones[0].VolumeID, 0, true)
 			return errors.Join(err, kept(t, v, clones[2]))
 		}},
-		{"DeleteLog", "with a clone that never was, and its origin deleted meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"DeleteLog", "with a clone that never was, and its origin deleted meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v, w := withSnapshot(t, s)
 			c := makeClone(t, s, v)
 			if err := errors.Join(s.ReportSnapshots(t.Context(), v.VolumeID, w, result(&SnapshotTask{TaskID: c.VolumeID, Kind: SnapshotHold}, "no such snapshot")),
@@ -235,10 +237,10 @@ func retireRaces() []race {
 			}
 			p.before = func() error { return endVolume(t.Context(), s, v) }
 			err := shared.edges.DeleteVolume(p.in(t.Context()), c.VolumeID, 0, true)
-			rec, _ := recordOf[cloneRecord](t, cloneKey(v.VolumeID, c.VolumeID))
+			rec, _ := recordOf[schema.CloneRecord](t, schema.CloneKey(v.VolumeID, c.VolumeID))
 			return errors.Join(err, equal("record by a volume that is gone", rec != nil, false))
 		}},
-		{"DropOrigin", "of a clone of two, and the other one deleted meanwhile", tableRetired, func(t *testing.T, p *plan) error {
+		{"DropOrigin", "of a clone of two, and the other one deleted meanwhile", schema.TableRetired, func(t *testing.T, p *plan) error {
 			top, tops := withClones(t, s, 2) // one of them is retired, too
 			w := ref(open(t, s, tops[0].Log.LogID, asGateway))
 			if err := s.ReportSnapshots(t.Context(), tops[0].VolumeID, w, listed(1, snapshot("monday"))); err != nil {
@@ -258,13 +260,13 @@ func retireRaces() []race {
 			}
 			p.before = func() error { return endVolume(t.Context(), s, tops[1]) }
 			err := shared.edges.DropOrigin(p.in(t.Context()), last.VolumeID, tops[0].VolumeID, 0)
-			now, _ := recordOf[volumeRecord](t, prefixVolumes+last.VolumeID)
+			now, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+last.VolumeID)
 			if err == nil && (now.Origin == nil || now.Origin.VolumeID != top.VolumeID) {
 				err = fmt.Errorf("nobody removes the objects of %s", top.Name)
 			}
 			return errors.Join(err, kept(t, top, last))
 		}},
-		{"DropOrigin", "its store moved meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"DropOrigin", "its store moved meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v, clones := withClones(t, s, 1)
 			_, err := s.RetireVolume(t.Context(), v.VolumeID, 0)
 			if err != nil {
@@ -274,12 +276,12 @@ func retireRaces() []race {
 				return err
 			}
 			p.before = func() error {
-				rec, _ := recordOf[volumeRecord](t, prefixVolumes+clones[0].VolumeID)
-				rec.Stores = []VolumeStore{{uuid.NewString(), "file:///elsewhere"}}
-				return byHand(t.Context(), prefixVolumes+clones[0].VolumeID, *rec)
+				rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+clones[0].VolumeID)
+				rec.Stores = []VolumeStore{{StoreID: uuid.NewString(), URL: "file:///elsewhere"}}
+				return byHand(t.Context(), schema.PrefixVolumes+clones[0].VolumeID, *rec)
 			}
 			err = shared.edges.DropOrigin(p.in(t.Context()), clones[0].VolumeID, v.VolumeID, 0)
-			rec, _ := recordOf[volumeRecord](t, prefixVolumes+clones[0].VolumeID)
+			rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+clones[0].VolumeID)
 			return errors.Join(err, equal("store", rec.Stores[0].URL, "file:///elsewhere"))
 		}},
 	}
@@ -383,7 +385,7 @@ func TestStoreMovesDuringDeletion(t *testing.T) {
 	if err := s.DeleteVolume(ctx, v.VolumeID, 0, false); err != nil {
 		t.Fatal(err)
 	}
-	to := VolumeStore{v.Stores[0].StoreID, "file:///elsewhere"}
+	to := VolumeStore{StoreID: v.Stores[0].StoreID, URL: "file:///elsewhere"}
 	if err := s.MoveVolumeStore(ctx, v.VolumeID, to, 0); err != nil {
 		t.Errorf("%v", err)
 	}

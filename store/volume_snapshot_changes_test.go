@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // longList is a volume with many snapshots, and its gateway.
@@ -65,10 +68,10 @@ func (l *longList) isShownBy(s *Store) {
 }
 
 // whole returns the list as servers of the previous release read it.
-func (l *longList) whole() snapshotsRecord {
+func (l *longList) whole() schema.SnapshotsRecord {
 	l.t.Helper()
-	es, _, err := l.s.read(l.t.Context(), prefixSnapshots+l.v.VolumeID)
-	rec, bad := decodeIf[snapshotsRecord](es[0])
+	es, _, err := l.s.read(l.t.Context(), schema.PrefixSnapshots+l.v.VolumeID)
+	rec, bad := decodeIf[schema.SnapshotsRecord](es[0])
 	if err := errors.Join(err, bad); err != nil {
 		l.t.Fatal(err)
 	}
@@ -82,13 +85,13 @@ func (l *longList) isWhole() bool {
 // written returns how many bytes about the volume's snapshots f adds to etcd's history.
 func (l *longList) written(f func()) (n int) {
 	l.t.Helper()
-	ctx, end := l.t.Context(), prefix+"end/"+l.v.VolumeID
+	ctx, end := l.t.Context(), schema.Prefix+"end/"+l.v.VolumeID
 	from := etcdRevision(l.t, l.s) + 1
 	f()
 	if err := errors.Join(handed(l.s.client.Do(ctx, clientv3.OpPut(end, ""))), handed(l.s.client.Do(ctx, clientv3.OpDelete(end)))); err != nil {
 		l.t.Fatal(err)
 	}
-	for got := range l.s.client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(from)) {
+	for got := range l.s.client.Watch(ctx, schema.Prefix, clientv3.WithPrefix(), clientv3.WithRev(from)) {
 		for _, e := range got.Events {
 			switch key := string(e.Kv.Key); {
 			case key == end:
@@ -113,16 +116,16 @@ func guardedStore(t *testing.T) (s *Store, e *Embedded, previous func(runs bool)
 	t.Cleanup(stop)
 	previous = func(runs bool) {
 		t.Helper()
-		op, want := clientv3.OpDelete(prefixServers+"previous"), guardedSchema
+		op, want := clientv3.OpDelete(schema.PrefixServers+"previous"), schema.GuardedVersion
 		if runs {
-			op, want = put(prefixServers+"previous", serverRecord{current(), clonesLevel}), schema
+			op, want = put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}), schema.Version
 		}
 		if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, "the schema changes", func() bool { return recordedCluster(t, s).V == want })
 	}
-	if err := handed(e.Client.Do(t.Context(), put(prefixRetired+"v", retiredRecord{version: current()}))); err != nil {
+	if err := handed(e.Client.Do(t.Context(), put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))); err != nil {
 		t.Fatal(err)
 	}
 	previous(false)
@@ -133,7 +136,7 @@ func TestLongListOfSnapshotsWritesLittle(t *testing.T) {
 	t.Parallel()
 	s, _, previous := guardedStore(t)
 	l := newLongList(t, s, MaxSnapshots)
-	list := len(encode(l.whole()))
+	list := len(schema.Encode(l.whole()))
 	const reports = 20
 	busy := func() {
 		for range reports {
@@ -183,7 +186,7 @@ func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
 	l.take()
 	l.all[0].AloneBytes = 2
 	l.number++
-	itsList := put(prefixSnapshots+l.v.VolumeID, snapshotsRecord{version: current(), Epoch: l.w.Epoch, Number: l.number, Snapshots: l.all})
+	itsList := put(schema.PrefixSnapshots+l.v.VolumeID, schema.SnapshotsRecord{Header: schema.NewHeader(), Epoch: l.w.Epoch, Number: l.number, Snapshots: l.all})
 	if err := handed(e.Client.Do(t.Context(), itsList)); err != nil {
 		t.Fatal(err)
 	}
@@ -192,15 +195,15 @@ func TestSnapshotsBesideThePreviousRelease(t *testing.T) {
 	l.report()
 
 	// It deletes the volume.
-	for _, op := range (&volumeEntries{id: l.v.VolumeID, volume: entry{key: prefixVolumes + l.v.VolumeID}}).records() {
-		if table, _ := splitKey(string(op.KeyBytes())); table == tableVolumes || table == tableSnapshots {
+	for _, op := range (&volumeEntries{id: l.v.VolumeID, volume: etcd.Entry{Key: schema.PrefixVolumes + l.v.VolumeID}}).records() {
+		if table, _ := schema.SplitKey(string(op.KeyBytes())); table == schema.TableVolumes || table == schema.TableSnapshots {
 			if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	previous(false)
-	if left, err := e.Client.Get(t.Context(), prefix+"snapshot", clientv3.WithPrefix()); err != nil || left.Count > 0 {
+	if left, err := e.Client.Get(t.Context(), schema.Prefix+"snapshot", clientv3.WithPrefix()); err != nil || left.Count > 0 {
 		t.Errorf("left of the deleted volume: %v, %v", left, err)
 	}
 }
@@ -247,14 +250,14 @@ func unsettled(t *testing.T) (edge, other *Store) {
 		t.Fatal(err)
 	}
 	putAll(t, other,
-		put(prefixServers+"previous", serverRecord{current(), clonesLevel}),
-		put(prefixSnapshots+"v", snapshotsRecord{version: current(), Number: 1, Snapshots: []Snapshot{snapshot("a")}}), added(2))
+		put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}),
+		put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 1, Snapshots: []Snapshot{snapshot("a")}}), added(2))
 	return edge, other
 }
 
 // added writes changes of the list of unsettled.
 func added(number int64) clientv3.Op {
-	return put(prefixSnapshotChanges+"v", snapshotChanges{version: current(), BaseNumber: 1, Number: number, Added: []Snapshot{snapshot("b")}})
+	return put(schema.PrefixSnapshotChanges+"v", schema.SnapshotChangesRecord{Header: schema.NewHeader(), BaseNumber: 1, Number: number, Added: []Snapshot{snapshot("b")}})
 }
 
 func putAll(t *testing.T, s *Store, ops ...clientv3.Op) {
@@ -267,7 +270,7 @@ func putAll(t *testing.T, s *Store, ops ...clientv3.Op) {
 // hasList checks the number of the list of unsettled.
 func hasList(t *testing.T, s *Store, number int64) error {
 	t.Helper()
-	es, _, err := s.read(t.Context(), prefixSnapshots+"v", prefixSnapshotChanges+"v")
+	es, _, err := s.read(t.Context(), schema.PrefixSnapshots+"v", schema.PrefixSnapshotChanges+"v")
 	if err != nil {
 		return err
 	}
@@ -290,30 +293,30 @@ func snapshotChangeRaces() []race {
 	// announce writes what a report would, also while the shared etcd admits older servers.
 	announce := func(t *testing.T, v *Volume, w WriterRef) func() error {
 		return func() error {
-			base, _ := recordOf[snapshotsRecord](t, prefixSnapshots+v.VolumeID)
+			base, _ := recordOf[schema.SnapshotsRecord](t, schema.PrefixSnapshots+v.VolumeID)
 			next := *base
 			next.Epoch, next.Number, next.Deleting = w.Epoch, 9, []string{base.Snapshots[0].SnapshotID}
-			return handed(s.client.Do(t.Context(), put(prefixSnapshotChanges+v.VolumeID, changesBetween(base, &next))))
+			return handed(s.client.Do(t.Context(), put(schema.PrefixSnapshotChanges+v.VolumeID, schema.DiffSnapshots(base, &next))))
 		}
 	}
 	return []race{
-		{"settle snapshots", "more changes", tableSnapshotChanges, settles(added(3))},
-		{"settle snapshots", "a list of an older server", tableSnapshots, settles(put(prefixSnapshots+"v", snapshotsRecord{version: current(), Number: 3}))},
-		{"change schema", "a snapshot is taken", tableSnapshotChanges, func(t *testing.T, p *plan) error {
+		{"settle snapshots", "more changes", schema.TableSnapshotChanges, settles(added(3))},
+		{"settle snapshots", "a list of an older server", schema.TableSnapshots, settles(put(schema.PrefixSnapshots+"v", schema.SnapshotsRecord{Header: schema.NewHeader(), Number: 3}))},
+		{"change schema", "a snapshot is taken", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
 			edge, other := unsettled(t)
-			putAll(t, other, clientv3.OpDelete(prefixSnapshotChanges+"v"))
+			putAll(t, other, clientv3.OpDelete(schema.PrefixSnapshotChanges+"v"))
 			_, err := edge.fillView(t.Context(), nil)
 			p.before = func() error { putAll(t, other, added(2)); return nil }
-			return errors.Join(err, edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, guardedSchema))
+			return errors.Join(err, edge.changeSchema(p.in(t.Context())), equal("version", recordedCluster(t, other).V, schema.GuardedVersion))
 		}},
-		{"ReportSnapshots", "newer changes arrive meanwhile", tableSnapshotChanges, func(t *testing.T, p *plan) error {
+		{"ReportSnapshots", "newer changes arrive meanwhile", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
 			v, w := withSnapshot(t, s)
 			p.before = announce(t, v, w)
 			err := shared.edges.ReportSnapshots(p.in(t.Context()), v.VolumeID, w, listed(2, snapshot("b")))
-			rec, _ := recordOf[snapshotChanges](t, prefixSnapshotChanges+v.VolumeID)
+			rec, _ := recordOf[schema.SnapshotChangesRecord](t, schema.PrefixSnapshotChanges+v.VolumeID)
 			return errors.Join(err, equal("kept", rec != nil, true))
 		}},
-		{"ReportSnapshots", "an older server is admitted meanwhile", tableCluster, func(t *testing.T, p *plan) error {
+		{"ReportSnapshots", "an older server is admitted meanwhile", schema.TableCluster, func(t *testing.T, p *plan) error {
 			other, e, previous := guardedStore(t)
 			l := newLongList(t, other, 60)
 			edge, stop, err := startOn(edgeClient(e.Client, nil), e.Lease, Options{})
@@ -321,12 +324,12 @@ func snapshotChangeRaces() []race {
 				t.Fatal(err)
 			}
 			defer stop()
-			p.at = tableSnapshotChanges
+			p.at = schema.TableSnapshotChanges
 			l.take()
 			p.before = func() error { previous(true); return nil }
 			return errors.Join(edge.ReportSnapshots(p.in(t.Context()), l.v.VolumeID, l.w, l.next()), equal("whole", l.isWhole(), true))
 		}},
-		{"CreateLog", "the deletion of its snapshot announced in a long list", tableSnapshotChanges, func(t *testing.T, p *plan) error {
+		{"CreateLog", "the deletion of its snapshot announced in a long list", schema.TableSnapshotChanges, func(t *testing.T, p *plan) error {
 			v, w := withSnapshot(t, s)
 			p.before = announce(t, v, w)
 			return answered(cloning(p.in(t.Context()), shared.edges, cloneReq(t, s, v)), ErrConflict)
@@ -337,7 +340,7 @@ func snapshotChangeRaces() []race {
 func lostOfSnapshotChanges() []lostAnswer {
 	return []lostAnswer{{action: "settle snapshots", servers: unsettled, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 		return func(ctx context.Context, s *Store) (any, error) { return nil, s.settleSnapshots(ctx, "v") }, func() error {
-			return errors.Join(hasList(t, s, 2), equal("writes", versionOf(t, s, prefixSnapshots+"v"), 2))
+			return errors.Join(hasList(t, s, 2), equal("writes", versionOf(t, s, schema.PrefixSnapshots+"v"), 2))
 		}
 	}}}
 }

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // SnapshotReport is what a gateway reports about the snapshots of its volume.
@@ -40,7 +43,7 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	return retry(ctx, fmt.Errorf("report on the snapshots of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+	return etcd.Retry(ctx, fmt.Errorf("report on the snapshots of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, idOrName)
 		if err != nil {
 			return false, err
@@ -49,11 +52,11 @@ func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRe
 		if r.Result != nil {
 			taskID = r.Result.TaskID
 		}
-		l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id, snapshotTaskKey(v.id, taskID), cloneKey(v.id, taskID), prefixSnapshotChanges+v.id)
+		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixSnapshots+v.id, schema.SnapshotTaskKey(v.id, taskID), schema.CloneKey(v.id, taskID), schema.PrefixSnapshotChanges+v.id)
 		if err != nil {
 			return false, err
 		}
-		if err := s.mayWrite(ctx, l, l.rec.recovering()); err != nil {
+		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
 			return false, err
 		}
 		if err := l.checkWriter(w); err != nil {
@@ -107,43 +110,43 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 	if err != nil {
 		return false, err
 	}
-	done, err := decodeIf[snapshotTaskRecord](task)
+	done, err := decodeIf[schema.SnapshotTaskRecord](task)
 	if err != nil {
 		return false, err
 	}
-	held, err := decodeIf[cloneRecord](clone)
+	held, err := decodeIf[schema.CloneRecord](clone)
 	if err != nil {
 		return false, err
 	}
 	var cmps []clientv3.Cmp
 	var ops []clientv3.Op
-	after, size := r.apply(&before.snapshotsRecord, l.rec.Epoch, v.rec.SizeBytes)
+	after, size := r.apply(&before.SnapshotsRecord, l.rec.Epoch, v.rec.SizeBytes)
 	switch {
 	case size != v.rec.SizeBytes: // older servers have to see its number
 		ops = before.putWhole(after)
-	case after != &before.snapshotsRecord:
+	case after != &before.SnapshotsRecord:
 		cmps, ops = s.putSnapshots(before, after, l.asOf.cluster)
 	}
-	cmps = append(append(cmps, l.log.unchanged()), before.unchanged()...)
+	cmps = append(append(cmps, l.log.Unchanged()), before.unchanged()...)
 	entries := r.entries(ctx, before.Snapshots, after.Snapshots, &done)
 	if size != v.rec.SizeBytes {
 		next := v.rec
 		next.SizeBytes = size
-		cmps, ops = append(cmps, v.volume.unchanged()), append(ops, put(v.volume.key, next))
+		cmps, ops = append(cmps, v.volume.Unchanged()), append(ops, put(v.volume.Key, next))
 		entries = append(entries, snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
 	}
 	if r.RolledBackTo != "" && !l.rec.Rewritten && l.rec.Writer.Name == commandName { // one of an older release says so only now
 		next := l.rec
 		next.Rewritten = true
-		ops = append(ops, put(l.log.key, next))
+		ops = append(ops, put(l.log.Key, next))
 	}
-	if task.exists() && done.Result == nil {
+	if task.Exists() && done.Result == nil {
 		done.Result, done.Taken = r.Result, findSnapshot(after.Snapshots, done.SnapshotID)
-		cmps, ops = append(cmps, task.unchanged()), append(ops, put(task.key, done, clientv3.WithLease(task.lease)))
+		cmps, ops = append(cmps, task.Unchanged()), append(ops, put(task.Key, done, clientv3.WithLease(task.Lease)))
 	}
-	if clone.exists() {
-		if op, ok := applyCloneResult(held, clone.key, r.Result); ok {
-			cmps, ops = append(cmps, clone.unchanged()), append(ops, op)
+	if clone.Exists() {
+		if op, ok := applyCloneResult(held, clone.Key, r.Result); ok {
+			cmps, ops = append(cmps, clone.Unchanged()), append(ops, op)
 		}
 	}
 	for _, e := range entries {
@@ -174,7 +177,7 @@ func (s *Store) commitSnapshots(ctx context.Context, l *logEntries, deleting boo
 
 // apply returns the record of the reported list, or before if that stays, and the size of the disk, which is on record as size. A size that
 // changes leaves its number in the record, so that no older one follows.
-func (r *SnapshotReport) apply(before *snapshotsRecord, epoch uint64, size int64) (*snapshotsRecord, int64) {
+func (r *SnapshotReport) apply(before *schema.SnapshotsRecord, epoch uint64, size int64) (*schema.SnapshotsRecord, int64) {
 	now := cmp.Or(r.SizeBytes, size)
 	switch {
 	case r.Snapshots == nil, before.Epoch == epoch && before.Number >= r.Number:
@@ -182,8 +185,8 @@ func (r *SnapshotReport) apply(before *snapshotsRecord, epoch uint64, size int64
 	case len(r.Snapshots)+len(before.Snapshots) == 0 && now == size:
 		return before, size
 	}
-	return &snapshotsRecord{
-		version: current(), Epoch: epoch, Number: r.Number, Snapshots: dated(r.Snapshots, before.Snapshots), Deleting: r.Deleting, Waits: r.Waits,
+	return &schema.SnapshotsRecord{
+		Header: schema.NewHeader(), Epoch: epoch, Number: r.Number, Snapshots: dated(r.Snapshots, before.Snapshots), Deleting: r.Deleting, Waits: r.Waits,
 	}, now
 }
 
@@ -203,7 +206,7 @@ func dated(reported, before []Snapshot) []Snapshot {
 }
 
 // snapshotTaskEntry returns what the journal gets. A change that a client wanted is that client's, others are the gateway's.
-func snapshotTaskEntry(ctx context.Context, t *snapshotTaskRecord, kind JournalKind, detail string) JournalEntry {
+func snapshotTaskEntry(ctx context.Context, t *schema.SnapshotTaskRecord, kind JournalKind, detail string) JournalEntry {
 	if t.Entry.Kind == kind && t.Entry.Detail == detail {
 		e := t.Entry
 		e.At = time.Now().UTC()
@@ -213,7 +216,7 @@ func snapshotTaskEntry(ctx context.Context, t *snapshotTaskRecord, kind JournalK
 }
 
 // entries returns what the journal gets about snapshots.
-func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, task *snapshotTaskRecord) (all []JournalEntry) {
+func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, task *schema.SnapshotTaskRecord) (all []JournalEntry) {
 	for _, c := range []struct {
 		kind  JournalKind
 		names []string

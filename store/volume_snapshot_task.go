@@ -6,6 +6,9 @@ import (
 
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // CreateSnapshot has a volume's gateway take a snapshot, and waits for it until ctx ends. With an idempotency key, a repetition takes no
@@ -85,7 +88,7 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 	if err != nil {
 		return nil, err
 	}
-	l, err := s.readLog(ctx, v.rec.LogID, prefixSnapshots+v.id, prefixSnapshotChanges+v.id)
+	l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixSnapshots+v.id, schema.PrefixSnapshotChanges+v.id)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +115,7 @@ func (s *Store) carryOut(ctx context.Context, v *snapshotVolume, task SnapshotTa
 	if !v.served {
 		return nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNotServed)
 	}
-	rec := snapshotTaskRecord{version: current(), SnapshotTask: task, Entry: signed(ctx, e)}
+	rec := schema.SnapshotTaskRecord{Header: schema.NewHeader(), SnapshotTask: task, Entry: signed(ctx, e)}
 	if err := s.addSnapshotTask(ctx, v, &rec); err != nil {
 		return nil, err
 	}
@@ -132,12 +135,12 @@ func (s *Store) carryOut(ctx context.Context, v *snapshotVolume, task SnapshotTa
 
 // addSnapshotTask writes a task, unless it is there already, with or without its result, because the client has repeated its request.
 // It awaits etcd's answer even if the client gives up: only then can the caller remove the task again.
-func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *snapshotTaskRecord) error {
+func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *schema.SnapshotTaskRecord) error {
 	ctx, cancel := s.call(context.WithoutCancel(ctx))
 	defer cancel()
-	key := snapshotTaskKey(v.id, rec.TaskID)
-	return retry(ctx, fmt.Errorf("volume %s: %w", v.rec.Name, ErrConflict), func() (bool, error) {
-		lease, err := s.snapshotLease.get(ctx)
+	key := schema.SnapshotTaskKey(v.id, rec.TaskID)
+	return etcd.Retry(ctx, fmt.Errorf("volume %s: %w", v.rec.Name, ErrConflict), func() (bool, error) {
+		lease, err := s.snapshotLease.ID(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -152,13 +155,13 @@ func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *sna
 func (s *Store) dropSnapshotTask(ctx context.Context, v *snapshotVolume, taskID string) {
 	ctx, cancel := s.call(context.WithoutCancel(ctx))
 	defer cancel()
-	if _, err := s.client.Delete(ctx, snapshotTaskKey(v.id, taskID)); err != nil {
+	if _, err := s.client.Delete(ctx, schema.SnapshotTaskKey(v.id, taskID)); err != nil {
 		s.log.Debug("could not remove a snapshot task; it will expire", "volume", v.rec.Name, "error", err)
 	}
 }
 
 // snapshotResult waits until a task has its result.
-func (v *View) snapshotResult(ctx context.Context, of *snapshotVolume, taskID string) (done *snapshotTaskRecord, err error) {
+func (v *View) snapshotResult(ctx context.Context, of *snapshotVolume, taskID string) (done *schema.SnapshotTaskRecord, err error) {
 	ended := v.awaitSnapshots(ctx, of.id, func(t *tables, row *volumeRow) bool {
 		if row == nil {
 			err = fmt.Errorf("volume %s: %w", of.rec.Name, ErrNotFound)

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func snapshot(name string) Snapshot {
@@ -153,7 +154,7 @@ func TestSnapshotGivenUp(t *testing.T) {
 	if err := <-failed; !errors.Is(err, ErrGatewaySilent) {
 		t.Errorf("no answer: %v", err)
 	}
-	if rec, _ := recordOf[snapshotTaskRecord](t, snapshotTaskKey(v.VolumeID, task.TaskID)); rec != nil {
+	if rec, _ := recordOf[schema.SnapshotTaskRecord](t, schema.SnapshotTaskKey(v.VolumeID, task.TaskID)); rec != nil {
 		t.Errorf("the task is left: %+v", rec)
 	}
 	r := listed(1)
@@ -195,9 +196,9 @@ func TestReportSnapshots(t *testing.T) {
 		}
 	}
 	report(listed(2, all...))
-	es, _, err := s.read(ctx, prefixSnapshots+v.VolumeID)
-	if err != nil || len(es[0].value) > 300<<10 {
-		t.Errorf("the longest list has %d bytes, %v", len(es[0].value), err)
+	es, _, err := s.read(ctx, schema.PrefixSnapshots+v.VolumeID)
+	if err != nil || len(es[0].Value) > 300<<10 {
+		t.Errorf("the longest list has %d bytes, %v", len(es[0].Value), err)
 	}
 	report(listed(1))
 	report(SnapshotReport{})
@@ -210,7 +211,7 @@ func TestReportSnapshots(t *testing.T) {
 	if err := errors.Join(s.CloseLog(ctx, ref(a)), s.DeleteVolume(ctx, v.Name, 0, false), s.DeleteVolume(ctx, v.Name, 0, true)); err != nil {
 		t.Fatal(err)
 	}
-	if es, _, err = s.read(ctx, prefixSnapshots+v.VolumeID); err != nil || es[0].exists() {
+	if es, _, err = s.read(ctx, schema.PrefixSnapshots+v.VolumeID); err != nil || es[0].Exists() {
 		t.Errorf("the list of a deleted volume is left, %v", err)
 	}
 	if _, ok := s.View().Snapshots(v.VolumeID); ok {
@@ -230,55 +231,55 @@ func addTask(ctx context.Context, s *Store, v *Volume, id string) error {
 	if err != nil {
 		return err
 	}
-	return s.addSnapshotTask(ctx, e, &snapshotTaskRecord{version: current(), SnapshotTask: SnapshotTask{TaskID: id, SnapshotID: id}})
+	return s.addSnapshotTask(ctx, e, &schema.SnapshotTaskRecord{Header: schema.NewHeader(), SnapshotTask: SnapshotTask{TaskID: id, SnapshotID: id}})
 }
 
 func snapshotRaces() []race {
 	s := shared.store
 	result := func(id string) SnapshotReport { return SnapshotReport{Result: &SnapshotTaskResult{TaskID: id}} }
 	return []race{
-		{"ReportSnapshots", "taken over meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"ReportSnapshots", "taken over meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			v, w := servedVolume(t, s)
 			p.before = opened(t, v.Log.LogID, asGateway, takeover)
 			return answered(shared.edges.ReportSnapshots(p.in(t.Context()), v.VolumeID, w, listed(1, snapshot("a"))), ErrSuperseded)
 		}},
-		{"ReportSnapshots", "a newer list arrives meanwhile", tableSnapshots, func(t *testing.T, p *plan) error {
+		{"ReportSnapshots", "a newer list arrives meanwhile", schema.TableSnapshots, func(t *testing.T, p *plan) error {
 			v, w := servedVolume(t, s)
 			p.before = func() error { return s.ReportSnapshots(t.Context(), v.VolumeID, w, listed(2, snapshot("b"))) }
 			err := shared.edges.ReportSnapshots(p.in(t.Context()), v.VolumeID, w, listed(1, snapshot("a")))
-			rec, _ := recordOf[snapshotsRecord](t, prefixSnapshots+v.VolumeID)
+			rec, _ := recordOf[schema.SnapshotsRecord](t, schema.PrefixSnapshots+v.VolumeID)
 			return errors.Join(err, equal("number", rec.Number, 2))
 		}},
-		{"ReportSnapshots", "the store moved while the disk was resized", tableVolumes, func(t *testing.T, p *plan) error {
+		{"ReportSnapshots", "the store moved while the disk was resized", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v, w := servedVolume(t, s)
 			to := VolumeStore{StoreID: v.Stores[0].StoreID, URL: "file:///new"}
 			p.before = func() error { return s.MoveVolumeStore(t.Context(), v.VolumeID, to, 0) }
 			err := shared.edges.ReportSnapshots(p.in(t.Context()), v.VolumeID, w, sized(1, 2<<30))
-			rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+			rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
 			return errors.Join(err, equal("size", rec.SizeBytes, 2<<30), equal("store", rec.Stores[0], to))
 		}},
-		{"ReportSnapshots", "given up meanwhile", tableSnapshotTasks, func(t *testing.T, p *plan) error {
+		{"ReportSnapshots", "given up meanwhile", schema.TableSnapshotTasks, func(t *testing.T, p *plan) error {
 			v, w := servedVolume(t, s)
 			id := uuid.NewString()
 			if err := addTask(t.Context(), s, v, id); err != nil {
 				t.Fatal(err)
 			}
 			p.before = func() error {
-				_, err := s.client.Delete(t.Context(), snapshotTaskKey(v.VolumeID, id))
+				_, err := s.client.Delete(t.Context(), schema.SnapshotTaskKey(v.VolumeID, id))
 				return err
 			}
 			err := shared.edges.ReportSnapshots(p.in(t.Context()), v.VolumeID, w, result(id))
-			rec, _ := recordOf[snapshotTaskRecord](t, snapshotTaskKey(v.VolumeID, id))
+			rec, _ := recordOf[schema.SnapshotTaskRecord](t, schema.SnapshotTaskKey(v.VolumeID, id))
 			return errors.Join(err, equal("there", rec != nil, false))
 		}},
-		{"add snapshot task", "carried out for the same request", tableSnapshotTasks, func(t *testing.T, p *plan) error {
+		{"add snapshot task", "carried out for the same request", schema.TableSnapshotTasks, func(t *testing.T, p *plan) error {
 			v, w := servedVolume(t, s)
 			id := uuid.NewString()
 			p.before = func() error {
 				return errors.Join(addTask(t.Context(), s, v, id), s.ReportSnapshots(t.Context(), v.VolumeID, w, result(id)))
 			}
 			err := addTask(p.in(t.Context()), shared.edges, v, id)
-			rec, _ := recordOf[snapshotTaskRecord](t, snapshotTaskKey(v.VolumeID, id))
+			rec, _ := recordOf[schema.SnapshotTaskRecord](t, schema.SnapshotTaskKey(v.VolumeID, id))
 			return errors.Join(err, equal("done", rec != nil && rec.Result != nil, true))
 		}},
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 func volumeReq(t *testing.T, s *Store) CreateVolumeRequest {
@@ -122,10 +124,10 @@ func TestVolume(t *testing.T) {
 	if err := s.DeleteVolume(ctx, v.Name, 0, false); !errors.Is(err, ErrNotFound) {
 		t.Errorf("deleted again: %v", err)
 	}
-	es, _, err := s.read(ctx, prefixVolumes+v.VolumeID, prefixVolumeNames+v.Name, prefixVolumeReports+v.VolumeID)
+	es, _, err := s.read(ctx, schema.PrefixVolumes+v.VolumeID, schema.PrefixVolumeNames+v.Name, schema.PrefixVolumeReports+v.VolumeID)
 	for _, e := range es {
-		if err != nil || e.exists() {
-			t.Errorf("%s is left, %v", e.key, err)
+		if err != nil || e.Exists() {
+			t.Errorf("%s is left, %v", e.Key, err)
 		}
 	}
 	var kinds []string
@@ -255,7 +257,7 @@ func volumeRaces() []race {
 		}
 	}
 	exists := func(t *testing.T, v *Volume) bool {
-		rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+		rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
 		return rec != nil
 	}
 	asVolume := func(ctx context.Context, v *Volume) error {
@@ -263,7 +265,7 @@ func volumeRaces() []race {
 		return err
 	}
 	return []race{
-		{"CreateLog", "the name of its volume taken", tableVolumeNames, func(t *testing.T, p *plan) error {
+		{"CreateLog", "the name of its volume taken", schema.TableVolumeNames, func(t *testing.T, p *plan) error {
 			r, other := volumeReq(t, s), volumeReq(t, shared.store)
 			other.Name = r.Name
 			p.before = func() error {
@@ -273,23 +275,23 @@ func volumeRaces() []race {
 			_, err := shared.edges.CreateVolume(p.in(t.Context()), r)
 			return errors.Join(answered(err, ErrNameTaken), equal("reserved bytes", reserved(t, s, r.Log.Daemons[0]), 0))
 		}},
-		{"OpenLog", "the deletion of its volume begun", tableVolumes, func(t *testing.T, p *plan) error {
+		{"OpenLog", "the deletion of its volume begun", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, shared.store)
 			p.before = deleted(t, v, false)
 			return answered(asVolume(p.in(t.Context()), v), ErrConflict)
 		}},
-		{"DeleteVolume", "deleted meanwhile", tableVolumes, func(t *testing.T, p *plan) error {
+		{"DeleteVolume", "deleted meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, shared.store)
 			p.before = deleted(t, v, true)
 			err := shared.edges.DeleteVolume(p.in(t.Context()), v.VolumeID, 0, false)
 			return errors.Join(answered(err, ErrNotFound), equal("there", exists(t, v), false))
 		}},
-		{"DeleteVolume", "opened meanwhile", tableWriters, func(t *testing.T, p *plan) error {
+		{"DeleteVolume", "opened meanwhile", schema.TableWriters, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, shared.store)
 			p.before = opened(t, v.Log.LogID, asGateway)
 			return answered(shared.edges.DeleteVolume(p.in(t.Context()), v.VolumeID, 0, false), ErrLogInUse)
 		}},
-		{"ReportVolume", "taken over meanwhile", tableLogs, func(t *testing.T, p *plan) error {
+		{"ReportVolume", "taken over meanwhile", schema.TableLogs, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, shared.store)
 			a := open(t, s, v.Log.LogID, asGateway)
 			p.before = opened(t, v.Log.LogID, asGateway, takeover)
@@ -300,7 +302,7 @@ func volumeRaces() []race {
 
 func lostOfVolumes() []lostAnswer {
 	exists := func(t *testing.T, v *Volume) error {
-		rec, _ := recordOf[volumeRecord](t, prefixVolumes+v.VolumeID)
+		rec, _ := recordOf[schema.VolumeRecord](t, schema.PrefixVolumes+v.VolumeID)
 		return equal("there", rec != nil, true)
 	}
 	return []lostAnswer{

@@ -1,6 +1,10 @@
 package store
 
-import "time"
+import (
+	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
+)
 
 // LostGateway is the last gateway of a volume that should have one.
 type LostGateway struct {
@@ -10,7 +14,7 @@ type LostGateway struct {
 }
 
 // unclosedGateway returns the host of the last gateway, if that has not closed the log.
-func unclosedGateway(l *logRecord) *string {
+func unclosedGateway(l *schema.LogRecord) *string {
 	if w := l.Writer; w != nil && w.Name == gatewayName && !w.Recovering && l.ClosedEpoch != l.Epoch {
 		return &w.Host
 	}
@@ -19,7 +23,7 @@ func unclosedGateway(l *logRecord) *string {
 
 // lostGateway returns nil while a gateway has the volume, and for a volume that is on no host.
 func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
-	l, hosts := t.logs[v.rec.LogID], v.hosts.in(t.life).Entries
+	l, hosts := t.logs[v.rec.LogID], v.hosts.InGeneration(t.life).Entries
 	if l == nil || len(hosts) == 0 || !v.rec.DeletingSince.IsZero() || l.writer != nil && l.writer.rec.Name == gatewayName {
 		return nil
 	}
@@ -32,7 +36,7 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 	default:
 		return nil
 	}
-	if lost.Since = t.outages.since[absentee{outageGateway, id}]; lost.Since.IsZero() {
+	if lost.Since = t.outages.since[absentee{schema.OutageGateway, id}]; lost.Since.IsZero() {
 		lost.Since = l.lost.UTC()
 	}
 	return &lost

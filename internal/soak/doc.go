@@ -42,6 +42,6 @@
 //
 // # On the wire and in etcd
 //
-// The package reads the records that store/doc.go describes, with its own types: with those
+// The package reads the records that store/internal/schema describes, with its own types: with those
 // of store it could not notice a mistake in them.
 package soak

@@ -1,4 +1,4 @@
-package store
+package etcd
 
 import (
 	"bytes"
@@ -27,9 +27,9 @@ const (
 	askShare, writeShare = 20, 10
 )
 
-// ofAnyMember sends a request that may be repeated. If it is not answered in time, it is also sent
+// OnAnyMember sends a request that may be repeated. If it is not answered in time, it is also sent
 // to the next member. The first answer is returned.
-func ofAnyMember[T any](ctx context.Context, c *etcdClient, question func(context.Context) (T, error)) (T, error) {
+func OnAnyMember[T any](ctx context.Context, c *Client, question func(context.Context) (T, error)) (T, error) {
 	type answer struct {
 		value T
 		err   error
@@ -57,7 +57,7 @@ func ofAnyMember[T any](ctx context.Context, c *etcdClient, question func(contex
 			if asked == tries || open > 0 {
 				continue
 			}
-			if err := sleep(ctx, retryPause(asked)); err != nil {
+			if err := Sleep(ctx, FailoverPause(asked)); err != nil {
 				return a.value, a.err
 			}
 		case <-patience.C:
@@ -74,20 +74,20 @@ func ofAnyMember[T any](ctx context.Context, c *etcdClient, question func(contex
 
 // first returns the time after which a request is repeated for the first time. With
 // a single endpoint that is the whole timeout.
-func (c *etcdClient) first(share time.Duration) time.Duration {
+func (c *Client) first(share time.Duration) time.Duration {
 	if len(c.client.Endpoints()) < 2 {
 		return c.opts.CallTimeout
 	}
 	return c.opts.CallTimeout / share
 }
 
-// get reads from any member.
-func (c *etcdClient) get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
-	return ofAnyMember(ctx, c, func(ctx context.Context) (*clientv3.GetResponse, error) { return c.client.Get(ctx, key, opts...) })
+// Get reads from any member.
+func (c *Client) Get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	return OnAnyMember(ctx, c, func(ctx context.Context) (*clientv3.GetResponse, error) { return c.client.Get(ctx, key, opts...) })
 }
 
-// retryPause grows up to the time that etcd needs to elect a leader.
-func retryPause(asked int) time.Duration {
+// FailoverPause grows up to the time that etcd needs to elect a leader.
+func FailoverPause(asked int) time.Duration {
 	return min(400*time.Millisecond, 10*time.Millisecond<<asked)
 }
 
@@ -109,11 +109,11 @@ func neverTaken(err error) bool {
 // so, with 404, for a member that it can't find.
 func notEtcd(err error) bool { return status.Code(err) == codes.Unimplemented }
 
-// writeOnce makes a transaction at most once, at any member. If its answer is lost, it is repeated
+// WriteOnce makes a transaction at most once, at any member. If its answer is lost, it is repeated
 // only if it can't succeed twice, because it changes a key that it compares. The repetition finds
 // out whether the first one succeeded, unless the keys have changed since. made is the revision of
 // the change, or 0 if a comparison failed.
-func (c *etcdClient) writeOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, made int64, err error) {
+func (c *Client) WriteOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, made int64, err error) {
 	limit, lost := c.first(writeShare), false
 	for try := 1; ; try++ {
 		resp, err := c.writeWithin(ctx, limit, cmps, ops, lost)
@@ -137,7 +137,7 @@ func (c *etcdClient) writeOnce(ctx context.Context, cmps []clientv3.Cmp, ops []c
 			lost = true
 		}
 		limit *= 2 // etcd may only be slow
-		if sleep(ctx, retryPause(try)) != nil {
+		if Sleep(ctx, FailoverPause(try)) != nil {
 			return nil, 0, err
 		}
 	}
@@ -148,7 +148,7 @@ var errAnswerLost = errors.New("the answer to a write was lost, and its keys hav
 
 // writeWithin makes one attempt. If an answer was lost before, it also reads the keys that it would
 // write.
-func (c *etcdClient) writeWithin(ctx context.Context, limit time.Duration, cmps []clientv3.Cmp, ops []clientv3.Op, lost bool) (*clientv3.TxnResponse, error) {
+func (c *Client) writeWithin(ctx context.Context, limit time.Duration, cmps []clientv3.Cmp, ops []clientv3.Op, lost bool) (*clientv3.TxnResponse, error) {
 	if endsItself(cmps, ops) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)

@@ -1,4 +1,4 @@
-package store
+package schema
 
 import (
 	"fmt"
@@ -15,61 +15,61 @@ import (
 func TestStoredBytes(t *testing.T) {
 	t.Parallel()
 	golden.Text(t, "testdata/records.txt", strings.Join([]string{
-		sample[clusterRecord](t, keyCluster),
-		sample[keyRecord](t, keyGrantKey),
-		sample[keyRing](t, keyGrantKey),
-		sample[periodRecord](t, keyPeriod),
-		sample[markKeyRecord](t, keyMarks),
-		sample[serverRecord](t, prefixServers),
-		sample[idemRecord](t, prefixIdem),
-		sample[daemonRecord](t, prefixDaemons),
-		sample[liveRecord](t, prefixLive),
-		sample[spaceRecord](t, prefixSpace),
-		sample[ownerRecord](t, prefixPools),
-		sample[ownerRecord](t, prefixAddresses),
-		sample[goneRecord](t, prefixGone),
-		sample[stoppedRecord](t, prefixStopped),
-		sample[logRecord](t, prefixLogs),
-		sample[nameRecord](t, prefixNames),
-		sample[writerRecord](t, prefixWriters),
-		sample[condemnedRecord](t, condemnedKey("daemon", "replica")),
-		sample[volumeRecord](t, prefixVolumes),
-		sample[volumeNameRecord](t, prefixVolumeNames),
-		sample[blockSizeRecord](t, prefixBlockSizes),
-		sample[volumeReportRecord](t, prefixVolumeReports),
-		sample[hostsRecord](t, prefixHosts),
-		sample[gatewayRecord](t, gatewayKey("volume", "entry")),
-		sample[snapshotsRecord](t, prefixSnapshots),
-		sample[snapshotChanges](t, prefixSnapshotChanges),
-		sample[snapshotTaskRecord](t, snapshotTaskKey("volume", "task")),
-		sample[cloneRecord](t, cloneKey("volume", "clone")),
-		sample[retiredRecord](t, prefixRetired),
-		sample[diskRecord](t, prefixStores),
-		sample[copySetRecord](t, prefixCopies),
-		sample[unneededRecord](t, unneededKey("daemon", "copy")),
-		sample[version](t, keyPlaced),
-		sample[taskRecord](t, prefixTasks),
-		sample[plannerRecord](t, keyPlanner),
-		sample[journalRecord](t, prefixEvents),
-		sample[outageRecord](t, prefixOutages),
-		sample[activityRecord](t, prefixActivity),
+		sample[ClusterRecord](t, KeyCluster),
+		sample[SingleKeyRecord](t, KeyGrantKeys),
+		sample[KeyRingRecord](t, KeyGrantKeys),
+		sample[PeriodRecord](t, KeyPeriod),
+		sample[WatermarkKeyRecord](t, KeyWatermark),
+		sample[ServerRecord](t, PrefixServers),
+		sample[IdempotencyRecord](t, PrefixIdem),
+		sample[DaemonRecord](t, PrefixDaemons),
+		sample[LiveRecord](t, PrefixLive),
+		sample[SpaceRecord](t, PrefixSpace),
+		sample[OwnerRecord](t, PrefixPools),
+		sample[OwnerRecord](t, PrefixAddresses),
+		sample[GoneRecord](t, PrefixGone),
+		sample[StoppedRecord](t, PrefixStopped),
+		sample[LogRecord](t, PrefixLogs),
+		sample[LogNameRecord](t, PrefixLogNames),
+		sample[WriterRecord](t, PrefixWriters),
+		sample[CondemnedRecord](t, CondemnedKey("daemon", "replica")),
+		sample[VolumeRecord](t, PrefixVolumes),
+		sample[VolumeNameRecord](t, PrefixVolumeNames),
+		sample[BlockSizeRecord](t, PrefixBlockSizes),
+		sample[VolumeReportRecord](t, PrefixVolumeReports),
+		sample[HostsRecord](t, PrefixHosts),
+		sample[GatewayRecord](t, GatewayKey("volume", "entry")),
+		sample[SnapshotsRecord](t, PrefixSnapshots),
+		sample[SnapshotChangesRecord](t, PrefixSnapshotChanges),
+		sample[SnapshotTaskRecord](t, SnapshotTaskKey("volume", "task")),
+		sample[CloneRecord](t, CloneKey("volume", "clone")),
+		sample[RetiredRecord](t, PrefixRetired),
+		sample[DiskRecord](t, PrefixDisks),
+		sample[CopySetRecord](t, PrefixCopies),
+		sample[UnneededRecord](t, UnneededKey("daemon", "copy")),
+		sample[Header](t, KeyPlaced),
+		sample[TaskRecord](t, PrefixTasks),
+		sample[PlannerRecord](t, KeyPlanner),
+		sample[JournalRecord](t, PrefixJournal),
+		sample[OutageRecord](t, PrefixOutages),
+		sample[ActivityRecord](t, PrefixActivity),
 	}, "\n"))
 }
 
 // sample returns the key, an empty record and a full record, a line each. It checks that the full
 // record decodes to the same fields, and that a later schema version is refused.
-func sample[T versioned](t *testing.T, key string) string {
+func sample[T Record](t *testing.T, key string) string {
 	t.Helper()
 	var empty, full T
 	fill(reflect.ValueOf(&full).Elem(), new(0))
-	value := encode(full)
-	if got, err := decode[T](key, []byte(value)); err != nil || !reflect.DeepEqual(got, full) {
+	value := Encode(full)
+	if got, err := Decode[T](key, []byte(value)); err != nil || !reflect.DeepEqual(got, full) {
 		t.Errorf("%s: %s decodes to %+v: %v", key, value, got, err)
 	}
-	if _, err := decode[T](key, []byte(strings.Replace(value, `{"v":1`, `{"v":9`, 1))); err == nil {
+	if _, err := Decode[T](key, []byte(strings.Replace(value, `{"v":1`, `{"v":9`, 1))); err == nil {
 		t.Errorf("%s: schema version 9 is accepted", key)
 	}
-	return fmt.Sprintf("%s\n%s\n%s\n", key, encode(empty), value)
+	return fmt.Sprintf("%s\n%s\n%s\n", key, Encode(empty), value)
 }
 
 // fill numbers all stored fields in their order, from 1, which is also the schema version.

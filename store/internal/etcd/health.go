@@ -1,4 +1,4 @@
-package store
+package etcd
 
 import (
 	"context"
@@ -9,8 +9,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// EtcdHealth is the state of the databases of etcd's members.
-type EtcdHealth struct {
+// Health is the state of the databases of etcd's members.
+type Health struct {
 	// NoSpace and Corrupt are etcd's own alarms. With either, etcd refuses writes until an operator has
 	// fixed the cause and disarmed the alarm.
 	NoSpace, Corrupt bool
@@ -19,13 +19,13 @@ type EtcdHealth struct {
 }
 
 // NearlyFull reports whether a database has reached four fifths of its quota.
-func (h EtcdHealth) NearlyFull() bool {
+func (h Health) NearlyFull() bool {
 	return h.QuotaBytes > 0 && h.DBBytes >= h.QuotaBytes/5*4
 }
 
-// health asks all members for their status concurrently. It returns false if no member responds.
-func (c *etcdClient) health(ctx context.Context) (EtcdHealth, bool) {
-	ctx, cancel := c.call(ctx)
+// Health asks all members for their status concurrently. It returns false if no member responds.
+func (c *Client) Health(ctx context.Context) (Health, bool) {
+	ctx, cancel := c.CallContext(ctx)
 	defer cancel()
 	endpoints := c.client.Endpoints()
 	if len(endpoints) == 0 {
@@ -41,8 +41,8 @@ func (c *etcdClient) health(ctx context.Context) (EtcdHealth, bool) {
 	return healthOf(answers), len(answers) > 0
 }
 
-func healthOf(answers []*clientv3.StatusResponse) EtcdHealth {
-	var h EtcdHealth
+func healthOf(answers []*clientv3.StatusResponse) Health {
+	var h Health
 	for _, a := range answers {
 		for _, text := range a.Errors {
 			h.NoSpace = h.NoSpace || strings.Contains(text, "NOSPACE")

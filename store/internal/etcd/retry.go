@@ -1,4 +1,4 @@
-package store
+package etcd
 
 import (
 	"context"
@@ -10,9 +10,9 @@ import (
 // attempts limits how often a transaction is retried with new reads.
 const attempts = 12
 
-// retry calls try until it reports done, with random pauses, and returns conflict after too many
-// attempts. It also retries after errLeaseLost.
-func retry(ctx context.Context, conflict error, try func() (done bool, err error)) error {
+// Retry calls try until it reports done, with random pauses, and returns conflict after too many
+// attempts. It also retries after ErrLeaseLost.
+func Retry(ctx context.Context, conflict error, try func() (done bool, err error)) error {
 	for i := range attempts {
 		if i > 0 {
 			if err := pause(ctx, i); err != nil {
@@ -21,7 +21,7 @@ func retry(ctx context.Context, conflict error, try func() (done bool, err error
 		}
 		done, err := try()
 		switch {
-		case errors.Is(err, errLeaseLost) && i < attempts-1:
+		case errors.Is(err, ErrLeaseLost) && i < attempts-1:
 		case done || err != nil:
 			return err
 		}
@@ -36,18 +36,18 @@ func pause(ctx context.Context, attempt int) error {
 	defer t.Stop()
 	select {
 	case <-ctx.Done():
-		return fail(ctx, "retry", ctx.Err())
+		return WrapError(ctx, "retry", ctx.Err())
 	case <-t.C:
 		return nil
 	}
 }
 
-// backoff grows from 50 ms to 2 s.
-func backoff(attempt int) time.Duration {
+// Backoff grows from 50 ms to 2 s.
+func Backoff(attempt int) time.Duration {
 	return min(2*time.Second, 50*time.Millisecond<<min(attempt-1, 6))
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
+func Sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

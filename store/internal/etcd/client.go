@@ -1,4 +1,4 @@
-package store
+package etcd
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// clientOptions configure a client.
-type clientOptions struct {
+// Options configure a client.
+type Options struct {
 	// Lease sends keep-alives.
 	Lease pb.LeaseClient
 	// CallTimeout limits the duration of one call, including its retries.
@@ -26,20 +26,20 @@ type clientOptions struct {
 	Logger *slog.Logger
 }
 
-// etcdClient adds timeouts, failover between members, and lease renewal to etcd's own client.
-type etcdClient struct {
+// Client adds timeouts, failover between members, and lease renewal to etcd's own client.
+type Client struct {
 	client *clientv3.Client
-	opts   clientOptions
+	opts   Options
 	keeper *keeper // renews leases
 	late   *keeper // renews leases that may have expired
 
 	mu     sync.Mutex
-	shared []*sharedLease
+	shared []*SharedLease
 }
 
-// newClient starts nothing. Leases are renewed only while run is running.
-func newClient(client *clientv3.Client, o clientOptions) *etcdClient {
-	c := &etcdClient{client: client, opts: o, keeper: newKeeper(o.Lease), late: newKeeper(o.Lease)}
+// NewClient starts nothing. Leases are renewed only while run is running.
+func NewClient(client *clientv3.Client, o Options) *Client {
+	c := &Client{client: client, opts: o, keeper: newKeeper(o.Lease), late: newKeeper(o.Lease)}
 	c.late.late = true
 	if o.LeaderCheckInterval > 0 {
 		c.keeper.follow, c.late.follow = o.LeaderCheckInterval, o.LeaderCheckInterval
@@ -47,16 +47,16 @@ func newClient(client *clientv3.Client, o clientOptions) *etcdClient {
 	return c
 }
 
-// run maintains the keep-alive streams until ctx ends, and returns the context's error.
-func (c *etcdClient) run(ctx context.Context) error {
+// Run maintains the keep-alive streams until ctx ends, and returns the context's error.
+func (c *Client) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { _ = c.late.run(ctx) }) // it fails only when ctx ends
 	return c.keeper.run(ctx)
 }
 
-// call returns a context with the timeout for one call. With it, an etcd member without a leader
+// CallContext returns a context with the timeout for one call. With it, an etcd member without a leader
 // refuses requests at once.
-func (c *etcdClient) call(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *Client) CallContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(clientv3.WithRequireLeader(ctx), c.opts.CallTimeout, errCallTimeout)
 }

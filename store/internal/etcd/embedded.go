@@ -1,4 +1,4 @@
-package store
+package etcd
 
 import (
 	"context"
@@ -87,7 +87,7 @@ func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedde
 	if err != nil {
 		return nil, err
 	}
-	etcd, err := embed.StartEtcd(serverConfig(o, dir))
+	etcd, err := embed.StartEtcd(ServerConfig(o, dir))
 	if err != nil {
 		_ = lock.Close()
 		return nil, fmt.Errorf("store: start etcd in %s: %w", dir, err)
@@ -109,8 +109,8 @@ func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedde
 	return e, nil
 }
 
-// serverConfig returns the configuration of a member that keeps its data in the folder.
-func serverConfig(o EmbeddedOptions, dir string) *embed.Config {
+// ServerConfig returns the configuration of a member that keeps its data in the folder.
+func ServerConfig(o EmbeddedOptions, dir string) *embed.Config {
 	at := func(port int) url.URL {
 		return url.URL{Scheme: o.scheme(), Host: fmt.Sprintf("127.0.0.1:%d", port)}
 	}
@@ -160,9 +160,9 @@ func lockFolder(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// serverOf returns the member, for tests that inspect it. It is not a method, because package store
+// ServerOf returns the member, for tests that inspect it. It is not a method, because package store
 // publishes the methods of Embedded.
-func serverOf(e *Embedded) *embed.Etcd { return e.etcd }
+func ServerOf(e *Embedded) *embed.Etcd { return e.etcd }
 
 // Endpoint is the URL for etcd's own tools.
 func (e *Embedded) Endpoint() string {

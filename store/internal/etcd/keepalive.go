@@ -1,4 +1,4 @@
-package store
+package etcd
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 // twice is harmless.
 //
 // etcd answers in order, and for an expired lease only after it has revoked it, which takes seconds
-// if thousands expire at once. So leases that may have expired use another keeper; see renewLease.
+// if thousands expire at once. So leases that may have expired use another keeper; see RenewLease.
 type keeper struct {
 	lease pb.LeaseClient
 	// follow is how often the keeper checks whether etcd's leader has changed.
@@ -97,7 +97,7 @@ func (k *keeper) renew(ctx context.Context, id clientv3.LeaseID) (time.Duration,
 		return time.Duration(ttl) * time.Second, nil
 	case <-ctx.Done():
 		k.forget(id, answer)
-		return 0, fail(ctx, "renew lease", ctx.Err())
+		return 0, WrapError(ctx, "renew lease", ctx.Err())
 	}
 }
 
@@ -197,7 +197,7 @@ func (k *keeper) run(ctx context.Context) error {
 		if time.Since(start) > time.Second {
 			attempt = 1
 		}
-		if err := sleep(ctx, backoff(attempt)); err != nil {
+		if err := Sleep(ctx, Backoff(attempt)); err != nil {
 			return err
 		}
 	}

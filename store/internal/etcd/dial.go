@@ -1,4 +1,4 @@
-package store
+package etcd
 
 import (
 	"context"
@@ -36,13 +36,13 @@ type External struct {
 	// Lease is for Options.Lease. It sends keep-alives to etcd's leader.
 	Lease pb.LeaseClient
 
-	leader *leaderLease
+	leader *LeaderLease
 }
 
-// dial connects to etcd and reads probeKey, to check that etcd responds. Otherwise the error wraps
-// ErrUnavailable and names the endpoints. It is an endpointError if an endpoint is invalid, or a
+// Dial connects to etcd and reads probeKey, to check that etcd responds. Otherwise the error wraps
+// ErrUnavailable and names the endpoints. It is an EndpointError if an endpoint is invalid, or a
 // member is older than OldestEtcd.
-func dial(ctx context.Context, endpoints []string, probeKey string, o DialOptions) (*External, error) {
+func Dial(ctx context.Context, endpoints []string, probeKey string, o DialOptions) (*External, error) {
 	if len(endpoints) == 0 {
 		return nil, badEndpoint("must name at least one, such as http://127.0.0.1:2379")
 	}
@@ -72,13 +72,13 @@ func dial(ctx context.Context, endpoints []string, probeKey string, o DialOption
 	defer cancel()
 	if _, err := client.Get(ctx, probeKey); err != nil {
 		_ = client.Close()
-		return nil, fmt.Errorf("store: etcd endpoints %v: %w", endpoints, fail(ctx, "connect", err))
+		return nil, fmt.Errorf("store: etcd endpoints %v: %w", endpoints, WrapError(ctx, "connect", err))
 	}
 	if err := checkVersions(ctx, client, endpoints); err != nil {
 		_ = client.Close()
 		return nil, err
 	}
-	leader := &leaderLease{LeaseClient: pb.NewLeaseClient(client.ActiveConnection()), main: client, config: config}
+	leader := &LeaderLease{LeaseClient: pb.NewLeaseClient(client.ActiveConnection()), main: client, config: config}
 	return &External{Client: client, Lease: leader, leader: leader}, nil
 }
 
@@ -121,9 +121,9 @@ func (x *External) Close() error {
 	return x.Client.Close()
 }
 
-// leaderLease is a lease client that sends keep-alives to etcd's leader. A follower would forward
+// LeaderLease is a lease client that sends keep-alives to etcd's leader. A follower would forward
 // each of them by HTTP.
-type leaderLease struct {
+type LeaderLease struct {
 	pb.LeaseClient // for requests that any member can answer
 	main           *clientv3.Client
 	config         clientv3.Config
@@ -134,7 +134,7 @@ type leaderLease struct {
 }
 
 // LeaseKeepAlive implements pb.LeaseClient.
-func (l *leaderLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOption) (pb.Lease_LeaseKeepAliveClient, error) {
+func (l *LeaderLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOption) (pb.Lease_LeaseKeepAliveClient, error) {
 	endpoint := l.find(ctx)
 	if endpoint == "" || len(l.config.Endpoints) == 1 {
 		return l.LeaseClient.LeaseKeepAlive(ctx, opts...)
@@ -147,17 +147,17 @@ func (l *leaderLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOptio
 }
 
 // Moved implements follower.
-func (l *leaderLease) Moved(ctx context.Context) bool {
+func (l *LeaderLease) Moved(ctx context.Context) bool {
 	if len(l.config.Endpoints) == 1 {
 		return false
 	}
-	at, endpoint := l.at(), l.find(ctx)
+	at, endpoint := l.Endpoint(), l.find(ctx)
 	return endpoint != "" && endpoint != at
 }
 
 // find asks all endpoints concurrently and returns the leader's. If the leader can't be reached, it
 // returns a follower that answers, preferably the present one, or "".
-func (l *leaderLease) find(ctx context.Context) string {
+func (l *LeaderLease) find(ctx context.Context) string {
 	if len(l.config.Endpoints) == 1 {
 		return l.config.Endpoints[0]
 	}
@@ -184,7 +184,7 @@ func (l *leaderLease) find(ctx context.Context) string {
 		})
 	}
 	wg.Wait()
-	switch at := l.at(); {
+	switch at := l.Endpoint(); {
 	case leader != "":
 		return leader
 	case slices.Contains(followers, at) || len(followers) == 0:
@@ -193,14 +193,14 @@ func (l *leaderLease) find(ctx context.Context) string {
 	return followers[0]
 }
 
-// at returns the present endpoint of the streams, or "".
-func (l *leaderLease) at() string {
+// Endpoint returns the present endpoint of the streams, or "".
+func (l *LeaderLease) Endpoint() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.endpoint
 }
 
-func (l *leaderLease) connect(endpoint string) (*clientv3.Client, error) {
+func (l *LeaderLease) connect(endpoint string) (*clientv3.Client, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != nil && l.endpoint == endpoint {
@@ -219,7 +219,7 @@ func (l *leaderLease) connect(endpoint string) (*clientv3.Client, error) {
 	return conn, nil
 }
 
-func (l *leaderLease) drop() {
+func (l *LeaderLease) drop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != nil {

@@ -1,0 +1,36 @@
+package schema
+
+import (
+	"encoding/json"
+	"time"
+)
+
+type ClusterRecord struct {
+	Header
+	ClusterID string    `json:"cluster_id"`
+	CreatedAt time.Time `json:"created_at"`
+	// EtcdID is etcd's own cluster ID in hexadecimal. Life is the cluster generation.
+	EtcdID     string `json:"etcd_id,omitempty"`
+	Generation uint64 `json:"life,omitempty"`
+}
+
+// newestSchema is the highest schema version in which this program reads the record.
+func (ClusterRecord) newestSchema() int { return GuardedVersion }
+
+// WatermarkKeyRecord is the key with which servers sign revision watermarks.
+type WatermarkKeyRecord struct {
+	Header
+	Secret []byte `json:"secret"`
+}
+
+// ServerRecord stands beside a server's key in the election.
+type ServerRecord struct {
+	Header
+	Level int `json:"level"`
+}
+
+type IdempotencyRecord struct {
+	Header
+	Hash   string          `json:"hash"`
+	Answer json.RawMessage `json:"answer"`
+}

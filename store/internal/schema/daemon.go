@@ -1,0 +1,69 @@
+package schema
+
+import "time"
+
+type DaemonRecord struct {
+	Header
+	PoolID           string            `json:"pool_id"`
+	Incarnation      uint64            `json:"incarnation"`
+	Addresses        Addresses         `json:"addresses"`
+	CapacityBytes    int64             `json:"capacity_bytes"`
+	QuarantinedBytes int64             `json:"quarantined_bytes,omitempty"`
+	Quarantined      []string          `json:"quarantined,omitempty"`
+	Media            string            `json:"media"`
+	Transports       []string          `json:"transports"`
+	FlushModes       []string          `json:"flush_modes,omitempty"`
+	Labels           map[string]string `json:"labels,omitempty"`
+	Version          string            `json:"version,omitempty"`
+	Draining         bool              `json:"draining,omitempty"`
+	RegisteredAt     time.Time         `json:"registered_at"`
+	// Identity is the certificate name to which the ID is bound; "" if the daemon registered
+	// without one.
+	Identity  string    `json:"identity,omitempty"`
+	LastSeen  time.Time `json:"last_seen,omitzero"`
+	DownSince time.Time `json:"down_since,omitzero"`
+	// Returns are the last times at which it came back without having been stopped.
+	Returns []time.Time `json:"returns,omitempty"`
+}
+
+func (d *DaemonRecord) IsBoundTo(name string) bool { return name != "" && d.Identity == name }
+
+// Addresses are the addresses at which a daemon serves clients.
+type Addresses struct {
+	RNICAddr string `json:"rnic_addr,omitempty"`
+	RNICPort int    `json:"rnic_port,omitempty"`
+	TCPAddr  string `json:"tcp_addr"`
+	TCPPort  int    `json:"tcp_port"`
+}
+
+// Health is the health that a daemon reports.
+type Health struct {
+	// Status is "ok", "degraded", "read-only" or "unreachable"; empty means "ok".
+	Status string `json:"status"`
+	// Detail is the reason, for display.
+	Detail string `json:"detail,omitempty"`
+}
+
+type SpaceRecord struct {
+	Header
+	ReservedBytes int64 `json:"reserved_bytes"`
+}
+
+type OwnerRecord struct {
+	Header
+	DaemonID string `json:"daemon_id"`
+}
+
+type GoneRecord struct {
+	Header
+	At time.Time `json:"at"`
+	// PoolID is the pool of a daemon that was removed as lost.
+	PoolID string `json:"pool_id,omitempty"`
+	Lost   bool   `json:"lost,omitempty"`
+}
+
+// StoppedRecord says that an incarnation has left by itself. It is only shown to operators.
+type StoppedRecord struct {
+	Header
+	Incarnation uint64 `json:"incarnation"`
+}

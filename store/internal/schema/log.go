@@ -1,0 +1,211 @@
+package schema
+
+import (
+	"slices"
+	"time"
+)
+
+type LogRecord struct {
+	Header
+	Name          string          `json:"name"`
+	AckQuorum     int             `json:"ack_quorum"`
+	CapacityBytes int64           `json:"capacity_bytes"`
+	ReplicaBytes  int64           `json:"replica_bytes"`
+	Replicas      []ReplicaRecord `json:"replicas"`
+	SetVersion    uint64          `json:"set_version"`
+	Epoch         uint64          `json:"epoch"`
+	// EpochsFrom is not 0 if the log took the place of a volume's lost one: its epochs go on after those of that one.
+	EpochsFrom uint64 `json:"epochs_from,omitempty"`
+	Nonce      string `json:"nonce,omitempty"`
+	// Generation is the cluster generation in which the log was created or last opened. If it is an
+	// earlier one, the replicas may have a higher epoch than the record.
+	Generation uint64 `json:"life,omitempty"`
+	// Writer and TTLSeconds belong to the newest writer, which can get a new lease with them.
+	// ClosedEpoch is the last epoch that was closed.
+	Writer      *Writer `json:"writer,omitempty"`
+	TTLSeconds  int64   `json:"ttl_seconds,omitempty"`
+	ClosedEpoch uint64  `json:"closed_epoch,omitempty"`
+	// LostGateway is the host of a gateway that did not close the log, while only others than gateways have opened it since.
+	LostGateway *string `json:"lost_gateway,omitempty"`
+	// Rewritten says that a command has opened the log to change the volume's disk, and no gateway has opened it since. It is in this record because
+	// servers of older releases drop it with each open.
+	Rewritten bool `json:"rewritten,omitempty"`
+	// ReportedEpoch is the last epoch whose writer has reported which replicas are behind.
+	ReportedEpoch uint64    `json:"told_epoch,omitempty"`
+	CreatedAt     time.Time `json:"created_at"`
+	// Owner is the log's creator, and Groups are the creator's groups.
+	Owner  string   `json:"owner,omitempty"`
+	Groups []string `json:"groups,omitempty"`
+	// ClientKey is that of the newest writer's OpenLogRequest.
+	ClientKey string `json:"client_key,omitempty"`
+	// Placement has the placement rules, which also apply to replacements.
+	Placement PlacementRules `json:"placement,omitzero"`
+}
+
+// Members returns the size of the log's replica set.
+func (l *LogRecord) Members() int {
+	n := len(l.Replicas)
+	if l.Learner() != nil {
+		n--
+	}
+	return n
+}
+
+// OpenQuorum returns how many replicas of the set must be available to open the log: enough to find
+// every acknowledged record, and an ack quorum to acknowledge new ones. To fill a replacement, the
+// log must be open, so a log whose ack quorum is all its replicas can't lose any.
+func (l *LogRecord) OpenQuorum() int {
+	return max(l.Members()-l.AckQuorum+1, l.AckQuorum)
+}
+
+// LastEpoch returns the highest epoch of the log's writers, and of the log's in whose place it came.
+func (l *LogRecord) LastEpoch() uint64 { return max(l.Epoch, l.EpochsFrom) }
+
+// KeepsRightsOf reports whether all to whom the log belonged before still have their rights.
+func (l *LogRecord) KeepsRightsOf(before *LogRecord) bool {
+	return l.Owner == before.Owner && !slices.ContainsFunc(before.Groups, func(g string) bool { return !slices.Contains(l.Groups, g) })
+}
+
+// IsRecovering says whether the log's newest writer is an agent that recovers it.
+func (l *LogRecord) IsRecovering() bool { return l.Writer != nil && l.Writer.Recovering }
+
+// EnterGeneration updates a record to the present cluster generation. After a restore, a replica
+// that the record calls allocated may hold records, so it becomes present and is never created
+// again.
+func (l *LogRecord) EnterGeneration(life uint64) {
+	if l.Generation >= life {
+		return
+	}
+	l.Generation = life
+	l.Replicas = slices.Clone(l.Replicas)
+	for i := range l.Replicas {
+		if r := &l.Replicas[i]; r.State == ReplicaAllocated {
+			r.State = ReplicaPresent
+		}
+	}
+}
+
+func (l *LogRecord) Replica(id string) *ReplicaRecord {
+	return l.find(func(r *ReplicaRecord) bool { return r.ReplicaID == id })
+}
+
+// Learner returns the log's learner, or nil.
+func (l *LogRecord) Learner() *ReplicaRecord {
+	return l.find(func(r *ReplicaRecord) bool { return r.State == ReplicaLearner })
+}
+
+// Member returns the replica of the set with this ID or on this daemon, or nil. A learner is not in
+// the set.
+func (l *LogRecord) Member(id string) *ReplicaRecord {
+	return l.find(func(r *ReplicaRecord) bool {
+		return r.State != ReplicaLearner && (r.ReplicaID == id || r.DaemonID == id)
+	})
+}
+
+func (l *LogRecord) find(is func(*ReplicaRecord) bool) *ReplicaRecord {
+	for i := range l.Replicas {
+		if is(&l.Replicas[i]) {
+			return &l.Replicas[i]
+		}
+	}
+	return nil
+}
+
+// RemoveReplica removes a replica from the list and returns it.
+func (l *LogRecord) RemoveReplica(id string) ReplicaRecord {
+	i := slices.IndexFunc(l.Replicas, func(r ReplicaRecord) bool { return r.ReplicaID == id })
+	if i < 0 {
+		return ReplicaRecord{}
+	}
+	gone := l.Replicas[i]
+	l.Replicas = slices.Delete(l.Replicas, i, i+1)
+	return gone
+}
+
+// RewrittenIn reports whether a command has changed the volume's disk since a gateway last opened the log. A record of an earlier cluster generation
+// does not count: guests may have started since.
+func (l *LogRecord) RewrittenIn(life uint64) bool { return l.Rewritten && l.Generation >= life }
+
+// EmptyCopySet returns the set for a volume with this log, without copies.
+func (l *LogRecord) EmptyCopySet() CopySetRecord {
+	return CopySetRecord{FailureDomain: l.Placement.FailureDomain, Labels: l.Placement.Labels}
+}
+
+// ReplicaState is the state of a replica in its log's record.
+type ReplicaState string
+
+// The states of a replica. Allocated: placed, but never opened. Present: a member of the replica set
+// that may hold records. Learner: being filled as a replacement, and not counted; a log has at most
+// one. A condemned replica no longer belongs to a log and is not listed.
+const (
+	ReplicaAllocated ReplicaState = "allocated"
+	ReplicaPresent   ReplicaState = "present"
+	ReplicaLearner   ReplicaState = "learner"
+)
+
+type ReplicaRecord struct {
+	ReplicaID string       `json:"replica_id"`
+	DaemonID  string       `json:"daemon_id"`
+	State     ReplicaState `json:"state"`
+	// Replaces is the replica that a learner is to replace.
+	Replaces string `json:"replaces,omitempty"`
+	// JoinedSet is the set version with which this replica was promoted. It identifies a repeated
+	// promotion.
+	JoinedSet uint64 `json:"joined_set,omitempty"`
+	// Operator is the ID of the task that added a learner.
+	Operator string `json:"operator,omitempty"`
+	// Behind says that the replica lacks committed records, as a writer reported or as was known
+	// when the log was opened.
+	Behind bool `json:"behind,omitempty"`
+}
+
+// TaskID returns the ID of the learner's task. Learners of older releases have none in their
+// record.
+func (r *ReplicaRecord) TaskID(logID string) string {
+	if r.Operator != "" {
+		return r.Operator
+	}
+	return "recover-" + logID
+}
+
+// PlacementRules restrict the daemons of a log. Zero values are placement's defaults.
+type PlacementRules struct {
+	FailureDomain string            `json:"failure_domain,omitempty"`
+	Transport     string            `json:"transport,omitempty"`
+	Media         string            `json:"media,omitempty"`
+	Labels        map[string]string `json:"labels,omitempty"`
+}
+
+type LogNameRecord struct {
+	Header
+	LogID string `json:"log_id"`
+}
+
+// Writer is the process that has a log open for appends.
+type Writer struct {
+	WriterID   string    `json:"writer_id"`
+	Name       string    `json:"name,omitempty"`
+	Host       string    `json:"host,omitempty"`
+	PID        int       `json:"pid,omitempty"`
+	Epoch      uint64    `json:"epoch"`
+	Recovering bool      `json:"recovering,omitempty"`
+	Since      time.Time `json:"since"`
+}
+
+type WriterRecord struct {
+	Header
+	Writer
+	TTLSeconds int64 `json:"ttl_seconds"`
+	// KeepsClones says that the writer deletes no snapshot for which a clone waits.
+	KeepsClones bool `json:"keeps_clones,omitempty"`
+}
+
+type CondemnedRecord struct {
+	Header
+	LogID string    `json:"log_id"`
+	Bytes int64     `json:"bytes"`
+	Since time.Time `json:"since"`
+	// SetVersion is the version of the log's set that the replica left. After a rollback the
+	// replica may be a member of a later set; then its daemon keeps it.
+	SetVersion uint64 `json:"set_version,omitempty"`
+}

@@ -1,0 +1,89 @@
+package schema
+
+import (
+	"fmt"
+	"time"
+)
+
+// SnapshotsRecord is the list of a volume's snapshots, the oldest first. Epoch and Number say which of two lists is newer.
+type SnapshotsRecord struct {
+	Header
+	Epoch     uint64     `json:"epoch"`
+	Number    int64      `json:"number"`
+	Snapshots []Snapshot `json:"snapshots"`
+	// Deleting and Waits are those of the SnapshotReport.
+	Deleting []string `json:"deleting,omitempty"`
+	Waits    bool     `json:"waits,omitempty"`
+}
+
+// Snapshot is a snapshot of a volume, as the volume's gateway has reported it.
+type Snapshot struct {
+	SnapshotID string    `json:"id"`
+	Name       string    `json:"name"`
+	CreatedAt  time.Time `json:"at"`
+	SizeBytes  int64     `json:"size"`
+	// AloneBytes is what the store keeps for this snapshot alone.
+	AloneBytes int64 `json:"alone,omitempty"`
+}
+
+// sameAs compares all but AloneBytes.
+func (s *Snapshot) sameAs(o *Snapshot) bool {
+	return s.SnapshotID == o.SnapshotID && s.Name == o.Name && s.SizeBytes == o.SizeBytes && s.CreatedAt.Equal(o.CreatedAt)
+}
+
+// SnapshotTaskRecord is a task, and its result once the gateway has reported it.
+type SnapshotTaskRecord struct {
+	Header
+	SnapshotTask
+	// Entry is what the journal gets when the gateway has carried out the task. It names the client that wanted it.
+	Entry  JournalEntry        `json:"entry"`
+	Result *SnapshotTaskResult `json:"result,omitempty"`
+	// Taken is the snapshot that the gateway has taken.
+	Taken *Snapshot `json:"taken,omitempty"`
+}
+
+// SnapshotTaskKind is what a client wants of a volume's gateway.
+type SnapshotTaskKind string
+
+// The kinds of snapshot tasks.
+const (
+	SnapshotCreate SnapshotTaskKind = "create"
+	SnapshotDelete SnapshotTaskKind = "delete"
+	// VolumeResize makes the disk larger. It is no change of a snapshot, and goes the same way.
+	VolumeResize SnapshotTaskKind = "resize"
+	// VolumeMove has the gateway look at the volume's stores on record, since it shall move, or no longer.
+	VolumeMove SnapshotTaskKind = "move"
+	// SnapshotHold keeps a snapshot for a clone, whose volume ID is the task's, and SnapshotRelease does no longer.
+	SnapshotHold    SnapshotTaskKind = "hold"
+	SnapshotRelease SnapshotTaskKind = "release"
+)
+
+// SnapshotTask is a client's request that only the volume's gateway can carry out.
+type SnapshotTask struct {
+	TaskID     string           `json:"-"` // part of the key
+	Kind       SnapshotTaskKind `json:"kind"`
+	SnapshotID string           `json:"snapshot_id,omitempty"`
+	Name       string           `json:"name,omitempty"`
+	SizeBytes  int64            `json:"size_bytes,omitempty"` // only for VolumeResize
+	Reconnect  bool             `json:"reconnect,omitempty"`  // the same
+}
+
+// String says what is to be done.
+func (t *SnapshotTask) String() string {
+	switch t.Kind {
+	case VolumeResize:
+		return fmt.Sprintf("resize the disk to %d bytes", t.SizeBytes)
+	case VolumeMove:
+		return "move the volume"
+	}
+	return fmt.Sprintf("%s snapshot %s", t.Kind, t.Name)
+}
+
+// SnapshotTaskResult is what became of a snapshot task.
+type SnapshotTaskResult struct {
+	TaskID    string           `json:"-"`
+	Kind      SnapshotTaskKind `json:"-"` // counts only for those of clones
+	NameTaken bool             `json:"name_taken,omitempty"`
+	// Error says why the gateway could not carry out the task; "" if it did.
+	Error string `json:"error,omitempty"`
+}
