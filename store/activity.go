@@ -13,10 +13,12 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// A writer reports its appends to the one server that renews its lease. Each server sums up these reports and writes them to etcd once a step,
-// and every server's view adds them to its history.
+// A writer reports its appends to the server that renews its lease. Each server aggregates these
+// reports and writes them to etcd once per history step. Every server's view then adds them to its
+// history.
 
-// maxShared is how many logs one write has. The others keep adding up, and go first next time.
+// maxShared limits the number of logs in one record. The reports of the other logs keep
+// accumulating, and are written first the next time.
 const maxShared = 2048
 
 // activity has the reports that this server has not written yet, by log ID.
@@ -106,7 +108,8 @@ func (s *Store) writeActivity(ctx context.Context, rec schema.ActivityRecord) er
 	return err
 }
 
-// addActivity adds a record that a watch has brought. One that is read with a snapshot of etcd is old, and may have been added before.
+// addActivity adds a record from a watch event. A record that is read during a rebuild of the view
+// is skipped, because it is old and may have been added before.
 func (t *tables) addActivity(rec *schema.ActivityRecord, now time.Time) {
 	if t.history == nil {
 		return
@@ -136,7 +139,8 @@ func (t *tables) inheritHistory(h *history.Table) {
 	}
 }
 
-// History returns the last steps of some logs together, by their IDs, and the time between two points.
+// History returns the last steps of some logs together, by their IDs, and the time between two
+// points.
 func (v *View) History(logIDs []string, steps int) ([]history.Point, time.Duration) {
 	v.mu.RLock()
 	h := v.t.history

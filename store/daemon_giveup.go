@@ -12,24 +12,27 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// auditsLast is for how long the audits count that a request has asked for and could not await. The next request goes on with them.
+// auditsLast is how long audits remain valid after the request that started them has stopped
+// waiting. A repeated request reuses them.
 const auditsLast = 10 * time.Minute
 
-// errUnaudited means that the daemon can't be given up before other daemons have audited copies.
+// errUnaudited means that the daemon can't be removed as lost until other daemons have audited
+// their copies.
 var errUnaudited = errors.New("copies have to be audited")
 
 // GiveUp says how a lost daemon is deleted.
 type GiveUp struct {
 	// IfMatch is the ModRevision that the daemon must have, or 0.
 	IfMatch int64
-	// AcceptLoss allows it although the remaining copy of a volume has damaged or missing objects.
+	// AcceptLoss allows the removal even if the remaining copy of a volume has damaged or missing
+	// objects.
 	AcceptLoss bool
 	// Wait is how long the call waits for the audits.
 	Wait time.Duration
 }
 
-// GiveUpDaemon deletes a daemon that is lost; see [Store.DeleteDaemon]. Before its copies of volumes are given up, the daemons with the other copies
-// audit these.
+// GiveUpDaemon deletes a daemon that is permanently lost; see [Store.DeleteDaemon]. Before the
+// daemon's copies of volumes are abandoned, the other daemons audit the remaining copies.
 //
 // Errors: those of DeleteDaemon; ErrConflict also if the audits have not ended in time.
 func (s *Store) GiveUpDaemon(ctx context.Context, daemonID string, g GiveUp) error {
@@ -52,7 +55,8 @@ func (s *Store) GiveUpDaemon(ctx context.Context, daemonID string, g GiveUp) err
 	}
 }
 
-// giveUpOrAudit deletes the daemon. If the error is errUnaudited, the audits have been asked for, and the view is past the returned revision when it shows that.
+// giveUpOrAudit deletes the daemon. If the error is errUnaudited, it has requested the audits, and
+// the view shows the request once it is past the returned revision.
 func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (seen int64, err error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
@@ -62,7 +66,7 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 	if !ask && !errors.Is(verdict, ErrLastCopies) {
 		return 0, verdict
 	}
-	err = etcd.Retry(ctx, conflict, func() (done bool, err error) { // after a refusal, the next request has the copies audited anew
+	err = etcd.Retry(ctx, conflict, func() (done bool, err error) { // after a refusal, the next request starts new audits
 		seen, done, err = s.tryAskAudits(ctx, daemonID, ask)
 		return done, err
 	})
@@ -72,7 +76,8 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 	return seen, verdict
 }
 
-// tryAskAudits begins a round of audits in the record of the daemon's disk, unless one lasts, or ends it. The daemon is down, so it does not write that record.
+// tryAskAudits starts a round of audits in the daemon's disk record, unless a round is still valid.
+// If ask is false, it ends the round. The daemon is down, so it does not write that record itself.
 func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (seen int64, done bool, err error) {
 	es, _, err := s.read(ctx, schema.PrefixDisks+daemonID, schema.PrefixLive+daemonID)
 	if err != nil || !es[0].Exists() || es[1].Exists() {
@@ -93,7 +98,8 @@ func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (se
 	return es[0].ModRevision, done, err
 }
 
-// nextAuditRound returns a round in which nothing has been audited, whatever the clocks of other servers have said.
+// nextAuditRound returns a round that is later than every reported audit, even if the clocks of
+// other servers are ahead.
 func (v *View) nextAuditRound() int64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -10,20 +10,21 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// A daemon comes and goes if it has come back FlapReturns times within FlapWindow, without having been stopped.
+// A daemon is flapping if it has returned FlapReturns times within FlapWindow without a clean
+// shutdown.
 const (
 	FlapReturns = 3
 	FlapWindow  = 15 * time.Minute
 )
 
-// Flapping reports whether the daemon comes and goes.
+// Flapping reports whether the daemon keeps failing and returning.
 func (d *Daemon) Flapping(now time.Time) bool { return flapping(d.Returns, now) }
 
 func flapping(returns []time.Time, now time.Time) bool {
 	return len(returns) >= FlapReturns && now.Sub(returns[len(returns)-FlapReturns]) < FlapWindow
 }
 
-// stoppedOp returns the write of that record, which lasts as long as the journal's entries.
+// stoppedOp returns the write of a schema.StoppedRecord, which lasts as long as journal entries do.
 func (s *Store) stoppedOp(ctx context.Context, id string, incarnation uint64) (clientv3.Op, error) {
 	lease, err := s.journalLease.ID(ctx)
 	return put(schema.PrefixStopped+id, schema.StoppedRecord{Header: schema.NewHeader(), Incarnation: incarnation}, clientv3.WithLease(lease)), err
@@ -34,8 +35,9 @@ func (t *tables) wasStopped(id string, rec *schema.DaemonRecord) bool {
 	return ok && incarnation == rec.Incarnation
 }
 
-// noteArrival counts a return in the daemon's next record, and returns the writes of the journal's entries about a registration. That a daemon
-// is back after its lease has expired, the leader tells.
+// noteArrival records a return in the daemon's next record, and returns the writes of the journal
+// entries about a registration. The leader writes the entry for a daemon that returns after its
+// lease has expired.
 func (s *Store) noteArrival(ctx context.Context, g *registering, next *schema.DaemonRecord) ([]clientv3.Op, error) {
 	r := &g.req
 	if !g.daemon.Exists() {

@@ -2,16 +2,16 @@ package store
 
 import "time"
 
-// A daemon that can't dial its own address may be reachable for others, such as behind a NAT. Only they can tell: the answers to
-// heartbeats have them dial it.
+// A daemon that can't dial its own address may still be reachable from other hosts, for example
+// behind a NAT. To find out, the responses to heartbeats ask other daemons to dial it.
 
 const (
-	maxUntried = 8 // in an answer
+	maxUntried = 8 // per response
 	tryFirst   = time.Second
-	trySlowest = 6 // doublings of that
+	trySlowest = 6 // the maximum number of doublings of the interval
 )
 
-// untried returns the daemons that this one should dial now.
+// untried returns the unreachable daemons that the dialler should probe now.
 func (t *tables) untried(dialler string, now time.Time) []UntriedDaemon {
 	var out []UntriedDaemon
 	for id := range t.unreachable {

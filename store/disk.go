@@ -6,7 +6,7 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// Disk is what a daemon offers for copies of volumes.
+// Disk is a store disk: the folder in which a daemon keeps copies of volumes.
 type Disk = schema.Disk
 
 // StoredCopy is a copy that a daemon has found on its disk.
@@ -16,18 +16,19 @@ type StoredCopy = schema.StoredCopy
 type DaemonDisk struct {
 	Disk
 	Copies, Damaged int
-	// Volumes counts those that have a copy there on record.
+	// Volumes counts the volumes that have a registered copy on the disk.
 	Volumes int
-	// NearlyFull says that copies take more of it than [Options.FullPercent], and Leaving counts those that are moving to other disks for that reason.
+	// NearlyFull says that the disk is fuller than [Options.FullPercent]. Leaving counts the copies
+	// that are being moved to other disks for that reason.
 	NearlyFull bool
 	Leaving    int
 	// Unreachable says which other daemons can't connect to it, and why; "" if they can.
 	Unreachable string
-	// Unlisted has the copies that no volume lists. They stay until an operator has them removed.
+	// Unlisted has the copies that no volume lists. They remain until an operator removes them.
 	Unlisted []StoredCopy
 	// Offered says that the daemon's present process offers it.
 	Offered bool
-	// ReportedAt is when the daemon has first reported this: an unchanged report is not recorded again.
+	// ReportedAt is when the report last changed; an unchanged report is not recorded again.
 	ReportedAt time.Time
 }
 

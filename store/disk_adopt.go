@@ -10,8 +10,8 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// UnlistedVolumes returns the IDs of the volumes that the cluster does not know and of which daemons have reported copies, and those of the deleted volumes
-// whose objects are kept for clones.
+// UnlistedVolumes returns the IDs of unregistered volumes for which daemons have reported copies,
+// and the IDs of deleted volumes whose objects are kept for clones.
 func (v *View) UnlistedVolumes() (unlisted, retired []string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -26,7 +26,7 @@ func (v *View) UnlistedVolumes() (unlisted, retired []string) {
 	return slices.Sorted(maps.Keys(ids)), slices.Sorted(maps.Keys(v.t.retired))
 }
 
-// unlistedOf returns the copies of a volume that daemons have reported, and that it does not list.
+// unlistedOf returns the reported copies of a volume that are not in its copy set.
 func (v *View) unlistedOf(volumeID string) (found []schema.CopyRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -43,7 +43,8 @@ func (v *View) unlistedOf(volumeID string) (found []schema.CopyRecord) {
 	return found
 }
 
-// unlistedCopiesFor is copiesFor for a volume that the cluster does not know. An admin may read its copies, to adopt it.
+// unlistedCopiesFor is copiesFor for a volume that the cluster does not know. An admin may read its
+// copies, to adopt it.
 func (s *Store) unlistedCopiesFor(ctx context.Context, id string, use *copyUse) (*copyChange, error) {
 	if err := mayAdopt(ctx); err != nil {
 		return nil, err
@@ -60,9 +61,10 @@ func (s *Store) unlistedCopiesFor(ctx context.Context, id string, use *copyUse) 
 	return &copyChange{set: &schema.CopySetRecord{MinCopies: 1, Copies: found}}, nil
 }
 
-// CopyVolume returns the volume that lists a copy, for the copy's description, and how many copies must have each write. Of a volume that was deleted before its
-// clones, only the names, the origin and the owners are left, and its state is VolumeDeleting. It returns false for a copy that no volume lists, and for one
-// that a move is filling.
+// CopyVolume returns the volume that lists a copy, for the copy's description, and the number of
+// copies that must have each write. A volume that was deleted before its clones has only its names,
+// origin and owners, and the state VolumeDeleting. The result is false for a copy that no volume
+// lists, and for the destination of a move in progress.
 func (v *View) CopyVolume(volumeID, copyID string) (vol Volume, minCopies int, ok bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -7,17 +7,19 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// CopyAudit asks a daemon to compare a complete copy with what its volume needs. The record says that the copy has got everything; only the disk
-// knows whether it still has.
+// CopyAudit asks a daemon to check that a complete copy has all objects that its volume needs. The
+// copy set records only that the copy once received all objects; only the disk knows whether they
+// are still there.
 type CopyAudit struct {
 	CopyID string
-	// Round is when the audit was asked for, in milliseconds since 1970. The daemon reports it as [StoredCopy.Audited].
+	// Round is when the audit was requested, in milliseconds since 1970. The daemon reports it as
+	// StoredCopy.Audited.
 	Round int64
 	// Checkpoint and LastSegment are as in [VolumeReport].
 	Checkpoint, LastSegment string
-	// Clones are those for which a deleted volume is kept; nil for another volume.
+	// Clones are the clones for which a deleted volume is kept; nil for any other volume.
 	Clones []string
-	// Prune says that these are all its clones: the daemon removes what they don't need.
+	// Prune says that Clones is complete, so the daemon removes the objects that no clone needs.
 	Prune bool
 }
 
@@ -35,7 +37,8 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 		set := t.sets[stored.VolumeID].InGeneration(t.life)
 		c := set.Find(stored.CopyID)
 		a, known := t.auditOf(stored.VolumeID)
-		// A copy that lacks something is audited again and again, also if it is incomplete by now: the volume may no longer need these objects.
+		// A copy with missing objects is audited repeatedly, even if it is now marked incomplete,
+		// because the volume may no longer need these objects.
 		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.askedRound(&set), t.pruneRound(stored.VolumeID, daemonID))) {
 			a.CopyID, a.Round = stored.CopyID, round
 			all = append(all, a)
@@ -44,13 +47,14 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 	return all
 }
 
-// auditOf returns what a complete copy of a volume must have, or false if that is not known or is nothing.
+// auditOf returns the audit for a volume's complete copies. known is false if the required objects
+// are unknown, or if there are none.
 func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 	if left := t.keptFor(volumeID); left != nil {
 		return CopyAudit{Checkpoint: left.Checkpoint, Clones: left.Clones, Prune: t.retired[volumeID].AllClones}, len(left.Clones) > 0
 	}
 	v := t.volumes[volumeID]
-	if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.Stores[0].URL != ClusterStore { // it is only on its way there
+	if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() || v.rec.Stores[0].URL != ClusterStore { // a move to the store disks has not finished
 		return a, false
 	}
 	if v.report != nil {
@@ -59,7 +63,8 @@ func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 	return a, true
 }
 
-// askedRound returns the round in which a volume's copies have to be audited because one of them is being removed or given up; else 0.
+// askedRound returns the round in which a volume's copies must be audited because a copy is being
+// removed or abandoned; otherwise 0.
 func (t *tables) askedRound(set *schema.CopySetRecord) int64 {
 	round := set.AuditRound
 	for i := range set.Copies {
@@ -70,11 +75,13 @@ func (t *tables) askedRound(set *schema.CopySetRecord) int64 {
 	return round
 }
 
-// pruneAfter is how long the command that deletes a volume before its clones has to remove objects, before agents remove what is left.
+// pruneAfter is how long the command that deletes an origin volume has to remove its objects,
+// before agents remove the rest.
 const pruneAfter = 30 * time.Second
 
-// pruneRound returns the round in which a daemon has to audit its copy of a deleted volume, which removes what no clone needs; 0 for another volume. The
-// deletion may have been cut off, and the daemon may have been away when a clone was deleted.
+// pruneRound returns the round in which a daemon must audit its copy of a deleted volume, and so
+// remove the objects that no clone needs; 0 for any other volume. The deletion may have been
+// interrupted, or the daemon may have been unavailable when a clone was deleted.
 func (t *tables) pruneRound(volumeID, daemonID string) int64 {
 	left, d := t.retired[volumeID], t.daemons[daemonID]
 	if left == nil || !left.AllClones || d == nil || d.rec == nil {
@@ -89,13 +96,15 @@ func (t *tables) pruneRound(volumeID, daemonID string) int64 {
 	return round
 }
 
-// answers says whether an audit in a round counts for the round that was asked for, which is 0 if there is none.
+// answers reports whether an audit of this round satisfies the requested round, which is 0 if no
+// audit was requested.
 func answers(round, asked int64) bool {
 	return asked > 0 && round >= asked && time.Since(time.UnixMilli(asked)) < auditsLast
 }
 
-// KeptFor returns the last checkpoint of a deleted volume and the clones that still need its objects, or nil for another volume. A clone that is being
-// deleted needs nothing, unless it has clones.
+// KeptFor returns the last checkpoint of a deleted volume and the clones that still need its
+// objects, or nil for another volume. A clone that is being deleted needs nothing, unless it has
+// clones.
 func (v *View) KeptFor(volumeID string) *RetiredVolume {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -113,8 +122,10 @@ func (t *tables) keptFor(volumeID string) *RetiredVolume {
 	})}
 }
 
-// differ says whether the complete copies of an idle volume take different space, and one of them may have lost something since the volume was last open.
-// An audit knows only what the gateway has reported; a gateway has the volume's log. Its report then ends the doubt.
+// differ reports whether the complete copies of an idle volume differ in size, and a copy may have
+// lost objects since the volume was last open. An audit knows only the gateway's last report, but a
+// gateway has the volume's log. So a gateway must compare the copies, and its report ends the
+// suspicion.
 func (t *tables) differ(volumeID string, set *schema.CopySetRecord) bool {
 	report := t.volumes[volumeID].report
 	if report == nil {

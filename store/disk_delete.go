@@ -10,9 +10,10 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// endDisk returns the change that deletes what is on record about a daemon's disk. The error is a DaemonError if volumes need it: if one has a copy
-// there, or for a daemon that is given up, if it has no other that is complete, intact and can be read. rev is the revision at which the daemon was read.
-// giveUp is nil unless the daemon is lost.
+// endDisk returns the change that deletes the records of a daemon's disk. The error is a
+// DaemonError if a volume needs the disk: if the volume has a copy there, or, for a lost daemon, if
+// the volume has no other copy that is complete, intact and available. rev is the revision at which
+// the daemon was read. giveUp is nil unless the daemon is lost.
 func (s *Store) endDisk(ctx context.Context, daemonID string, giveUp *GiveUp, rev int64) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
 		return nil, nil, err
@@ -44,7 +45,7 @@ type diskVolumes struct {
 	last      []string // no other complete copy can be read
 	damaged   []string // each other complete copy has damaged or missing objects
 	unknown   []string // no copy is known to be complete, and there may be objects
-	unaudited []string // another copy has not been audited since the daemon is being given up
+	unaudited []string // another copy has not been audited since the removal was requested
 	seen      int64    // the view's revision
 }
 
@@ -66,10 +67,10 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 		}
 		switch {
 		case left.intact:
-		case set.CompleteCopies() == 0 && v.t.retired[id] != nil && left.atHand: // no log names its copies: those that are left are compared without this one
+		case set.CompleteCopies() == 0 && v.t.retired[id] != nil && left.atHand: // no log names its copies; the remaining copies are compared with each other
 		case set.CompleteCopies() == 0 && v.t.mayHaveObjects(id):
 			on.unknown = append(on.unknown, name)
-		case left.damaged: // also an incomplete copy here has older objects
+		case left.damaged: // even an incomplete copy on this disk has older objects
 			on.damaged = append(on.damaged, name)
 		case left.hereComplete || len(set.Copies) == 1:
 			on.last = append(on.last, name)
@@ -81,11 +82,12 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 	return on
 }
 
-// otherCopies sums up the copies that a volume has besides the one on a disk.
+// otherCopies summarizes a volume's copies other than the copy on a given disk.
 type otherCopies struct {
 	hereComplete bool // the copy on the disk is complete
-	atHand       bool // some copy works
-	// These speak of complete copies. One that is unavailable may be lost, too, so it is never intact.
+	atHand       bool // another copy is available
+	// These fields describe complete copies. An unavailable copy may be lost too, so it never
+	// counts as intact.
 	intact, damaged, unaudited bool
 }
 
@@ -109,15 +111,16 @@ func (t *tables) copiesBeside(volumeID string, set *schema.CopySetRecord, disk *
 		stored := t.reported(c)
 		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
 		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
-		if audited && t.disks[daemonID].rec.Audits && stored.Damaged <= stored.Missing { // no audit mends other damage
+		if audited && t.disks[daemonID].rec.Audits && stored.Damaged <= stored.Missing { // an audit can only clear missing objects
 			o.unaudited = o.unaudited || !answers(stored.Audited, disk.rec.AuditRound)
 		}
 	}
 	return o
 }
 
-// isSmaller says whether a copy takes less space than a complete one, which is on the disk, although the volume is idle. That
-// is all that is known if the audit can't tell: gateways of older releases don't report their last segment, and agents of older releases don't audit.
+// isSmaller reports whether a copy of an idle volume is smaller than the complete copy on the disk.
+// The size is the only evidence where an audit is inconclusive: older gateways don't report their
+// last segment, and older agents don't audit.
 func (t *tables) isSmaller(volumeID string, c, complete *schema.CopyRecord, disk *diskRow) bool {
 	v, row := t.volumes[volumeID], t.disks[t.diskOwners[c.DiskID]]
 	if v == nil || v.rec == nil || v.report == nil || !complete.Complete || v.report.LastSegment != "" && row.rec.Audits {
@@ -131,7 +134,8 @@ func (t *tables) isSmaller(volumeID string, c, complete *schema.CopyRecord, disk
 	return bytes < t.reported(complete).Bytes && (disk.rec.ReportedAt.After(v.report.At) || bytes < v.report.StoredBytes-v.report.FreeingBytes)
 }
 
-// mayHaveObjects says whether a gateway may have stored something of a volume. A record from before a restore of etcd does not tell.
+// mayHaveObjects reports whether a gateway may have stored objects of a volume. After a restore of
+// etcd, the log's record can't rule this out.
 func (t *tables) mayHaveObjects(id string) bool {
 	v := t.volumes[id]
 	if v == nil || v.rec == nil {

@@ -10,8 +10,9 @@ import (
 // maxLeaving is how many copies leave a nearly full disk at a time.
 const maxLeaving = 4
 
-// leaving returns the IDs of the copies that have to leave a disk because it is nearly full. They count as draining, so the volumes' gateways, of any
-// release, or agents move them. before are those of the last report: a copy goes on leaving while its successor is filled.
+// leaving returns the IDs of the copies that must be moved off a nearly full disk. They count as
+// draining, so gateways of any release, or agents, move them. before is the result for the previous
+// report: a copy stays selected while its replacement is rebuilt.
 func (v *View) leaving(r *ReportDiskRequest, before []string) (ids []string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -49,7 +50,8 @@ func (v *View) leaving(r *ReportDiskRequest, before []string) (ids []string) {
 	return ids
 }
 
-// inOrderOfLeaving sorts copies: first those that free enough, the smallest first, and then the others, the largest first.
+// inOrderOfLeaving sorts the copies that free enough space first, in ascending size, and then the
+// other copies in descending size.
 func inOrderOfLeaving(all []StoredCopy, lacking int64) []StoredCopy {
 	slices.SortStableFunc(all, func(a, b StoredCopy) int {
 		if a.Bytes >= lacking && b.Bytes >= lacking {
@@ -60,7 +62,8 @@ func inOrderOfLeaving(all []StoredCopy, lacking int64) []StoredCopy {
 	return all
 }
 
-// yields says whether another copy of the volume is to leave first. Two disks may have chosen the same volume at the same moment.
+// yields reports whether another copy of the volume must be moved first. Two disks may have chosen
+// the same volume concurrently.
 func (t *tables) yields(set *schema.CopySetRecord, copyID string) bool {
 	return slices.ContainsFunc(set.Copies, func(o schema.CopyRecord) bool {
 		return o.CopyID < copyID && t.isLeaving(&o)
@@ -72,7 +75,8 @@ func (t *tables) isLeaving(c *schema.CopyRecord) bool {
 	return row != nil && slices.Contains(row.rec.Leaving, c.CopyID)
 }
 
-// canLeave says whether nothing else is to be done about a volume's copies, and a disk can take this one without becoming nearly full.
+// canLeave reports whether the volume's copies are healthy, and another disk can take this copy
+// without becoming nearly full.
 func (t *tables) canLeave(stored StoredCopy) bool {
 	if v := t.volumes[stored.VolumeID]; v != nil && v.rec != nil && (v.rec.IsMoving() || !v.rec.DeletingSince.IsZero()) {
 		return false

@@ -10,13 +10,13 @@ import (
 // testedDisks is how many disks of other daemons each daemon tests, and how many test each disk.
 const testedDisks = 3
 
-// maxUnreachable is how many disks a report may call unreachable.
+// maxUnreachable limits the number of unreachable disks in a report.
 const maxUnreachable = 16
 
 // DiskAddress is where gateways reach a daemon's disk.
 type DiskAddress struct{ DaemonID, DiskID, Address string }
 
-// UnreachableDisk is a disk of another daemon to which the reporting one could not connect.
+// UnreachableDisk is another daemon's disk to which the reporting daemon could not connect.
 type UnreachableDisk = schema.UnreachableDisk
 
 func checkUnreachable(ds []UnreachableDisk) error {
@@ -34,7 +34,7 @@ func checkUnreachable(ds []UnreachableDisk) error {
 	return nil
 }
 
-// toTest returns the disks to which a daemon has to connect: those of the next daemons in the order of IDs.
+// toTest returns the disks that a daemon must probe: the disks of the next daemons in ID order.
 func (t *tables) toTest(daemonID string) (out []DiskAddress) {
 	var ids []string
 	for id := range t.disks {
@@ -53,7 +53,7 @@ func (t *tables) toTest(daemonID string) (out []DiskAddress) {
 	return out
 }
 
-// testedChanged notes that the daemons may be shown differently whose disks this one could not reach.
+// testedChanged marks as changed the daemons whose disks this daemon could not reach.
 func (t *tables) testedChanged(daemonID string) {
 	if row := t.disks[daemonID]; row != nil {
 		for _, u := range row.rec.Unreachable {
@@ -62,7 +62,8 @@ func (t *tables) testedChanged(daemonID string) {
 	}
 }
 
-// unreachableFrom returns the daemons that can't connect to another one's disk. all says that these are all that have to test it.
+// unreachableFrom returns the daemons that can't connect to a daemon's disk. all says that every
+// daemon that probes the disk has failed.
 func (t *tables) unreachableFrom(daemonID string) (from []string, all bool) {
 	row, others := t.disks[daemonID], 0
 	if row == nil {
@@ -81,7 +82,8 @@ func (t *tables) unreachableFrom(daemonID string) (from []string, all bool) {
 	return from, len(from) > 0 && len(from) >= min(testedDisks, others)
 }
 
-// cutOff returns the daemons whose disks no other one can reach that has to test them. They get no more copies.
+// cutOff returns the daemons whose disks are unreachable from every daemon that probes them. They
+// receive no new copies.
 func (t *tables) cutOff() (ids []string) {
 	suspects := make(map[string]bool)
 	for _, row := range t.disks {

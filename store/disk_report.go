@@ -22,27 +22,28 @@ type ReportDiskRequest struct {
 	Disk
 	// Copies has all copies on the disk.
 	Copies []StoredCopy
-	// Unreachable has the disks that the daemon was to test, and could not connect to.
+	// Unreachable has the disks whose probe failed.
 	Unreachable []UnreachableDisk
 }
 
-// DiskTasks are what the daemon has to do with its disk.
+// DiskTasks are the tasks for a daemon's store disk.
 type DiskTasks struct {
 	// Remove has the IDs of copies that are no longer needed.
 	Remove []string
-	// Tend has the IDs of volumes that the daemon has to serve until their copies are complete.
+	// Tend has the IDs of the volumes whose copies the daemon must repair, by serving the volumes
+	// until their copies are complete.
 	Tend []string
-	// Test has disks of other daemons to which the daemon has to connect, to find out whether that is possible.
+	// Test has the disks of other daemons whose reachability the daemon must probe.
 	Test []DiskAddress
-	// Audit has the copies that the daemon has to compare with what their volumes need.
+	// Audit has the copies that the daemon must check for missing objects.
 	Audit       []CopyAudit
 	ReportEvery time.Duration
 }
 
 // ReportDisk records what a daemon reports about its disk. An unchanged report writes nothing.
 //
-// Errors: ErrInvalid; ErrLeaseExpired, ErrStaleIncarnation and ErrGone, as for Heartbeat; ErrConflict if another daemon that is up has the
-// disk; ErrUnavailable.
+// Errors: ErrInvalid; ErrLeaseExpired, ErrStaleIncarnation and ErrGone, as for Heartbeat;
+// ErrConflict if another daemon that is up has the disk; ErrUnavailable.
 func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks, error) {
 	if err := checkID("daemon_id", r.DaemonID); err != nil {
 		return nil, err
@@ -104,9 +105,10 @@ func (r *ReportDiskRequest) record(before *schema.DiskRecord) schema.DiskRecord 
 	return next
 }
 
-// removedCopies returns the copies that were no longer needed when the daemon's last report was recorded, with this revision, and that the
-// new one does not list. unsure says that there are newer ones: the report may have been made before, so only the next one counts. A disk that does not work
-// may still have them.
+// removedCopies returns the unneeded copies that the daemon has removed: they were marked unneeded
+// before its previous report, whose revision is last, and the new report omits them. unsure says
+// that other omitted copies were marked later. The new report may predate that mark, so only the
+// next report counts. A failed disk may still have the copies.
 func (v *View) removedCopies(r *ReportDiskRequest, last int64) (gone []string, unsure bool) {
 	if r.Error != "" {
 		return nil, false
@@ -126,7 +128,7 @@ func (v *View) removedCopies(r *ReportDiskRequest, last int64) (gone []string, u
 	return gone[:min(len(gone), resultsPerTxn)], unsure
 }
 
-// diskTasks returns what the daemon has to do with its disk. It follows from the records; nothing is written.
+// diskTasks derives the tasks for the daemon's disk from the records. It writes nothing.
 func (v *View) diskTasks(daemonID string, o Options) *DiskTasks {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -11,17 +11,20 @@ import (
 // DefaultFullPercent is the default of [Options.FullPercent].
 const DefaultFullPercent = 80
 
-// diskReserve is how many bytes gateways leave free on the disk, because they need them to free space.
+// diskReserve returns the number of bytes that gateways leave free on the disk for garbage
+// collection.
 func diskReserve(d *Disk) int64 { return headroom.Of(d.SizeBytes) }
 
-// margin is the free space below which a disk is nearly full. On a small disk, writes fail before the percentage is reached.
+// margin is the free space below which a disk is nearly full. On a small disk, writes fail before
+// the percentage is reached.
 func (t *tables) margin(d *Disk) int64 {
 	return max((d.UsedBytes+d.FreeBytes)*int64(100-cmp.Or(t.fullPercent, DefaultFullPercent))/100, diskReserve(d)*3/2)
 }
 
 func (t *tables) isNearlyFull(d *Disk) bool { return d.FreeBytes < t.margin(d) }
 
-// placeDisk updates the indexes of the disks after a change of a daemon, its disk, or the copies that are on their way there.
+// placeDisk updates the placement indexes of the disks after a change of a daemon, of its disk, or
+// of the copies that are being rebuilt there.
 func (t *tables) placeDisk(daemonID string) {
 	d, row := t.daemons[daemonID], t.disks[daemonID]
 	if d == nil || d.rec == nil || row == nil {
@@ -43,10 +46,10 @@ func (t *tables) placeDisk(daemonID string) {
 	t.ample.Put(disk)
 }
 
-// mediaLasting is what the index of the disks calls all that survive a restart of the host.
+// mediaLasting is the media type, in the placement indexes, of disks that survive a reboot.
 const mediaLasting = "disk"
 
-// incoming returns how many bytes are on their way to a disk that its last report does not count.
+// incoming returns how many bytes rebuilds will add to a disk beyond its last report.
 func (t *tables) incoming(row *diskRow) (sum int64) {
 	arriving := t.arriving[row.rec.DiskID]
 	for volumeID := range arriving {

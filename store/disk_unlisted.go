@@ -8,8 +8,10 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// unlisted returns the copies on a daemon's disk that no volume lists, and that are not to be removed. They come from a restore of etcd, or from a disk that was
-// away while their volume was deleted. They stay until an operator has them removed: an etcd from an older backup may need them.
+// unlisted returns the copies on a daemon's disk that no volume lists and that are not marked for
+// removal. They result from a restore of etcd, or from a disk that was unavailable when their
+// volume was deleted. They remain until an operator removes them, because an etcd from an older
+// backup may need them.
 func (t *tables) unlisted(daemonID string) (out []StoredCopy) {
 	row := t.disks[daemonID]
 	if row == nil || t.diskOwners[row.rec.DiskID] != daemonID {
@@ -24,9 +26,10 @@ func (t *tables) unlisted(daemonID string) (out []StoredCopy) {
 	return out
 }
 
-// RemoveCopy has a daemon remove a copy that no volume lists. It may be repeated.
+// RemoveCopy marks a copy that no volume lists for removal by its daemon. It is idempotent.
 //
-// Errors: ErrInvalid; ErrNotFound if the daemon has not reported the copy; ErrConflict if a volume lists it, or may need it; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound if the daemon has not reported the copy; ErrConflict if a volume
+// lists it, or may need it; ErrUnavailable.
 func (s *Store) RemoveCopy(ctx context.Context, daemonID, copyID string) error {
 	if err := checkID("daemon_id", daemonID); err != nil {
 		return err
@@ -86,7 +89,8 @@ func (v *View) diskOf(daemonID string) string {
 	return ""
 }
 
-// mayRemove returns an error if a volume needs the copy, or may need it. removing says that it is to be removed already.
+// mayRemove returns an error if a volume needs the copy, or may need it. removing says that the
+// copy is already marked for removal.
 func (v *View) mayRemove(daemonID string, c *StoredCopy) (removing bool, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -1,12 +1,13 @@
-// Package store keeps the control plane's state in etcd. No other package uses etcd.
+// Package store keeps the control plane's state in etcd. No other part of the control plane uses
+// etcd.
 //
 // # What it promises
 //
-// Each change is one etcd transaction that compares everything the decision was based on,
-// so any number of servers can share one etcd. If a call returns nil, the change was made. If
-// it returns ErrUnavailable, or its context was cancelled, the change may have been made. With
-// any other error, nothing was changed. Each call ends within Options.CallTimeout. When a
-// change returns, this store's View includes it, unless the view lags by more than a second.
+// Each change is one etcd transaction that compares everything the decision was based on, so any
+// number of servers can share one etcd. If a call returns nil, the change was made. If it returns
+// ErrUnavailable, or its context was cancelled, the change may have been made. With any other
+// error, nothing was changed. Each call ends within Options.CallTimeout. When a change returns,
+// this store's View includes it, unless the view lags by more than a second.
 //
 // If one etcd member is partitioned, calls continue with the other members after a short
 // delay: reads are repeated, and so are writes that can't take effect twice.
@@ -184,22 +185,22 @@
 //
 // # Events
 //
-// Events come from etcd's history. When a key of a daemon, log or task changes, subscribers get
-// an event with the object as the view has it when they read the event. The states of a
-// daemon's logs and of the volumes with copies on its disk, and the removals that it still has to do, depend on its live record and have
-// no key of their own. Their events follow the daemon's event, with the same revision, and are
-// created one by one when they are read. A subscriber therefore needs memory for at most
-// Options.SubscriberBuffer changes, however many replicas a daemon has.
+// Events come from etcd's history. When a key of a daemon, log or task changes, subscribers get an
+// event with the object as the view has it when they read the event. The states of a daemon's logs
+// and of the volumes with copies on its disk, and the removals that it still has to do, depend on
+// its live record and have no key of their own. Their events follow the daemon's event, with the
+// same revision, and are created one by one when they are read. A subscriber therefore needs memory
+// for at most Options.SubscriberBuffer changes, however many replicas a daemon has.
 //
 // # Tasks
 //
-// In exported names, the API and etcd, a task is called an operator. One server, elected through etcd, plans
-// tasks (package planner) and starts them. Each of its writes compares the key of its election,
-// so a former leader can't write. The transaction that adds a learner also writes the task of
-// the replacement, and the one that removes the learner from the list ends it, so the two
+// In exported names, the API and etcd, a task is called an operator. One server, elected through
+// etcd, plans tasks (package planner) and starts them. Each of its writes compares the key of its
+// election, so a former leader can't write. The transaction that adds a learner also writes the
+// task of the replacement, and the one that removes the learner from the list ends it, so the two
 // records always agree. Any server hands a recovery or a scrub to the daemon, with each answer to a
-// heartbeat, until the daemon has reported the result. The task to remove a condemned replica
-// has no record of its own: it follows from the replica's key.
+// heartbeat, until the daemon has reported the result. The task to remove a condemned replica has
+// no record of its own: it follows from the replica's key.
 //
 // For a daemon that was given up as lost, no space is accounted: its condemned replicas are
 // dropped, and later ones are not recorded. The logs still list its replicas, as unknown, until
@@ -207,32 +208,39 @@
 //
 // # Snapshots
 //
-// A volume's snapshots are in its log, and only its gateway can change them. etcd has a copy of their list, and
-// the tasks of clients. Any server writes a client's task and waits, and any server hands it to the gateway,
-// whose request it holds open: the view wakes both. The transaction that records the result of a task also
-// records the new list. A client that gives up removes its task, and a lease does so if its server has died; the
-// gateway may still take a snapshot that it was told of just before.
+// A volume's snapshots are stored in its log, and only its gateway can change them. etcd has a copy
+// of the list of snapshots, and the clients' tasks. Any server can write a client's task and wait
+// for the result, and any server can deliver the task in response to the gateway's long poll; the
+// view wakes both. The transaction that records the task's result also records the new list. If the
+// client gives up, the server removes the task; if the server dies, the task's lease expires. In
+// both cases the gateway may still carry out a task that it has already received.
 //
-// The size of a disk takes the same way: its gateway resizes it, and reports the size with the list.
+// A resize works the same way: the gateway resizes the disk, and reports the size with the list.
 //
-// Servers of a release without snapshots ignore these keys. If one of them deletes a volume, they are left.
+// Servers older than 0.4.0 ignore these keys, and leave them behind when they delete a volume.
 //
 // # Hosts
 //
-// Package hostlist has the rules for a volume's list of hosts. The list has a key of its own, which servers of older releases leave alone. The
-// transaction in which a gateway opens the log also changes the list. A list of an earlier cluster generation counts as empty. The log's record
-// says whether a command has changed the disk since a gateway last opened it (volume_guests.go).
+// Package hostlist has the rules for a volume's list of hosts. The list has its own key, which
+// older servers don't touch. The transaction in which a gateway opens the log also changes the
+// list. A list of an earlier cluster generation counts as empty. The log's record says whether a
+// command has changed the disk since a gateway last opened the log.
 //
 // # Clones
 //
-// A clone's disk begins with objects of another volume, its origin, whose gateway has to keep the snapshot. The transaction that creates the clone
-// also writes its record by the origin, which makes that impossible to delete. Any server hands it to the origin's gateway as a task, whenever there is
-// one, until it has reported that it holds the snapshot; by then, its checkpoint is on record. The transaction that deletes the clone changes
-// the record, and it goes when the gateway has reported that it has let go. Both tasks can be carried out twice.
+// A clone shares the objects of a snapshot of another volume, its origin, so the origin's gateway
+// must hold that snapshot. The transaction that creates the clone also writes a clone record under
+// the origin's key, which prevents the origin's deletion. Any server delivers the record to the
+// origin's gateway as a task, until the gateway reports that it holds the snapshot; by then, the
+// gateway's checkpoint is registered. The transaction that deletes the clone marks the record as
+// deleted, and the record is removed when the gateway reports that it has released the snapshot.
+// Both tasks are idempotent.
 //
-// A snapshot is not deleted while a clone waits for it (volume_clone_waiting.go). From a client's task to delete it, or the writer's report that it is
-// about to, the snapshot gets no further clones, and the holds of those that wait come before any other task. Commands of older releases make no such
-// report, so they and waiting clones exclude each other.
+// A snapshot is not deleted while a clone awaits its hold (volume_clone_waiting.go). Once a client
+// has requested the snapshot's deletion, or the writer has announced it, the snapshot can't be
+// cloned any more, and the holds for waiting clones precede all other tasks. Older commands
+// announce nothing, so such a command can't open a volume that has a waiting clone, and a volume
+// that such a command has open can't be cloned.
 //
 // # Journal
 //
@@ -245,8 +253,9 @@
 // has its own limits for entries and bytes, so no class displaces another. The entries with the
 // lowest revisions are removed first.
 //
-// Daemons, quorums, gateways and stores go away without a transaction, so the leader writes their entries (outage.go). These records, those of
-// stopped daemons and those of activity are only shown to operators. Servers of older releases ignore them.
+// Daemons, quorums, gateways and object stores become unavailable without a transaction, so the
+// leader writes the entries about their outages (outage.go). The records of outages, of stopped
+// daemons and of activity are only for display. Older servers ignore them.
 //
 // # Grants
 //

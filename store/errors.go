@@ -59,13 +59,15 @@ var (
 	ErrLogInUse = errors.New("store: log is in use")
 	// ErrVolumeLog: the log belongs to a volume; see VolumeLogError.
 	ErrVolumeLog = errors.New("store: log belongs to a volume")
-	// ErrOlderServers: the request needs all API servers to know what this release does; see clonesLevel.
+	// ErrOlderServers: the request needs a feature that some running API server lacks; see
+	// clonesLevel.
 	ErrOlderServers = errors.New("store: this can't be done while API servers of an older release run")
 	// ErrNotServed: no gateway serves the volume.
 	ErrNotServed = errors.New("store: no gateway serves the volume")
-	// ErrOtherHost: the volume's list of hosts does not allow this host what it wants.
+	// ErrOtherHost: the volume's list of hosts does not allow the request from this host.
 	ErrOtherHost = errors.New("store: another host has the volume")
-	// ErrGatewaySilent: the volume's gateway has not carried out a task in time. It may still do so.
+	// ErrGatewaySilent: the volume's gateway has not carried out a task in time. It may still do
+	// so.
 	ErrGatewaySilent = errors.New("store: the volume's gateway does not answer")
 	// ErrSuperseded: another writer has opened the log since; see SupersededError.
 	ErrSuperseded = errors.New("store: writer is superseded")

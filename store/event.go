@@ -23,11 +23,12 @@ const (
 	EventJournal  EventKind = "journal"
 )
 
-// Event is a change of an object at a revision. It has the object as it is in the view when the event is
-// sent: its state at Revision or later. A deleted object is not included; a task counts as deleted when it
-// is no longer listed. The states of logs and of pending removals also depend on daemons: if a daemon's
-// state or its missing replicas change, events for the logs and removals that this may affect follow its
-// own event. A journal entry has one event, when it is written, and none when it expires.
+// Event is a change of an object at a revision. It has the object as it is in the view when the
+// event is sent: its state at Revision or later. A deleted object is not included; a task counts as
+// deleted when it is no longer listed. The states of logs and of pending removals also depend on
+// daemons: if a daemon's state or its missing replicas change, events for the logs and removals
+// that this may affect follow its own event. A journal entry has one event, when it is written, and
+// none when it expires.
 type Event struct {
 	Revision int64 `json:"revision"`
 	// Resume is the revision after which a subscriber continues if this was its last event. It is
@@ -75,11 +76,11 @@ func (s *Subscription) end(err error) {
 	}
 }
 
-// Events streams the changes after the given revision, or from now on if it is 0. It returns ErrCompacted
-// if etcd has compacted that revision, or never reached it. The stream ends with ctx, with Close, or with
-// an error. If more than Options.SubscriberBuffer changes are unread, the subscriber gets these and then
-// ErrSlow; it can resume after its last event. The events that follow from a daemon's change don't count
-// for this limit.
+// Events streams the changes after the given revision, or from now on if it is 0. It returns
+// ErrCompacted if etcd has compacted that revision, or never reached it. The stream ends with ctx,
+// with Close, or with an error. If more than Options.SubscriberBuffer changes are unread, the
+// subscriber gets these and then ErrSlow; it can resume after its last event. The events that
+// follow from a daemon's change don't count for this limit.
 func (s *Store) Events(ctx context.Context, after int64) (*Subscription, error) {
 	if after < 0 {
 		return nil, invalid("Last-Event-ID", "must be a revision")

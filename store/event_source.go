@@ -31,7 +31,7 @@ func (s *Store) stream(ctx context.Context, sub *Subscription, after int64, c ch
 		read <- err
 		if errors.Is(err, ErrSlow) {
 			sub.end(err)
-			close(changes) // he is given what there is, or he would never get beyond a large revision
+			close(changes) // deliver the buffered changes, or the subscriber could never pass a large revision
 			return
 		}
 		cancel()
@@ -61,7 +61,7 @@ func (s *Store) pump(ctx context.Context, after int64, c chan<- Event, ended <-c
 		err := s.pumpWatch(metadata.AppendToOutgoingContext(ctx, "graven-watch", fmt.Sprint("events-", watch)), patience, &after, c, ended)
 		switch {
 		case errors.Is(err, errStalled) && after == from:
-			patience *= 2 // a slow etcd isn't a dead one
+			patience *= 2 // etcd may only be slow
 		case errors.Is(err, errStalled):
 			patience = stallAfter
 		case !errors.Is(err, rpctypes.ErrNoLeader):

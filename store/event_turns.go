@@ -16,8 +16,8 @@ import (
 // live record. Most changes affect none.
 type turn struct {
 	all      bool     // the daemon went up or down
-	replicas []string // these became missing or suspect, or no longer are
-	disk     bool     // the copies of volumes on its disk can be used, or no longer
+	replicas []string // these replicas became missing or suspect, or recovered
+	disk     bool     // the copies on its disk became available or unavailable
 }
 
 // take adds the effect of a key's change.
@@ -39,7 +39,8 @@ func (t *turn) take(ch *clientv3.Event) {
 	t.replicas = append(without(before.Missing, now.Missing), without(now.Missing, before.Missing)...)
 }
 
-// usable has the fields of a daemon's record, or of its disk's, that determine the state of the copies on the disk.
+// usable has the fields of a daemon's record, or of its disk's, that determine the state of the
+// copies on the disk.
 type usable struct {
 	Draining    bool   `json:"draining"`
 	DiskID      string `json:"disk_id"`
@@ -65,13 +66,13 @@ type fitness struct {
 	} `json:"replicas"`
 }
 
-// unfitIn decodes them. It returns false if there is no live record, or if its previous version was
-// compacted.
+// unfitIn decodes these fields. It returns false if there is no live record, or if its previous
+// version was compacted.
 func unfitIn(kv *mvccpb.KeyValue) (f fitness, ok bool) {
 	if kv == nil || len(kv.Value) == 0 {
 		return f, false
 	}
-	err := json.Unmarshal(kv.Value, &f) // of a version that is known, or the view could not follow
+	err := json.Unmarshal(kv.Value, &f) // the version is known, or the view would have stopped
 	for _, r := range f.Replicas {
 		if r.Suspect {
 			f.Missing = append(f.Missing, r.ID)
@@ -85,8 +86,8 @@ func without(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(id string) bool { return slices.Contains(b, id) })
 }
 
-// turned returns the logs and volumes whose state may have changed with the daemon, and the removals whose
-// state depends on it. A replica that has left the daemon since has its own event.
+// turned returns the logs and volumes whose state may have changed with the daemon, and the
+// removals whose state depends on it. A replica that has left the daemon since has its own event.
 func (v *View) turned(daemonID string, t turn) []subject {
 	if !t.all && !t.disk && len(t.replicas) == 0 {
 		return nil
@@ -110,7 +111,7 @@ func (v *View) turned(daemonID string, t turn) []subject {
 	}
 	if row := v.t.disks[daemonID]; row != nil && (t.all || t.disk) {
 		for _, id := range slices.Sorted(maps.Keys(v.t.onDisk[row.rec.DiskID])) {
-			if vol := v.t.volumes[id]; vol != nil && vol.rec != nil { // not one that was deleted before its clones
+			if vol := v.t.volumes[id]; vol != nil && vol.rec != nil { // skip volumes that were deleted before their clones
 				out = append(out, subject{kind: EventVolume, id: id})
 			}
 		}

@@ -50,8 +50,8 @@ func signingKey(r *schema.KeyRingRecord) (grant.Key, error) {
 	return grant.NewKey(k.Seed)
 }
 
-// publishKey adds a key that will sign later. After a rollback the versions continue far above those
-// that daemons may have seen.
+// publishKey adds a key that will sign later. After a rollback the versions continue far above
+// those that daemons may have seen.
 func publishKey(r *schema.KeyRingRecord, life uint64) error {
 	if len(r.Keys) >= MaxKeys {
 		i := slices.IndexFunc(r.Keys, func(k schema.RingKey) bool { return k.State == KeyRetired })
@@ -65,8 +65,8 @@ func publishKey(r *schema.KeyRingRecord, life uint64) error {
 	return nil
 }
 
-// promotePublishedKey makes the published key the signing key, and deletes the private half of the previous
-// one.
+// promotePublishedKey makes the published key the signing key, and deletes the private half of the
+// previous one.
 func promotePublishedKey(r *schema.KeyRingRecord, life uint64) {
 	old, next := r.Newest(KeySigning), r.Newest(KeyPublished)
 	old.State, old.Seed = KeyVerifying, nil
@@ -94,8 +94,8 @@ func advanceKeysVersion(r *schema.KeyRingRecord, life uint64) {
 	r.KeysVersion = max(r.KeysVersion+1, life<<generationShift)
 }
 
-// publicKeys returns the public keys in base64, by key ID: those whose grants are accepted, and those
-// whose grants are accepted only to reconnect.
+// publicKeys returns the public keys in base64, by key ID: those whose grants are accepted, and
+// those whose grants are accepted only to reconnect.
 func publicKeys(r *schema.KeyRingRecord) (keys, retired map[string]string) {
 	keys, retired = map[string]string{}, map[string]string{}
 	for _, k := range r.Keys {

@@ -30,8 +30,8 @@ func (b *healthBox) set(h EtcdHealth) (before EtcdHealth) {
 	return before
 }
 
-// healthEvery is the time between two checks. A member's status costs no raft write; the list of alarms
-// would.
+// healthEvery is the time between two checks. A member's status costs no raft write; the list of
+// alarms would.
 const healthEvery = 2 * time.Second
 
 func (s *Store) watchHealth(ctx context.Context) error {
@@ -61,8 +61,8 @@ func (s *Store) lookAtHealth(ctx context.Context) {
 	}
 }
 
-// Warning returns why etcd refuses writes, or nil. A server is ready nevertheless: it answers reads and
-// renews leases.
+// Warning returns why etcd refuses writes, or nil. A server is ready nevertheless: it answers reads
+// and renews leases.
 func (s *Store) Warning() error {
 	var errs []error
 	h := s.health.get()

@@ -13,8 +13,8 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// requestHash tells a repetition from another request, or another caller's,
-// under the same key.
+// requestHash distinguishes a repeated request from a different request, or a different caller,
+// with the same idempotency key.
 func requestHash(ctx context.Context, action string, request any) string {
 	b, err := json.Marshal(request)
 	if err != nil {
@@ -24,8 +24,8 @@ func requestHash(ctx context.Context, action string, request any) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// replay returns the answer given under the key, if there is one; it is an
-// error if that was another request's.
+// replay returns the response that is stored under the idempotency key, if any. It returns an error
+// if the response belongs to a different request.
 func replay[T any](e etcd.Entry, hash string) (*T, error) {
 	if !e.Exists() {
 		return nil, nil
@@ -44,8 +44,8 @@ func replay[T any](e etcd.Entry, hash string) (*T, error) {
 	return &answer, nil
 }
 
-// remember is the comparison and the write that keep an answer; none without a
-// key.
+// remember returns the comparison and the write that store a response under an idempotency key;
+// nothing if the key is empty.
 func (s *Store) remember(ctx context.Context, key, hash string, answer any) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if key == "" {
 		return nil, nil, nil
@@ -60,9 +60,9 @@ func (s *Store) remember(ctx context.Context, key, hash string, answer any) ([]c
 		[]clientv3.Op{put(k, rec, clientv3.WithLease(lease))}, nil
 }
 
-// CreatedLog returns the log that CreateLog made under this idempotency key and
-// request hash, or nil if it made none. Ask it before placing again: the first
-// create may have taken the very space that placement would look for.
+// CreatedLog returns the log that CreateLog created with this idempotency key and request hash, or
+// nil. Call it before placing the log again: the first request may have reserved the very space
+// that placement would look for.
 //
 // Errors: ErrInvalid; ErrIdempotencyMismatch; ErrUnavailable.
 func (s *Store) CreatedLog(ctx context.Context, key, hash string) (*Log, error) {
@@ -79,8 +79,8 @@ func (s *Store) CreatedLog(ctx context.Context, key, hash string) (*Log, error) 
 	return s.unlessDeleted(ctx, l, err)
 }
 
-// replayLog returns the log as it was made. The answer is of the same
-// transaction and so has the log's revision.
+// replayLog returns the log as it was created. The response was written by the same transaction, so
+// it has the log's revision.
 func replayLog(e etcd.Entry, hash string) (*Log, error) {
 	log, err := replay[Log](e, hash)
 	if log != nil {

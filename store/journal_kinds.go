@@ -71,7 +71,7 @@ const (
 	classRare    journalClass = iota // operators' decisions, and failures
 	classRoutine                     // normal operation
 	classRefused                     // refused requests, which anyone can cause
-	classOutage                      // what goes away and returns
+	classOutage                      // starts and ends of outages
 	classes
 )
 

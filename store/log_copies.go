@@ -173,8 +173,8 @@ func floor(seen []trace, ackQuorum int) (epoch, lsn uint64) {
 	return epochs[len(epochs)-others], lsns[len(lsns)-others]
 }
 
-// applyCopyReport records which replicas hold all that the writer has committed, as it reports, and says
-// whether the record changes. A replica that was never filled needs no report.
+// applyCopyReport records which replicas hold all that the writer has committed, as it reports, and
+// says whether the record changes. A replica that was never filled needs no report.
 func applyCopyReport(l *schema.LogRecord, w *WriterRef) bool {
 	if w.Copies == nil {
 		return false

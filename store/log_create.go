@@ -103,15 +103,15 @@ type creation struct {
 	id   string
 	life uint64 // the cluster generation
 
-	volume   *volumeCreation // that is created with the log, or nil
-	replaces *logReplacement // the volume's log in whose place the new one comes, or nil
+	volume   *volumeCreation // the volume that is created with the log, or nil
+	replaces *logReplacement // the volume's log that the new log replaces, or nil
 }
 
-// creationEntries is what a creation is decided on.
+// creationEntries holds the keys on which the creation of a log is based.
 type creationEntries struct {
 	name, idem etcd.Entry
 	volumeName etcd.Entry   // only with a volume
-	daemons    []etcd.Entry // of each: its record, live and space
+	daemons    []etcd.Entry // for each daemon: its daemon, live and space records
 }
 
 func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at moment, err error) {
@@ -193,7 +193,7 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	return &answer, nil
 }
 
-// entry returns what the journal gets.
+// entry returns the journal entry.
 func (c *creation) entry(rec *schema.LogRecord) JournalEntry {
 	switch {
 	case c.volume != nil:
@@ -311,8 +311,8 @@ type NewReplica struct {
 }
 
 // newReplicas returns the daemon's allocated replicas that it has not reported as completely
-// created. It leaves out logs of an earlier cluster generation than life: their replicas may have
-// held records, see EnterGeneration, and an empty one would count at the next open.
+// created. It omits logs of an earlier cluster generation: their replicas may have held records
+// (see LogRecord.EnterGeneration), and an empty replica would count at the next open.
 func (t *tables) newReplicas(daemonID string, life uint64) []NewReplica {
 	d := t.daemons[daemonID]
 	if d == nil || d.live == nil {

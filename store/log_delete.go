@@ -17,12 +17,12 @@ import (
 // their daemons report that they have removed them. ifMatch is the ModRevision that the log must
 // have, or 0.
 //
-// Errors: ErrNotFound; ErrVolumeLog, as a VolumeLogError, for a volume's log; ErrLogInUse, as an InUseError, while a writer's lease is valid;
-// ErrPrecondition; ErrConflict; ErrUnavailable.
+// Errors: ErrNotFound; ErrVolumeLog, as a VolumeLogError, for a volume's log; ErrLogInUse, as an
+// InUseError, while a writer's lease is valid; ErrPrecondition; ErrConflict; ErrUnavailable.
 func (s *Store) DeleteLog(ctx context.Context, idOrName string, ifMatch int64) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	// Once: another log may have the name by the second attempt.
+	// Resolve the name only once: by the second attempt, another log may have it.
 	id, err := s.resolve(ctx, idOrName)
 	if err != nil {
 		return err
@@ -73,7 +73,8 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 	return ok, err
 }
 
-// end returns the change that deletes a log's record and condemns its replicas, or nil if the log has to be read again.
+// end returns the change that deletes a log's record and condemns its replicas, or nil if the log
+// has to be read again.
 func (s *Store) end(ctx context.Context, l *logEntries) (*setChange, error) {
 	// All replicas are condemned, including those of a newer set. Replicas that can't be found stay
 	// in their pools, where an operator can remove them.

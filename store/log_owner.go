@@ -12,7 +12,7 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// Ownership says to whom a log belongs.
+// Ownership is a log's owner and groups.
 type Ownership struct {
 	// Owner is a client's name; "" leaves it as it is.
 	Owner string
@@ -40,18 +40,18 @@ func (o *Ownership) check() error {
 	return nil
 }
 
-// SetLogOwner changes to whom a log belongs, with its volume if it has one. Only the owner and admins may do that. ifMatch is the
-// ModRevision that the log must have, or 0.
+// SetLogOwner changes the owner or the groups of a log, and so of its volume. Only the owner and
+// admins may do that. ifMatch is the ModRevision that the log must have, or 0.
 //
-// Errors: ErrInvalid, ErrNotFound, ErrForeignLog, ErrPrecondition, ErrConflict, ErrUnavailable; ErrLogInUse, as an InUseError, if
-// somebody would lose rights while a writer has the log open.
+// Errors: ErrInvalid, ErrNotFound, ErrForeignLog, ErrPrecondition, ErrConflict, ErrUnavailable;
+// ErrLogInUse, as an InUseError, if a client would lose rights while a writer has the log open.
 func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, ifMatch int64) error {
 	if err := to.check(); err != nil {
 		return err
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	id, err := s.resolve(ctx, idOrName) // once: another log may have the name by the second attempt
+	id, err := s.resolve(ctx, idOrName) // only once: another log may take the name before a retry
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 	if next.Owner == l.rec.Owner && slices.Equal(next.Groups, l.rec.Groups) {
 		return true, nil
 	}
-	if l.writerRec != nil && !next.KeepsRightsOf(&l.rec) { // it would go on writing, and could not renew its lease
+	if l.writerRec != nil && !next.KeepsRightsOf(&l.rec) { // the writer would continue, but could not renew its lease
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
 	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
@@ -92,13 +92,13 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 	return ok, err
 }
 
-// describeOwnership describes to whom the log belongs.
+// describeOwnership describes the log's owner and groups.
 func describeOwnership(l *schema.LogRecord) string {
 	return fmt.Sprintf("owner %q, groups %q", l.Owner, l.Groups)
 }
 
-// mayGiveAway returns an error unless the caller is the log's owner or an admin. Members of its groups could otherwise lock the owner
-// out.
+// mayGiveAway returns an error unless the caller is the log's owner or an admin. Members of its
+// groups could otherwise lock the owner out.
 func (l *logEntries) mayGiveAway(ctx context.Context) error {
 	p, ok := caller.In(ctx)
 	if !ok || p.Is(caller.RoleAdmin) || p.Is(caller.RoleClient) && l.rec.Owner != "" && l.rec.Owner == p.Name {

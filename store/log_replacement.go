@@ -37,7 +37,7 @@ func (s *Store) start(ctx context.Context, st *starting) (*Log, error) {
 	r := &st.req
 	var log *Log
 	var unfit *UnfitError
-	// Once: another log may have the name by the second attempt.
+	// Resolve the name only once: by the second attempt, another log may have it.
 	id, err := s.resolve(ctx, r.Log)
 	if err != nil {
 		return nil, err

@@ -11,8 +11,8 @@ import (
 	"github.com/gravenio/graven/store/planner"
 )
 
-// SetReplicas changes replicas in a writer's name, comparing its epoch, nonce
-// and set version.
+// SetReplicas changes a log's replicas on behalf of its writer, and checks the writer's epoch,
+// nonce and set version.
 //
 //   - Allocated ones become present, which must happen before an
 //     acknowledgement of theirs counts.
@@ -20,8 +20,8 @@ import (
 //     and the set version grows by one. That change comes alone.
 //   - The learner is condemned: it leaves the log. That change comes alone.
 //
-// What is so already stays so, so that each can be repeated after a lost
-// answer, a promote under the set version that it was first sent with.
+// Each change is idempotent, so it can be repeated after a lost response. Repeat a promotion with
+// the set version of the first request.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrSuperseded, as a SupersededError, for a
 // lower epoch or another nonce; ErrEpochAhead; ErrAbandoned for a learner that
@@ -95,8 +95,8 @@ func (s *Store) decide(ctx context.Context, l *logEntries, r SetReplicasRequest)
 	return l.makePresent(r.Present)
 }
 
-// isRepeatedPromotion says whether the request is the repetition of a promotion that succeeded. Only this
-// writer can change the set in this epoch, so nothing else has changed it since.
+// isRepeatedPromotion says whether the request is the repetition of a promotion that succeeded.
+// Only this writer can change the set in this epoch, so nothing else has changed it since.
 func isRepeatedPromotion(l *schema.LogRecord, r SetReplicasRequest) bool {
 	if len(r.Present) != 1 || l.SetVersion != r.SetVersion+1 {
 		return false

@@ -133,8 +133,8 @@ func boundName(ctx context.Context, d *schema.DaemonRecord, id string) (string, 
 	return p.Name, nil
 }
 
-// checkDaemonCaller returns an error if the caller is not this daemon. A daemon that registered without a
-// name is bound to one when it registers again.
+// checkDaemonCaller returns an error if the caller is not this daemon. A daemon that registered
+// without a name is bound to one when it registers again.
 func checkDaemonCaller(ctx context.Context, d *schema.DaemonRecord, id string) error {
 	name, err := boundName(ctx, d, id)
 	if err == nil && name != d.Identity {

@@ -74,10 +74,11 @@ func (s *Store) resolve(ctx context.Context, idOrName string) (string, error) {
 
 // OpenLog assigns the log's next epoch to the caller, with a nonce and a grant.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrVolumeLog, as a VolumeLogError, for a volume's log without Volume or Recovering;
-// ErrLogInUse, as an InUseError, while another writer's lease is
-// valid, unless this is a takeover, or only the other one is a recovery or on a host that has to give way; ErrOtherHost; ErrSetBehind; ErrConflict
-// (retry); ErrIdempotencyMismatch; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrVolumeLog, as a VolumeLogError, for a volume's log without
+// Volume or Recovering; ErrLogInUse, as an InUseError, while another writer's lease is valid,
+// unless this open may fence that writer (a takeover, a live migration, or a client that interrupts
+// a recovery); ErrOtherHost; ErrSetBehind; ErrConflict (retry); ErrIdempotencyMismatch;
+// ErrUnavailable.
 func (s *Store) OpenLog(ctx context.Context, r OpenLogRequest) (*OpenAnswer, error) {
 	if r.LeaseTTL == 0 {
 		r.LeaseTTL = s.opts.WriterTTL
@@ -140,7 +141,7 @@ type opening struct {
 	ttl        time.Duration
 	leaseTaken bool
 	promised   promises
-	host       *hostOpen // nil unless it is a gateway's
+	host       *hostOpen // nil unless a gateway opens the log
 
 	keepsClones bool           // see spareClones
 	clonesIf    []clientv3.Cmp // the same
@@ -194,7 +195,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	return s.commitOpen(ctx, o, l, owner)
 }
 
-// mayFence reports whether the open goes before a writer whose lease is valid.
+// mayFence reports whether the open may fence a writer whose lease is valid.
 func (o *opening) mayFence(w *schema.WriterRecord) bool {
 	return o.req.Takeover || w.WriterID == o.req.TakeoverFrom || w.Recovering && !o.req.Recovering || o.host != nil && o.host.fences
 }

@@ -33,9 +33,9 @@ const (
 // ReplicaState is the state of a replica in its log's record.
 type ReplicaState = schema.ReplicaState
 
-// The states of a replica. Allocated: placed, but never opened. Present: a member of the replica set
-// that may hold records. Learner: being filled as a replacement, and not counted; a log has at most
-// one. A condemned replica no longer belongs to a log and is not listed.
+// The states of a replica. Allocated: placed, but never opened. Present: a member of the replica
+// set that may hold records. Learner: being filled as a replacement, and not counted; a log has at
+// most one. A condemned replica no longer belongs to a log and is not listed.
 const (
 	ReplicaAllocated = schema.ReplicaAllocated
 	ReplicaPresent   = schema.ReplicaPresent
@@ -70,8 +70,8 @@ type Daemon struct {
 	Draining bool `json:"draining"`
 	Addresses
 	CapacityBytes int64 `json:"capacity_bytes"`
-	// FreeBytes is the space for new replicas: the capacity less reserved and quarantined bytes, and
-	// never more than the daemon has reported.
+	// FreeBytes is the space for new replicas: the capacity less reserved and quarantined bytes,
+	// and never more than the daemon has reported.
 	FreeBytes        int64             `json:"free_bytes"`
 	ReservedBytes    int64             `json:"reserved_bytes"`
 	QuarantinedBytes int64             `json:"quarantined_bytes"`
@@ -90,10 +90,10 @@ type Daemon struct {
 	Condemned      int      `json:"condemned"`
 	CondemnedBytes int64    `json:"condemned_bytes"`
 	Quarantined    []string `json:"quarantined,omitempty"`
-	// Missing lists the replicas that are recorded as present here and were missing from the daemon's
-	// last registration.
+	// Missing lists the replicas that are recorded as present here and were missing from the
+	// daemon's last registration.
 	Missing []string `json:"missing,omitempty"`
-	// Disk is what the daemon offers for copies of volumes, or nil.
+	// Disk is the daemon's store disk, or nil.
 	Disk *DaemonDisk `json:"disk,omitempty"`
 	// Identity is the principal that the ID is bound to; "" if the daemon registered without
 	// authentication.
@@ -104,9 +104,10 @@ type Daemon struct {
 	LastSeen     time.Time `json:"last_seen"`
 	ReportedAt   time.Time `json:"reported_at"`
 	DownSince    time.Time `json:"down_since,omitzero"`
-	// Stopped says that it is down because it was stopped.
+	// Stopped says that the daemon is down after a clean shutdown.
 	Stopped bool `json:"stopped,omitempty"`
-	// Returns are the last times at which it came back without having been stopped; see Flapping.
+	// Returns are the times of the daemon's latest returns from a crash or an expired lease; see
+	// Flapping.
 	Returns []time.Time `json:"returns,omitempty"`
 	// ModRevision is the highest etcd revision of the daemon's keys.
 	ModRevision int64 `json:"mod_revision"`
@@ -127,8 +128,8 @@ type Replica struct {
 	Lacks Lack `json:"lacks,omitempty"`
 	// DaemonState is the state of its daemon, or "" if the daemon is unknown or was deleted.
 	DaemonState DaemonState `json:"daemon_state,omitempty"`
-	// Reported is the daemon's last report about it, and ReportedAt its time; nil and zero if there is
-	// none.
+	// Reported is the daemon's last report about it, and ReportedAt its time; nil and zero if there
+	// is none.
 	Reported   *ReplicaSummary `json:"reported,omitempty"`
 	ReportedAt time.Time       `json:"reported_at,omitzero"`
 }
@@ -149,8 +150,8 @@ type Log struct {
 	Replicas      []Replica `json:"replicas"`
 	Writer        *Writer   `json:"writer,omitempty"`
 	CreatedAt     time.Time `json:"created_at"`
-	// Owner is the principal that created the log, and Groups are that principal's groups at the time;
-	// empty without authentication.
+	// Owner is the principal that created the log, and Groups are that principal's groups at the
+	// time; empty without authentication.
 	Owner  string   `json:"owner,omitempty"`
 	Groups []string `json:"groups,omitempty"`
 	// ModRevision is the etcd revision of the log's record.
@@ -161,8 +162,8 @@ type Log struct {
 	VolumeID string `json:"volume_id,omitempty"`
 }
 
-// Condemned is a replica that no longer belongs to a log. Its bytes stay reserved until its daemon has
-// confirmed the removal.
+// Condemned is a replica that no longer belongs to a log. Its bytes stay reserved until its daemon
+// has confirmed the removal.
 type Condemned struct {
 	DaemonID  string    `json:"daemon_id"`
 	ReplicaID string    `json:"replica_id"`
@@ -179,8 +180,8 @@ type Step struct {
 	Kind      string `json:"kind"`
 	LogID     string `json:"log_id"`
 	ReplicaID string `json:"replica_id"`
-	// SetVersion is, for a removal, the version of the log's replica set when the replica left it, and
-	// otherwise the current version; 0 if unknown.
+	// SetVersion is, for a removal, the version of the log's replica set when the replica left it,
+	// and otherwise the current version; 0 if unknown.
 	SetVersion uint64 `json:"set_version,omitempty"`
 }
 
@@ -188,13 +189,13 @@ type Step struct {
 const (
 	// StepRemoveReplica: free the region of a condemned replica.
 	StepRemoveReplica = "remove-replica"
-	// StepRecoverLog: open a log that has no writer, fill and promote its learner if there is one, and
-	// close the log. The log's record shows the result for the learner.
+	// StepRecoverLog: open a log that has no writer, fill and promote its learner if there is one,
+	// and close the log. The log's record shows the result for the learner.
 	StepRecoverLog = "recover-log"
 	// StepScrub: read and check the whole pool.
 	StepScrub = "scrub"
-	// StepReplaceReplica is for a writer: fill the learner and promote it. The change of the replica set
-	// is the result.
+	// StepReplaceReplica is for a writer: fill the learner and promote it. The change of the
+	// replica set is the result.
 	StepReplaceReplica = "replace-replica"
 )
 
@@ -216,8 +217,8 @@ type Endpoint struct {
 	State     ReplicaState `json:"state"`
 	// Replaces is the replica that a learner replaces, or "".
 	Replaces string `json:"replaces,omitempty"`
-	// Live means that the daemon has a lease. Then the addresses are current, otherwise they are the last
-	// known ones.
+	// Live means that the daemon has a lease. Then the addresses are current, otherwise they are
+	// the last known ones.
 	Live bool `json:"live"`
 	Addresses
 }

@@ -96,13 +96,13 @@ type HeartbeatAnswer struct {
 	Revision    int64
 	// Mark replaces the daemon's revision watermark if it is higher.
 	Mark EtcdMark
-	// Untried has daemons that can't dial their own address. This one should try.
+	// Untried has daemons that can't dial their own address. The receiving daemon should dial them.
 	Untried []UntriedDaemon
-	// AuditRound changes when daemons shall report their disks at once, to learn of audits.
+	// AuditRound changes when daemons must report their disks immediately, to receive new audits.
 	AuditRound int64
 }
 
-// UntriedDaemon is a daemon that can't dial its own address.
+// UntriedDaemon is a daemon that can't dial its own address, so another daemon must probe it.
 type UntriedDaemon struct {
 	DaemonID string
 	TCPAddr  string
@@ -135,21 +135,26 @@ type OpenLogRequest struct {
 	PID  int    `json:"pid"`
 	// Takeover opens the log even if another writer's lease is valid.
 	Takeover bool `json:"takeover"`
-	// TakeoverFrom is the ID of a writer that the request takes the log over from; any other one keeps it.
+	// TakeoverFrom is the ID of the only writer from which the request may take over the log.
 	TakeoverFrom string `json:"takeover_from,omitempty"`
-	// Volume is set by a volume's gateway. Others can't open the volume's log, except to recover it.
+	// Volume is set by a volume's gateway. Others can't open the volume's log, except to recover
+	// it.
 	Volume bool `json:"volume,omitempty"`
-	// Clone is set by a gateway that knows that its volume is a clone. Others can't open the log of one.
+	// Clone is set by a gateway that knows that its volume is a clone. Other gateways can't open a
+	// clone's log.
 	Clone bool `json:"clone,omitempty"`
-	// KeepsClones is set by a command that announces the deletion of a snapshot; see SnapshotReport.Deleting. Other commands can't open a volume
-	// while a clone waits for one of its snapshots.
+	// KeepsClones is set by a command that announces the deletion of a snapshot; see
+	// SnapshotReport.Deleting. Other commands can't open a volume while a clone waits for one of
+	// its snapshots.
 	KeepsClones bool `json:"keeps_clones,omitempty"`
-	// HostEntry is the gateway's entry in the volume's list of hosts, and Writes says that its guest waits with a write; see package hostlist.
+	// HostEntry is the gateway's entry in the volume's list of hosts, and Writes says that its
+	// guest waits with a write; see package hostlist.
 	HostEntry string `json:"host_entry,omitempty"`
 	Writes    bool   `json:"writes,omitempty"`
 	// Socket is the path at which that gateway serves the volume.
 	Socket string `json:"socket,omitempty"`
-	// Rewrites is set by a command that changes what the volume's disk holds; see VolumeHosts.Rewritten.
+	// Rewrites is set by a command that changes the contents of the volume's disk; see
+	// VolumeHosts.Rewritten.
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Recovering is set by an agent that opens the log to recover it. A client can open the log
 	// meanwhile without Takeover.

@@ -62,13 +62,14 @@ type Options struct {
 	// RefusalWindow is how long repeated refusals of a host are counted before they get one common
 	// entry; 10 min if zero.
 	RefusalWindow time.Duration
-	// RecoverAfter is how long after its writer's lease has expired a log is recovered, if the writer
-	// did not close it: the writer may be alive and continue to write. 1 min if zero.
+	// RecoverAfter is how long after its writer's lease has expired a log is recovered, if the
+	// writer did not close it: the writer may be alive and continue to write. 1 min if zero.
 	RecoverAfter time.Duration
-	// GatherOutages is how long the leader waits for more that goes away or returns, before it writes one journal entry
-	// about it all; 4 s if zero.
+	// GatherOutages is how long the leader waits for related outages or recoveries, before it
+	// writes one journal entry for all of them; 4 s if zero.
 	GatherOutages time.Duration
-	// HistoryStep is the time between the points of a history, of which there are 240; 15 s if zero.
+	// HistoryStep is the time between the points of a history, of which there are 240; 15 s if
+	// zero.
 	HistoryStep time.Duration
 	// ServerName is this server's name where the leader is shown; host name and process ID if
 	// empty.
@@ -82,11 +83,12 @@ type Options struct {
 	// SubscriberBuffer is how many changes are kept for a slow subscriber before its subscription
 	// ends with ErrSlow; 256 if zero.
 	SubscriberBuffer int
-	// FullPercent is how much of a store disk copies may take before it is nearly full: it has an alarm then, and copies move to other disks. 1 to 100;
-	// [DefaultFullPercent] if zero.
+	// FullPercent is the usage above which a store disk is nearly full. Such a disk raises an
+	// alarm, and copies move to other disks. 1 to 100; [DefaultFullPercent] if zero.
 	FullPercent int
-	// AllowDowngrade keeps etcd readable for servers of the previous release, so that one of them can start when no server of this release runs.
-	// Servers of still older releases, which destroy clones, are then not refused either.
+	// AllowDowngrade keeps etcd readable for servers of the previous release, so that one of them
+	// can start when no server of this release runs. Servers of still older releases, which destroy
+	// clones, are then not refused either.
 	AllowDowngrade bool
 	// Lease sends keep-alives to etcd. It is required for a client without a connection (see
 	// Embedded), and nil otherwise.

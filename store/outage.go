@@ -13,34 +13,36 @@ import (
 )
 
 const (
-	// observeEvery is the least time between two looks for outages. What is seen only once gets no entry.
+	// observeEvery is the minimum interval between two scans for outages. An outage that only one
+	// scan sees gets no journal entry.
 	observeEvery = 400 * time.Millisecond
-	// These keep a transaction within etcd's limits. The rest is told next time.
+	// These limits keep a transaction within etcd's size limits. The next transaction writes the
+	// rest.
 	recordSubjects = 250
 	mostRecords    = 40
 )
 
-// chronicle is what the leader knows of the outages that the journal has not told to their end.
+// chronicle is the leader's state for the outages whose end is not yet in the journal.
 type chronicle struct {
 	unavailable map[string]struct{} // the IDs of logs
 	absences    map[absentee]*absence
 	looked      time.Time
 }
 
-// absence is the time in which a subject is away.
+// absence is a period in which a resource is unavailable.
 type absence struct {
 	absentee
 	about
-	after   about // when it had returned
+	after   about // the description after the recovery
 	since   time.Time
-	noticed time.Time // when this leader saw it first
-	seen    time.Time // and last
-	until   time.Time // zero while it is away
-	told    bool      // it is on record
+	noticed time.Time // when this leader first saw the outage
+	seen    time.Time // when this leader last saw the outage
+	until   time.Time // zero while the outage lasts
+	told    bool      // the start is in the journal
 }
 
-// tellOutages writes the journal's entries about what has gone away or returned. It waits a few seconds for more of the same, so that
-// a rack that fails gets one entry.
+// tellOutages writes the journal entries about outages that have started or ended. It waits a few
+// seconds for related outages, so that a failed rack gets one entry.
 func (l *leader) tellOutages(ctx context.Context) {
 	c, now := &l.chronicle, time.Now()
 	if now.Sub(c.looked) < observeEvery {
@@ -64,7 +66,8 @@ func (l *leader) tellOutages(ctx context.Context) {
 	}
 }
 
-// observe compares the absences with what is away now, and with what is on record.
+// observe reconciles the tracked outages with the resources that are unavailable now, and with the
+// outage records.
 func (c *chronicle) observe(t *tables, changes *Changes, now time.Time) {
 	if c.absences == nil {
 		c.absences = make(map[absentee]*absence)
@@ -97,7 +100,8 @@ func (c *chronicle) observe(t *tables, changes *Changes, now time.Time) {
 	}
 }
 
-// away calls found with each subject that is away, and since when, if the view knows that.
+// away calls found for each unavailable resource, with the start of the outage if the view knows
+// it.
 func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, since time.Time)) {
 	anew, _, logs := changes.take(t)
 	if anew {
@@ -133,7 +137,8 @@ func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, sin
 	}
 }
 
-// due returns all absences whose beginning is to be told, if one of them was noticed before a time; and the same for their ends.
+// due returns all outages whose start must be journaled, if any of them was noticed before this
+// time, and likewise all outages whose end must be journaled.
 func (c *chronicle) due(before time.Time) (gone, back []*absence) {
 	for _, a := range c.absences {
 		switch {
@@ -154,7 +159,8 @@ func (c *chronicle) due(before time.Time) (gone, back []*absence) {
 	return gone, back
 }
 
-// tellGone puts absences on record, with their entries, unless a record is newer than the view.
+// tellGone records the start of outages and writes their journal entries, unless an outage record
+// is newer than the view.
 func (l *leader) tellGone(ctx context.Context, gone []*absence, rev int64) error {
 	var ops []clientv3.Op
 	for _, same := range byKind(gone) {
@@ -169,7 +175,8 @@ func (l *leader) tellGone(ctx context.Context, gone []*absence, rev int64) error
 	return l.tell(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixOutages), "<", rev+1).WithPrefix()}, ops, gone, goneEntry)
 }
 
-// tellBack takes absences out of their records, with their entries. Subjects that were deleted get none.
+// tellBack removes ended outages from their records and writes their journal entries. Deleted
+// resources get no entry.
 func (l *leader) tellBack(ctx context.Context, back []*absence, rows map[string]outageRow) error {
 	ended := make(map[absentee]*absence, len(back))
 	for _, a := range back {
@@ -203,7 +210,7 @@ func (l *leader) tellBack(ctx context.Context, back []*absence, rows map[string]
 	return l.tell(ctx, cmps, ops, told, backEntry)
 }
 
-// tell commits changes of the records with one entry for each kind of the absences.
+// tell commits changes of the outage records, with one journal entry for each kind of outage.
 func (l *leader) tell(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op, absences []*absence, entry func([]*absence) JournalEntry) error {
 	ctx, cancel := l.s.call(ctx)
 	defer cancel()

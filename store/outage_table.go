@@ -6,13 +6,13 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// absentee is one thing that can go away.
+// absentee identifies a resource that can become unavailable.
 type absentee struct {
 	kind schema.OutageKind
 	id   string
 }
 
-// outageTable has these records in the view.
+// outageTable holds the outage records in the view.
 type outageTable struct {
 	rows  map[string]outageRow // by key
 	since map[absentee]time.Time
@@ -44,12 +44,13 @@ func (t *outageTable) remove(key string) {
 	}
 }
 
-// UnavailableSince returns since when a log has been unavailable; zero if that is not on record yet.
+// UnavailableSince returns when a log became unavailable; zero if the outage is not recorded yet.
 func (v *View) UnavailableSince(logID string) time.Time {
 	return v.awaySince(absentee{schema.OutageQuorum, logID})
 }
 
-// StoreFailingSince returns since when the requests to a volume's store have been failing; zero if that is not on record yet.
+// StoreFailingSince returns when the requests to a volume's object store began to fail; zero if the
+// outage is not recorded yet.
 func (v *View) StoreFailingSince(volumeID string) time.Time {
 	return v.awaySince(absentee{schema.OutageStore, volumeID})
 }

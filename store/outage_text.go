@@ -13,16 +13,16 @@ import (
 // maxSubjects is how many daemons, volumes and logs an entry lists, each.
 const maxSubjects = 64
 
-// about describes a subject at one moment.
+// about describes a resource at one point in time.
 type about struct {
 	name    string // "" if it was deleted
 	volume  bool   // it is a volume, or a volume's log
 	logID   string
 	logName string
-	why     string // why it is away, or how it has returned
+	why     string // why it is unavailable, or how it has recovered
 }
 
-// about describes a subject as the tables have it.
+// about describes a resource's current state.
 func (t *tables) about(s absentee) about {
 	if s.kind == schema.OutageDaemon {
 		return t.aboutDaemon(s.id)
@@ -80,7 +80,7 @@ type outageText struct {
 	goneText, backText [2]string
 }
 
-// outageTexts is read-only. Causes come before what follows from them.
+// outageTexts is read-only. Causes are listed before their effects.
 var outageTexts = []outageText{
 	{schema.OutageDaemon, JournalDaemonDown, JournalDaemonUp, [2]string{"is down", "are down"}, [2]string{"is back", "are back"}},
 	{schema.OutageStore, JournalStoreFailing, JournalStoreBack, [2]string{"can't use its store", "can't use their stores"}, [2]string{"can use its store again", "can use their stores again"}},
@@ -96,7 +96,7 @@ func compareAbsences(a, b *absence) int {
 	return cmp.Or(cmp.Compare(outageRank(a.kind), outageRank(b.kind)), cmp.Compare(a.name, b.name))
 }
 
-// byKind splits sorted absences. It leaves out kinds of a later release.
+// byKind groups sorted outages by kind. It omits the kinds that only a later release knows.
 func byKind(all []*absence) (groups [][]*absence) {
 	for _, t := range outageTexts {
 		if same := slices.DeleteFunc(slices.Clone(all), func(a *absence) bool { return a.kind != t.kind }); len(same) > 0 {
@@ -106,7 +106,7 @@ func byKind(all []*absence) (groups [][]*absence) {
 	return groups
 }
 
-// goneEntry returns the entry about absences of one kind that have begun.
+// goneEntry returns the journal entry for the start of outages of one kind.
 func goneEntry(same []*absence) JournalEntry {
 	text := outageTexts[outageRank(same[0].kind)]
 	e, who := entryAbout(text.gone, same, func(a *absence) about { return a.about })
@@ -117,7 +117,7 @@ func goneEntry(same []*absence) JournalEntry {
 	return e
 }
 
-// backEntry returns the entry about absences of one kind that have ended.
+// backEntry returns the journal entry for the end of outages of one kind.
 func backEntry(same []*absence) JournalEntry {
 	text := outageTexts[outageRank(same[0].kind)]
 	e, who := entryAbout(text.back, same, func(a *absence) about { return a.after })

@@ -59,8 +59,8 @@ func (s *Store) checkRevision(ctx context.Context, before priorState, h *pb.Resp
 }
 
 // checkClusterRecord is called after checkRevision if the answer contains the cluster's record. It
-// follows another server into a new cluster generation, or starts one if this etcd does not have the
-// present one.
+// follows another server into a new cluster generation, or starts one if this etcd does not have
+// the present one.
 func (s *Store) checkClusterRecord(ctx context.Context, before priorState, record etcd.Entry) error {
 	id := before.ident
 	if id == nil || !record.Exists() || record.ModRevision == id.mod {

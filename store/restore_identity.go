@@ -32,8 +32,8 @@ func (s *Store) establish(ctx context.Context) error {
 	}
 }
 
-// newGeneration says why a new cluster generation must start. With the zero value, one starts only if the
-// cluster's record names another etcd.
+// newGeneration says why a new cluster generation must start. With the zero value, one starts only
+// if the cluster's record names another etcd.
 type newGeneration struct {
 	least uint64 // the lowest generation that is acceptable
 	// The daemon whose watermark proves the rollback, and the proof as text; "" if this server
@@ -69,8 +69,8 @@ func (s *Store) loadIdentity(ctx context.Context, due newGeneration) (*identity,
 const generationShift = 40
 
 // loadCluster returns the cluster's record. If the record names another etcd, this etcd was created
-// from a backup; if its generation is too low, etcd was rolled back under the same ID. In both cases a
-// new generation starts: one server writes it, and all others read it.
+// from a backup; if its generation is too low, etcd was rolled back under the same ID. In both
+// cases a new generation starts: one server writes it, and all others read it.
 func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec schema.ClusterRecord, id *identity, err error) {
 	id = &identity{}
 	err = etcd.Retry(ctx, fmt.Errorf("record etcd's ID: %w", ErrConflict), func() (bool, error) {
@@ -101,7 +101,8 @@ func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec schema.
 	return rec, id, err
 }
 
-// startGeneration advances the record to the next generation, and returns the write of the journal entry.
+// startGeneration advances the record to the next generation, and returns the write of the journal
+// entry.
 func (s *Store) startGeneration(ctx context.Context, rec *schema.ClusterRecord, etcdID uint64, due newGeneration) (clientv3.Op, error) {
 	how := fmt.Sprintf("etcd %s has replaced etcd %s: it was restored from a backup", etcdName(etcdID), rec.EtcdID)
 	if due.proof != "" && rec.EtcdID == etcdName(etcdID) {
@@ -162,8 +163,8 @@ func (s *Store) keep(id *identity) *identity {
 	return id
 }
 
-// readOrMake returns the value of a key that is created once, and the ID of etcd. If several servers
-// find the key missing, one creates it and the others read its value.
+// readOrMake returns the value of a key that is created once, and the ID of etcd. If several
+// servers find the key missing, one creates it and the others read its value.
 func readOrMake[T any](ctx context.Context, s *Store, key string, fresh func() T, decode func(string, []byte) (T, error)) (T, etcd.Entry, uint64, error) {
 	resp, err := etcd.OnAnyMember(ctx, s.etcd, func(ctx context.Context) (*clientv3.TxnResponse, error) {
 		return s.client.Txn(ctx).

@@ -18,8 +18,8 @@ import (
 // never loses a revision that it has answered.
 //
 // Watermarks are signed with a secret of the servers. Otherwise a faulty daemon could start one
-// cluster generation after the other until none is left. A valid watermark starts one at most, as it
-// says nothing about later generations.
+// cluster generation after the other until none is left. A valid watermark starts one at most, as
+// it says nothing about later generations.
 
 // EtcdMark is a revision watermark: a revision that etcd had reached in a cluster generation. The
 // zero value is none.
@@ -61,8 +61,8 @@ func (m *EtcdMark) check() error {
 }
 
 // mark returns the watermark for answers to daemons, or none if no answer of etcd is known in this
-// generation. A server that does not know of a new generation yet returns a watermark of the old one,
-// which proves nothing any more.
+// generation. A server that does not know of a new generation yet returns a watermark of the old
+// one, which proves nothing any more.
 func (s *Store) mark() EtcdMark {
 	id := s.known()
 	if id == nil {
@@ -95,9 +95,9 @@ func (i *identity) believes(m *EtcdMark) bool {
 	return err == nil && hmac.Equal(proof, i.proof(m))
 }
 
-// detectRollback reports whether a daemon's watermark proves that etcd was rolled back, and starts a
-// new cluster generation if so. id and revision must have been read after the watermark was received,
-// and the caller must have checked that the daemon may use its ID.
+// detectRollback reports whether a daemon's watermark proves that etcd was rolled back, and starts
+// a new cluster generation if so. id and revision must have been read after the watermark was
+// received, and the caller must have checked that the daemon may use its ID.
 func (s *Store) detectRollback(ctx context.Context, daemonID string, m EtcdMark, id *identity, revision int64) (bool, error) {
 	switch {
 	case !m.beyond(id, revision):
@@ -113,8 +113,9 @@ func (s *Store) detectRollback(ctx context.Context, daemonID string, m EtcdMark,
 	return err == nil, err
 }
 
-// checkWatermark checks the watermark in a heartbeat. It reads etcd only if the watermark is above what
-// this server knows. When a new generation starts, the daemon has to register again, like all others.
+// checkWatermark checks the watermark in a heartbeat. It reads etcd only if the watermark is above
+// what this server knows. When a new generation starts, the daemon has to register again, like all
+// others.
 func (s *Store) checkWatermark(ctx context.Context, daemonID string, incarnation uint64, m EtcdMark) error {
 	id := s.known()
 	if id == nil || m == (EtcdMark{}) || !m.beyond(id, id.heard.Load()) || !id.believes(&m) {

@@ -11,16 +11,16 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// The level of servers rises with each release that protects something that older ones don't. Servers before level 1 write no schema.ServerRecord, and for
-// them the log of a volume is a log like any other.
+// The server level rises with each release that protects data that older servers don't protect.
+// Servers below level 1 write no schema.ServerRecord, and treat a volume's log like any other log.
 const (
-	// clonesLevel is the first whose servers handle all records well; see needsGuard.
+	// clonesLevel is the first level whose servers handle all records correctly; see needsGuard.
 	clonesLevel = 2
-	// serverLevel is that of this release, the first that reads schema.GuardedVersion.
+	// serverLevel is the level of this release, the first level that reads schema.GuardedVersion.
 	serverLevel = 3
 )
 
-// announce says which level this server has, as long as the lease lives.
+// announce publishes this server's level for the duration of the lease.
 func (s *Store) announce(ctx context.Context, lease clientv3.LeaseID) error {
 	rec := schema.ServerRecord{Header: schema.Header{V: schema.Version}, Level: serverLevel}
 	if s.opts.AllowDowngrade { // so that the other servers keep etcd readable, too
@@ -48,7 +48,8 @@ func (t *tables) olderServers() []string {
 	return slices.Compact(names)
 }
 
-// noOlderServers returns an error that names the API servers of a release without clones, if there are any.
+// noOlderServers returns an error that names the API servers of a release without clones, if there
+// are any.
 func (v *View) noOlderServers() error {
 	if older := v.OlderServers(); len(older) > 0 {
 		return fmt.Errorf("%w: %s; upgrade them first, to 0.4.0 or later", ErrOlderServers, strings.Join(older, ", "))

@@ -19,9 +19,11 @@ type schemaRow struct {
 	guarded bool // the view has seen a record that servers before clonesLevel would mishandle
 }
 
-// needsGuard reports whether servers before clonesLevel would mishandle a record. They delete a volume with its snapshots and with the objects of its
-// clones, give up daemons that have the last copies, ignore a volume's second store, let any host open a volume that a command has put on another
-// one, and repeat the epochs of a log that was replaced. The format of a volume's objects is none of their business.
+// needsGuard reports whether servers below clonesLevel would mishandle a record. Such servers
+// delete a volume together with its snapshots and the objects of its clones, remove daemons that
+// have the last copies, ignore a volume's second store, let any host open a volume that is pinned
+// to another host, and reuse the epochs of a replaced log. The format of a volume's objects does
+// not affect them.
 func needsGuard(rec any) bool {
 	switch r := rec.(type) {
 	case *schema.CloneRecord, *schema.RetiredRecord, *schema.CopySetRecord:
@@ -46,7 +48,8 @@ func loadGuarded[T schema.Record](t *tables, e etcd.Entry, use func(*T)) error {
 	})
 }
 
-// dueSchema returns the schema version that the cluster's record has to get, or 0 if it has the right one. The caller holds the view's lock.
+// dueSchema returns the schema version to which the cluster record must change, or 0 if its version
+// is correct. The caller holds the view's lock.
 func (v *View) dueSchema() int {
 	row := &v.t.schema
 	if row.cluster == nil {
@@ -66,7 +69,8 @@ func (v *View) dueSchema() int {
 	return due
 }
 
-// staysGuarded reports whether this record of the cluster stops servers of clonesLevel, and none of them waits to be admitted.
+// staysGuarded reports whether this revision of the cluster record locks out servers of
+// clonesLevel, and no such server is waiting to be admitted.
 func (v *View) staysGuarded(cluster etcd.Entry) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -84,7 +88,8 @@ func (v *View) noteSchema() {
 	}
 }
 
-// keepSchema gives the cluster's record the schema version that is due, until ctx ends. All servers do so, since the leader may be of another release.
+// keepSchema gives the cluster's record the schema version that is due, until ctx ends. All servers
+// do so, since the leader may be of another release.
 func (s *Store) keepSchema(ctx context.Context) error {
 	var again <-chan time.Time
 	for {
@@ -102,7 +107,9 @@ func (s *Store) keepSchema(ctx context.Context) error {
 	}
 }
 
-// changeSchema makes the change that is due, or prepares it. Then, or if a comparison fails, the view changes, and wakes keepSchema again.
+// changeSchema changes the schema version if that is due, or first merges the deltas of snapshot
+// lists. Afterwards, and also after a failed comparison, the view changes and wakes keepSchema
+// again.
 func (s *Store) changeSchema(ctx context.Context) error {
 	s.view.mu.RLock()
 	due, row, seen := s.view.dueSchema(), s.view.t.schema, s.view.revision

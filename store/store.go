@@ -18,7 +18,8 @@ import (
 	"github.com/gravenio/graven/store/planner"
 )
 
-// Store reads and changes the control plane's state in etcd. Create it with New; Run must be running.
+// Store reads and changes the control plane's state in etcd. Create it with New; Run must be
+// running.
 type Store struct {
 	etcd   *etcd.Client
 	client *clientv3.Client // for watches and the election
@@ -79,9 +80,9 @@ func (s *Store) connect(o etcd.Options) {
 	s.activityLease = s.etcd.NewSharedLease(activityTTL)
 }
 
-// Run creates the cluster's identity if there is none, updates the view, renews leases and does background
-// work until ctx ends. Then it waits for its goroutines and returns nil. Errors of etcd don't end it; Ready
-// returns them.
+// Run creates the cluster's identity if there is none, updates the view, renews leases and does
+// background work until ctx ends. Then it waits for its goroutines and returns nil. Errors of etcd
+// don't end it; Ready returns them.
 func (s *Store) Run(ctx context.Context) error {
 	ctx = clientv3.WithRequireLeader(ctx)
 	g, ctx := errgroup.WithContext(ctx)
@@ -105,8 +106,8 @@ func (s *Store) Run(ctx context.Context) error {
 // View returns the store's in-memory view, always the same one.
 func (s *Store) View() *View { return s.view }
 
-// Ready returns nil if the cluster's identity is known and the view is not older than Options.MaxLag.
-// Otherwise the error says what is missing, and is ErrUnavailable.
+// Ready returns nil if the cluster's identity is known and the view is not older than
+// Options.MaxLag. Otherwise the error says what is missing, and is ErrUnavailable.
 func (s *Store) Ready() error {
 	if s.known() == nil {
 		return fmt.Errorf("%w: the cluster's identity has not been read yet", ErrUnavailable)
@@ -143,8 +144,8 @@ func (s *Store) ClusterID() string {
 	return ""
 }
 
-// GrantKeys returns the public keys that verify grants, as a map from key ID to the Ed25519 public key in
-// base64; nil while they are unknown.
+// GrantKeys returns the public keys that verify grants, as a map from key ID to the Ed25519 public
+// key in base64; nil while they are unknown.
 func (s *Store) GrantKeys() map[string]string {
 	g, err := s.view.granting()
 	if err != nil {

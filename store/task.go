@@ -221,8 +221,8 @@ func replacementSteps(l *schema.LogRecord, logID string) []Step {
 type (
 	// Task is work that the control plane has scheduled.
 	Task = Operator
-	// Assignment is a task as the daemon or the writer gets it that carries it out.
+	// Assignment is a task in the form in which a daemon or a writer receives it.
 	Assignment = Step
-	// TaskResult is the outcome that it reports.
+	// TaskResult is the result that the daemon or the writer reports.
 	TaskResult = StepResult
 )

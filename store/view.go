@@ -10,9 +10,9 @@ import (
 	"github.com/gravenio/graven/store/placement"
 )
 
-// View is a copy of etcd's data in memory. Store.Run fills it from a snapshot and then updates it from a
-// watch. Its methods return copies. While etcd is unreachable, the view keeps its last state, and Lag
-// grows.
+// View is a copy of etcd's data in memory. Store.Run fills it from a snapshot and then updates it
+// from a watch. Its methods return copies. While etcd is unreachable, the view keeps its last
+// state, and Lag grows.
 type View struct {
 	maxLag  time.Duration
 	nudge   chan struct{} // a caller waits for a revision; capacity 1
@@ -56,16 +56,16 @@ func (v *View) Revision() int64 {
 	return v.revision
 }
 
-// Life returns the view's cluster generation, counted from 0. A restored etcd uses revisions again, so a
-// revision is unique only within a generation.
+// Life returns the view's cluster generation, counted from 0. A restored etcd uses revisions again,
+// so a revision is unique only within a generation.
 func (v *View) Life() uint64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.t.life
 }
 
-// Lag returns the time since the view was last known to have etcd's newest revision. This is checked once a
-// second, so the lag is normally up to about a second.
+// Lag returns the time since the view was last known to have etcd's newest revision. This is
+// checked once a second, so the lag is normally up to about a second.
 func (v *View) Lag() time.Duration {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -79,8 +79,8 @@ func (v *View) lag() time.Duration {
 	return time.Since(v.caughtUp)
 }
 
-// Filled returns nil once the view has shown etcd's data. Before that it is empty, which says nothing about the cluster; the error is
-// ErrUnavailable.
+// Filled returns nil once the view has shown etcd's data. Before that it is empty, which says
+// nothing about the cluster; the error is ErrUnavailable.
 func (v *View) Filled() error {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -131,8 +131,8 @@ func (v *View) WaitRevision(ctx context.Context, rev int64) error {
 	}
 }
 
-// want returns nil if the view has reached rev, and otherwise a channel that is closed when the view
-// advances.
+// want returns nil if the view has reached rev, and otherwise a channel that is closed when the
+// view advances.
 func (v *View) want(rev int64) <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -143,8 +143,8 @@ func (v *View) want(rev int64) <-chan struct{} {
 	return v.advanced
 }
 
-// outdate marks the view, and what is being read or watched, as belonging to an earlier cluster generation.
-// The view keeps its data, but reaches no revision until it is rebuilt.
+// outdate marks the view, and what is being read or watched, as belonging to an earlier cluster
+// generation. The view keeps its data, but reaches no revision until it is rebuilt.
 func (v *View) outdate() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -247,8 +247,8 @@ func (v *View) Condemned() []Condemned {
 	return cs
 }
 
-// Place chooses live daemons for a log, and returns the revision on which the choice is based. CreateLog
-// checks the choice again. Errors are those of package placement.
+// Place chooses live daemons for a log, and returns the revision on which the choice is based.
+// CreateLog checks the choice again. Errors are those of package placement.
 func (v *View) Place(r placement.Request, seed uint64) ([]string, int64, error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -281,8 +281,8 @@ func (v *View) noteTrouble(err error) {
 	v.trouble = err
 }
 
-// noteCurrent records that rev was etcd's newest revision at that time. It returns false if the view has not
-// reached it.
+// noteCurrent records that rev was etcd's newest revision at that time. It returns false if the
+// view has not reached it.
 func (v *View) noteCurrent(rev int64, then time.Time) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -115,7 +115,8 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	return nil
 }
 
-// setShown updates what is only shown to operators. A value that can't be read is left out, so that the view goes on.
+// setShown updates the records that are only for display. It skips a value that can't be decoded,
+// so that the view keeps working.
 func (t *tables) setShown(table, id string, e etcd.Entry, now time.Time) {
 	switch table {
 	case schema.TableStopped:
@@ -253,7 +254,7 @@ func (t *tables) refresh(id string) {
 	t.placeDisk(id)
 	d := t.daemons[id]
 	if d == nil {
-		return // only its disk is on record
+		return // only its disk is registered
 	}
 	if d.live == nil && d.rec != nil && d.rec.DownSince.IsZero() {
 		t.unmarked[id] = struct{}{}

@@ -8,17 +8,17 @@ import (
 	"github.com/gravenio/graven/store/placement"
 )
 
-// diskTables is the view's content about disks and the copies of volumes on them.
+// diskTables holds the view's store disks and the copies of volumes on them.
 type diskTables struct {
 	disks      map[string]*diskRow              // by daemon ID
 	diskOwners map[string]string                // the daemon that offers each disk, by disk ID
 	sets       map[string]*schema.CopySetRecord // by volume ID
 	onDisk     map[string]map[string]bool       // the IDs of the volumes whose sets have a copy on a disk, by disk ID
 	unneeded   map[string]map[string]int64      // by daemon ID and copy ID, since which revision
-	auditRound int64                            // the highest one that a record has had
-	arriving   map[string]map[string]bool       // like onDisk, for the copies that a disk has not reported as complete ones
-	room       *placement.Index                 // the daemons, with the space on their disks that copies can take
-	ample      *placement.Index                 // and can take before the disks are nearly full
+	auditRound int64                            // the highest round that any record has had
+	arriving   map[string]map[string]bool       // like onDisk, for the copies that the disk has not yet reported as complete
+	room       *placement.Index                 // the daemons, with the space that is available for copies
+	ample      *placement.Index                 // the same, with the space up to the nearly-full threshold
 
 	fullPercent int // see Options
 }
@@ -116,7 +116,7 @@ func (t *tables) removeUnneeded(key string) {
 	}
 }
 
-// offers says whether the daemon's present process offers the disk that is on record.
+// offers reports whether the daemon's current process offers the registered disk.
 func (t *tables) offers(daemonID string) bool {
 	d, row := t.daemons[daemonID], t.disks[daemonID]
 	return d != nil && d.live != nil && row != nil && row.rec.Incarnation == d.live.rec.Incarnation
@@ -157,7 +157,8 @@ func (v *View) otherHolder(diskID, daemonID string) string {
 	return ""
 }
 
-// failingFor returns for how long nothing could be stored on the daemon's disk, and zero while it works.
+// failingFor returns how long the daemon's disk has been unavailable for writes, or zero if it is
+// available.
 func (t *tables) failingFor(daemonID string) time.Duration {
 	d, row := t.daemons[daemonID], t.disks[daemonID]
 	var since time.Time

@@ -8,7 +8,8 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// snapshotTaskRow is a snapshot task in the view. made is the etcd revision at which it was created.
+// snapshotTaskRow is a snapshot task in the view. made is the etcd revision at which it was
+// created.
 type snapshotTaskRow struct {
 	rec  *schema.SnapshotTaskRecord
 	made int64
@@ -34,7 +35,8 @@ func (t *tables) removeSnapshotTask(key string) {
 	t.snapshotsChanged(volumeID)
 }
 
-// snapshotsChanged wakes the calls that wait for a change of a volume, of its snapshot tasks, or of its gateways and hosts.
+// snapshotsChanged wakes the calls that wait for a change of a volume, its snapshot tasks, its
+// gateways or its hosts.
 func (t *tables) snapshotsChanged(volumeID string) {
 	if c := t.snapshotWaits[volumeID]; c != nil {
 		close(c)
@@ -42,9 +44,9 @@ func (t *tables) snapshotsChanged(volumeID string) {
 	}
 }
 
-// awaitSnapshots calls look with the volume's row, which may be nil, now and after each change of the volume's snapshot tasks or of its
-// gateway, until look returns true. It returns false if ctx ends first. A volume has one channel for all that wait, so a change of one
-// volume wakes nobody else.
+// awaitSnapshots calls look with the volume's row, which may be nil, now and after each change of
+// the volume's snapshot tasks or gateway, until look returns true. It returns false if ctx ends
+// first. Each volume has its own channel, so a change wakes only that volume's waiters.
 func (v *View) awaitSnapshots(ctx context.Context, volumeID string, look func(*tables, *volumeRow) bool) bool {
 	for {
 		changed := v.lookAtSnapshots(volumeID, look)
@@ -59,7 +61,8 @@ func (v *View) awaitSnapshots(ctx context.Context, volumeID string, look func(*t
 	}
 }
 
-// lookAtSnapshots returns nil if look is satisfied, and otherwise a channel that is closed at the next change.
+// lookAtSnapshots returns nil if look is satisfied, and otherwise a channel that is closed at the
+// next change.
 func (v *View) lookAtSnapshots(volumeID string, look func(*tables, *volumeRow) bool) <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -72,8 +75,10 @@ func (v *View) lookAtSnapshots(volumeID string, look func(*tables, *volumeRow) b
 	return v.t.snapshotWaits[volumeID]
 }
 
-// NextSnapshotTask waits for a snapshot task of a volume and returns the oldest that has no result, or nil when ctx ends. If no client waits for one,
-// it is one for a clone; without releases, for a new one only. The hold of a snapshot that is about to be deleted comes before all others.
+// NextSnapshotTask waits for a snapshot task of a volume and returns the oldest task without a
+// result, or nil when ctx ends. If there is no client's task, it returns a hold for a new clone or,
+// with releases, the release for a deleted clone. A hold on a snapshot that is about to be deleted
+// precedes all other tasks.
 func (v *View) NextSnapshotTask(ctx context.Context, volumeID string, releases bool) *SnapshotTask {
 	var next *snapshotTaskRow
 	var clone *SnapshotTask
@@ -99,7 +104,8 @@ func (v *View) NextSnapshotTask(ctx context.Context, volumeID string, releases b
 	return &task
 }
 
-// Snapshots returns the snapshots of the volume of this ID or name, the oldest first, and false if there is no such volume.
+// Snapshots returns the snapshots of the volume of this ID or name, the oldest first, and false if
+// there is no such volume.
 func (v *View) Snapshots(idOrName string) ([]Snapshot, bool) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -51,7 +51,7 @@ func (t *tables) volumeRow(id string) *volumeRow {
 	return v
 }
 
-// forgetName frees the name of a volume, unless another one has it by now.
+// forgetName frees the name of a volume, unless another volume has taken the name.
 func (t *tables) forgetName(id string) {
 	if v := t.volumes[id]; v != nil && v.rec != nil {
 		if now, _ := t.volumeNames.Get(v.rec.Name); now == id {
@@ -111,13 +111,13 @@ func (v *View) Volume(idOrName string) (Volume, bool) {
 	return v.t.volume(idOrName)
 }
 
-// VolumesAfter returns up to n volumes after the one with this name ("" for the first page), sorted by name, and the
-// revision.
+// VolumesAfter returns up to n volumes after the one with this name ("" for the first page), sorted
+// by name, and the revision.
 func (v *View) VolumesAfter(last string, n int) ([]Volume, int64) {
 	return v.VolumesWhere(last, n, func(_, _ string) bool { return true })
 }
 
-// VolumesWhere is VolumesAfter for the volumes that are wanted by their ID and name. wanted must not use the view.
+// VolumesWhere is VolumesAfter with a filter on ID and name. wanted must not use the view.
 func (v *View) VolumesWhere(last string, n int, wanted func(id, name string) bool) ([]Volume, int64) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -11,7 +11,7 @@ import (
 // VolumeState is the state of a volume.
 type VolumeState string
 
-// The states of a volume: no gateway has it open; one has; its deletion has begun.
+// The states of a volume: no gateway has it open; a gateway has it open; its deletion has begun.
 const (
 	VolumeIdle     VolumeState = "idle"
 	VolumeServed   VolumeState = "served"
@@ -26,7 +26,8 @@ const (
 	// MinVolumeLog is the smallest log that a gateway can work with.
 	MinVolumeLog = 64 << 20
 
-	// NewVolumeFormat is the format in which the first gateway makes the disk of a new volume; see package volume/format.
+	// NewVolumeFormat is the format in which the first gateway makes the disk of a new volume; see
+	// package volume/format.
 	NewVolumeFormat = 2
 
 	maxStoreURL     = 2 << 10
@@ -34,7 +35,7 @@ const (
 	maxCheckpoint   = 64
 )
 
-// VolumeStore is where a volume keeps what its log no longer has.
+// VolumeStore is the object store that holds a volume's data after the data has left the log.
 type VolumeStore = schema.VolumeStore
 
 // Volume is a block volume in the view.
@@ -45,7 +46,7 @@ type Volume struct {
 	SizeBytes int64
 	// BlockSize is the logical block size of its attached disks, in bytes.
 	BlockSize int
-	// Stores has one, or two while the volume is being moved to the second.
+	// Stores has one store, or two while the volume is being moved to the second store.
 	Stores []VolumeStore
 	Former []FormerStore
 	// InitialFormat is the format in which the first gateway makes the disk.
@@ -54,33 +55,33 @@ type Volume struct {
 	Log Log
 	// Report is the last gateway's last report, or nil.
 	Report     *VolumeReport
-	Snapshots  int         // how many it has
+	Snapshots  int         // their number
 	ClonedFrom *ClonedFrom // nil unless it is a clone
-	Clones     int         // how many it has
+	Clones     int         // their number
 	// Import is nil unless the disk has only a part of an import.
 	Import *UnfinishedImport
-	// Copies are on the cluster's own disks; nil if the volume's store is elsewhere.
+	// Copies are the volume's copies on store disks; nil if the volume uses another object store.
 	Copies []VolumeCopy
-	// Origins are the volumes whose copies it reads, too.
+	// Origins are the volumes from which this volume descends, and whose copies it also reads.
 	Origins []OriginCopies
-	// Hosts are where it is: one, or two during a live migration.
+	// Hosts has the host that serves the volume, or two hosts during a live migration.
 	Hosts []hostlist.Entry
 	// LostGateway is nil unless the volume should have a gateway, and has none.
 	LostGateway *LostGateway
-	// Adopting says that it was adopted, and that no gateway has opened its disk since.
+	// Adopting says that the volume was adopted, and no gateway has opened its disk since.
 	Adopting  bool
 	CreatedAt time.Time
 	// ModRevision is the etcd revision of the volume's record.
 	ModRevision int64
 }
 
-// VolumeReport is what a gateway reports about its volume.
+// VolumeReport is a gateway's report about its volume.
 type VolumeReport = schema.VolumeReport
 
 const volumeLogPrefix = "v-"
 
-// volumeOfLogName returns the ID of the volume whose log has this name, or "" if it can't be a volume's. Only a
-// volume record that names the log makes it one.
+// volumeOfLogName returns the ID of the volume whose log has this name, or "" if it can't be a
+// volume's. Only a volume record that names the log makes it one.
 func volumeOfLogName(name string) string {
 	if id, ok := strings.CutPrefix(name, volumeLogPrefix); ok && isUUID(id) {
 		return id

@@ -14,23 +14,26 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// Adoption describes a volume whose objects are in a store, and that the cluster does not know: etcd was lost, or restored to a time before the volume was
-// created. The volume gets a record and an empty log. Its client then recovers the disk from the objects.
+// Adoption describes a volume whose objects are in a store, and that the cluster does not know:
+// etcd was lost, or restored to a time before the volume was created. The volume gets a record and
+// an empty log. Its client then recovers the disk from the objects.
 type Adoption struct {
 	VolumeID string
-	// Epoch is the highest in the names of its objects. A gateway deletes only what lower epochs than its own have left.
+	// Epoch is the highest epoch in the names of the volume's objects. A gateway deletes only
+	// objects of epochs below its own.
 	Epoch         uint64
 	InitialFormat int
 	// Without an Owner, the volume is the caller's.
 	Ownership
-	// Origins has a clone's origin, that volume's origin, and so on, up to the first one that the cluster knows.
+	// Origins has a clone's origin, that volume's origin, and so on, up to the first registered
+	// volume.
 	Origins []AdoptedOrigin
 }
 
-// AdoptedOrigin is a volume from which an adopted one was cloned.
+// AdoptedOrigin is a volume from which an adopted volume descends.
 type AdoptedOrigin struct {
 	VolumeOrigin
-	// Checkpoint is the last one of a deleted volume, and Ownership its last owners.
+	// Checkpoint is the last checkpoint of a deleted volume, and Ownership has its last owners.
 	Checkpoint string
 	Ownership
 }
@@ -77,7 +80,7 @@ func (o *Ownership) checkIfSet() error {
 	return o.check()
 }
 
-// beginAdoption gives the new volume the identity of the adopted one.
+// beginAdoption gives the new volume the ID and origin of the adopted volume.
 func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoption) error {
 	if err := mayAdopt(ctx); err != nil {
 		return err
@@ -94,11 +97,11 @@ func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoptio
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	_, err := s.readUnknown(ctx, v.id) // else the error would be that the name of its log is taken
+	_, err := s.readUnknown(ctx, v.id) // otherwise the error would only say that its log's name is taken
 	return err
 }
 
-// complete makes the record of the new log go on where the lost one has ended.
+// complete makes the new log continue the epochs and the ownership of the lost log.
 func (a *Adoption) complete(rec *schema.LogRecord) {
 	rec.EpochsFrom = a.Epoch
 	if a.Owner != "" {
@@ -106,11 +109,12 @@ func (a *Adoption) complete(rec *schema.LogRecord) {
 	}
 }
 
-// readUnknown returns an error if the cluster knows a volume, and otherwise the comparisons that it still does not.
+// readUnknown returns an error if the volume is registered, and otherwise the comparisons that it
+// is still unregistered.
 func (s *Store) readUnknown(ctx context.Context, id string) ([]clientv3.Cmp, error) {
 	es, rev, err := s.read(ctx, schema.PrefixVolumes+id, schema.PrefixRetired+id)
 	if err == nil {
-		err = s.view.WaitRevision(ctx, rev) // it has the reports of the disks
+		err = s.view.WaitRevision(ctx, rev) // the view must have the disks' reports
 	}
 	switch {
 	case err != nil:
@@ -121,7 +125,8 @@ func (s *Store) readUnknown(ctx context.Context, id string) ([]clientv3.Cmp, err
 	return []clientv3.Cmp{es[0].Unchanged(), es[1].Unchanged()}, nil
 }
 
-// addAdopted returns the comparisons and writes for the copies of an adopted volume, and for its origins.
+// addAdopted returns the comparisons and writes for the copies of an adopted volume, and for its
+// origins.
 func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, nil, err
@@ -154,8 +159,9 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) 
 	return c.cmps, c.ops, nil
 }
 
-// adoptObjects adds that the cluster does not know a volume, and the list of its copies if it is on the daemons' disks. None counts as complete: the first
-// gateway compares them.
+// adoptObjects adds the comparison that a volume is unregistered and, for a volume on store disks,
+// the write of its copy set. No copy counts as complete until the first gateway has compared the
+// copies.
 func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreation, id string, set schema.CopySetRecord) error {
 	unknown, err := s.readUnknown(ctx, id)
 	if c.cmps = append(c.cmps, unknown...); err != nil || !v.rec.UsesStoreDisks() {
@@ -184,8 +190,9 @@ func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreatio
 	return nil
 }
 
-// joinOrigin has an origin keep its objects for a clone, and reports whether the cluster knows the origin. The gateway of one that is not deleted has to
-// confirm that it holds the snapshot, as for a new clone.
+// joinOrigin registers a clone with its origin, and reports whether the origin is registered.
+// Unless the origin was deleted, its gateway must confirm that it holds the snapshot, as for a new
+// clone.
 func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation, o *VolumeOrigin, clone, name string) (known bool, err error) {
 	es, _, err := s.read(ctx, schema.PrefixVolumes+o.VolumeID, schema.PrefixRetired+o.VolumeID)
 	switch {

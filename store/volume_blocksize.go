@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// newBlockSize is the logical block size of a new volume, and VolumeBlock that of one without a schema.BlockSizeRecord.
+	// newBlockSize is the logical block size of a new volume, and VolumeBlock that of one without a
+	// schema.BlockSizeRecord.
 	newBlockSize = 512
 	// blockSizesLevel is the first level of servers that tell gateways a volume's block size.
 	blockSizesLevel = 3
@@ -33,7 +34,8 @@ func (s *Store) readBlockSize(ctx context.Context, volumeID string) (int, error)
 	return cmp.Or(rec.Bytes, VolumeBlock), err
 }
 
-// checkBlockSize refuses an invalid size, and one that would depend on which server a gateway asks.
+// checkBlockSize refuses an invalid size, and any size that some running API server would not pass
+// on to gateways.
 func (v *View) checkBlockSize(bytes int) error {
 	if bytes == VolumeBlock {
 		return nil
@@ -68,10 +70,11 @@ func (s *Store) firstBlockSize(ctx context.Context, v *volumeCreation) (int, err
 	return VolumeBlock, nil
 }
 
-// SetBlockSize changes the logical block size with which a volume is attached from now on. Its clones keep theirs.
+// SetBlockSize changes the logical block size with which a volume is attached from now on. Its
+// clones keep theirs.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrLogInUse, as an InUseError, because a gateway reads the size when it opens the
-// volume; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; ErrLogInUse, as an InUseError,
+// because a gateway reads the size when it opens the volume; ErrConflict; ErrUnavailable.
 func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) error {
 	if err := s.view.checkBlockSize(bytes); err != nil {
 		return err

@@ -15,19 +15,20 @@ import (
 // SnapshotOf names a snapshot of a volume, each by its ID or name.
 type SnapshotOf struct{ Volume, Snapshot string }
 
-// VolumeOrigin is the snapshot as which a clone began, with the names at that time.
+// VolumeOrigin is the snapshot from which a clone was created, with the names at that time.
 type VolumeOrigin = schema.VolumeOrigin
 
-// ClonedFrom is the origin of a clone, and whether the gateway of the first volume keeps the snapshot for it.
+// ClonedFrom is the origin of a clone, and whether the origin's gateway holds the snapshot for the
+// clone.
 type ClonedFrom struct {
 	VolumeOrigin
 	Held  bool
-	Error string // why it can't; "" if it does, or has not tried yet
-	// Retired is nil while the first volume exists.
+	Error string // why the hold failed; "" if it succeeded or has not been tried
+	// Retired is nil while the origin volume exists.
 	Retired *RetiredVolume
 }
 
-// Clone is a clone as its origin knows it.
+// Clone is a clone as it is registered with its origin.
 type Clone struct {
 	VolumeID   string
 	Name       string
@@ -40,7 +41,8 @@ func newCloneRecord(o *VolumeOrigin, name string, state schema.CloneState) schem
 	return schema.CloneRecord{Header: schema.NewHeader(), Name: name, SnapshotID: o.SnapshotID, Snapshot: o.Snapshot, State: state}
 }
 
-// addClone completes the record of a clone, and returns the comparisons and writes that keep its origin from being deleted.
+// addClone completes the record of a clone, and returns the comparisons and writes that keep its
+// origin from being deleted.
 func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, nil, err
@@ -65,13 +67,14 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 	return append(cmps, parent.volume.Unchanged()), []clientv3.Op{put(schema.CloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, schema.CloneWanted))}, nil
 }
 
-// mayEnd returns an error if the volume has clones, and otherwise the comparison that none is being created. l is its log.
+// mayEnd returns an error if the volume has clones, and otherwise the comparison that no clone is
+// created concurrently. l is the volume's log.
 func (s *Store) mayEnd(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
-	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // else it may show clones that are gone
+	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // otherwise the view may show deleted clones
 		return clientv3.Cmp{}, err
 	}
 	clones, seen := s.view.Clones(v.id)
-	clones = slices.DeleteFunc(clones, func(c Clone) bool { return !c.Held && c.Error != "" }) // they never had its snapshot
+	clones = slices.DeleteFunc(clones, func(c Clone) bool { return !c.Held && c.Error != "" }) // the snapshot was never held for them
 	if len(clones) > 0 {
 		return clientv3.Cmp{}, fmt.Errorf("volume %s has %d clones, such as %s, which need its objects: retire it, which keeps them: %w", v.rec.Name, len(clones), clones[0].Name, ErrConflict)
 	}
@@ -83,7 +86,8 @@ func noNewerClone(volumeID string, seen int64) clientv3.Cmp {
 	return clientv3.Compare(clientv3.ModRevision(schema.CloneKey(volumeID, "")), "<", seen+1).WithPrefix()
 }
 
-// applyCloneResult returns the write after a gateway's result for a clone, and false if it changes nothing.
+// applyCloneResult returns the write that records the result of a hold or a release, and false if
+// the result changes nothing.
 func applyCloneResult(c schema.CloneRecord, key string, r *SnapshotTaskResult) (clientv3.Op, bool) {
 	switch {
 	case r.Kind == SnapshotHold && c.State == schema.CloneWanted && r.Error == "":
@@ -98,7 +102,8 @@ func applyCloneResult(c schema.CloneRecord, key string, r *SnapshotTaskResult) (
 	return put(key, c), true
 }
 
-// taskForClone returns what the volume's gateway has to do for a clone, or nil.
+// taskForClone returns the hold or release that the origin's gateway must carry out for a clone, or
+// nil.
 func taskForClone(c *schema.CloneRecord, cloneID string) *SnapshotTask {
 	t := SnapshotTask{TaskID: cloneID, SnapshotID: c.SnapshotID, Name: c.Snapshot}
 	switch {
@@ -112,7 +117,8 @@ func taskForClone(c *schema.CloneRecord, cloneID string) *SnapshotTask {
 	return &t
 }
 
-// Clones returns the clones of the volume with this ID, sorted by name, and the revision. Those that were deleted before their own clones are among them.
+// Clones returns the clones of the volume with this ID, sorted by name, and the revision. It
+// includes deleted clones that are kept for their own clones.
 func (v *View) Clones(volumeID string) (all []Clone, seen int64) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -137,7 +143,7 @@ func (v *volumeRow) cloneCount() (n int) {
 	return n
 }
 
-// cloneTask returns a task for one of the volume's clones, or nil: first what a new clone waits for.
+// cloneTask returns a task for one of the volume's clones, or nil. Holds precede releases.
 func (v *volumeRow) cloneTask(releases bool) (next *SnapshotTask) {
 	for id, c := range v.clones {
 		t := taskForClone(c, id)

@@ -10,12 +10,14 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// A new clone waits until the writer of its origin's log holds the snapshot for it. This file keeps the snapshot from being deleted meanwhile.
+// A new clone waits until the writer of its origin's log holds the snapshot for it. This file keeps
+// the snapshot from being deleted meanwhile.
 
 // commandName is the writer's name of a command that opens a volume, in all releases.
 const commandName = "volume command"
 
-// isDeleting reports whether the volume's writer is about to delete a snapshot, or a client has asked for that.
+// isDeleting reports whether the volume's writer is about to delete a snapshot, or a client has
+// asked for that.
 func (v *volumeRow) isDeleting(snapshotID string) bool {
 	for _, task := range v.tasks {
 		if task.rec.Kind == SnapshotDelete && task.rec.SnapshotID == snapshotID && task.rec.Result == nil {
@@ -35,7 +37,8 @@ func (v *volumeRow) urgentHold() *SnapshotTask {
 	return nil
 }
 
-// mayClone returns an error if the snapshot could be deleted before it is held for a new clone, and otherwise the comparisons that this stays so.
+// mayClone returns an error if the snapshot could be deleted before it is held for a new clone, and
+// otherwise the comparisons that guard this decision.
 func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot) ([]clientv3.Cmp, error) {
 	if err := s.view.WaitRevision(ctx, v.log.asOf.revision); err != nil {
 		return nil, err
@@ -55,8 +58,10 @@ func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot)
 	return append(v.list.unchanged(), v.log.writer.Unchanged(), noNewerTask), nil
 }
 
-// spareClones refuses a command of a release that deletes snapshots without regard to waiting clones, while the volume has one. Such a command does not
-// say why it opens the volume. If it has a clone of the volume open, it comes to hold the snapshot for that.
+// spareClones refuses a command older than 0.7.0 while a clone of the volume awaits its hold,
+// because such a command deletes snapshots regardless of waiting clones and does not say why it
+// opens the volume. The exception is a process that has a clone of the volume open: it opens the
+// origin to hold the snapshot for that clone.
 func (s *Store) spareClones(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
 	o.keepsClones, o.clonesIf = o.req.KeepsClones, nil
 	if v == nil || o.req.Name != commandName || o.keepsClones {
@@ -79,7 +84,8 @@ func (s *Store) spareClones(ctx context.Context, o *opening, l *logEntries, v *v
 	return nil
 }
 
-// waitingClone returns the name of a waiting clone of a volume, or "", and whether the process of the request has one of the clones open.
+// waitingClone returns the name of a waiting clone of a volume, or "", and whether the process of
+// the request has one of the clones open.
 func (t *tables) waitingClone(volumeID string, r *OpenLogRequest) (name string, hasOne bool) {
 	row := t.volumes[volumeID]
 	if row == nil {
@@ -89,7 +95,8 @@ func (t *tables) waitingClone(volumeID string, r *OpenLogRequest) (name string, 
 		if c.AwaitsHold() {
 			name = t.volumeName(id, c.Name)
 		}
-		// A gateway may give its host another name than the machine's, by which it opens the origin.
+		// A gateway may serve the clone under a configured host name, but opens the origin under
+		// the machine's name.
 		if w := t.volumeWriter(id); w != nil && w.PID == r.PID && (w.Host == r.Host || c.AwaitsHold()) {
 			return "", true
 		}

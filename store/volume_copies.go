@@ -8,19 +8,20 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// ClusterStore is the store URL of volumes whose objects are on the disks of the cluster's own daemons.
+// ClusterStore is the store URL of volumes whose objects are on the daemons' store disks.
 const ClusterStore = schema.ClusterStore
 
 const (
 	newCopies = 2 // of a new volume
-	// maxCopies is how many copies a volume may have when another one is added.
+	// maxCopies is the maximum number of copies of a volume, including a copy that is being added.
 	maxCopies = 3
 )
 
 // CopyState says whether a copy can be used.
 type CopyState string
 
-// The states of a copy. Only one that is lost never returns: its daemon was deleted, or has another disk now.
+// The states of a copy. Only CopyLost is permanent: the copy's daemon was deleted, or now has a
+// different disk.
 const (
 	CopyOK       CopyState = "ok"
 	CopyDraining CopyState = "draining"
@@ -38,7 +39,7 @@ type VolumeCopy struct {
 	// Retired says that its volume was deleted before its clones.
 	Retired bool
 	State   CopyState
-	// Away is for how long the daemon has been down, or its disk has failed.
+	// Away is how long the daemon has been down, or its disk has been failing.
 	Away time.Duration
 	// Bytes, Damaged and Missing are as in the daemon's last report.
 	Bytes            int64
@@ -64,12 +65,13 @@ func (t *tables) copyState(c *schema.CopyRecord) (CopyState, string) {
 	return CopyOK, holder
 }
 
-// isCopyMissing says whether a disk has reported since the copy was complete, and without it.
+// isCopyMissing reports whether the disk's last report omits the copy although the report is newer
+// than the copy's completion.
 func isCopyMissing(c *schema.CopyRecord, row *diskRow) bool {
 	return c.Complete && c.SetRevision > 0 && row.mod > c.SetRevision && row.copies[c.CopyID] == nil
 }
 
-// reported returns what the copy's daemon has last reported about it; zero if nothing.
+// reported returns the daemon's last report about the copy; zero if there is no report.
 func (t *tables) reported(c *schema.CopyRecord) StoredCopy {
 	if row := t.disks[t.diskOwners[c.DiskID]]; row != nil && row.copies[c.CopyID] != nil {
 		return *row.copies[c.CopyID]
@@ -77,7 +79,8 @@ func (t *tables) reported(c *schema.CopyRecord) StoredCopy {
 	return StoredCopy{}
 }
 
-// isRepairable says whether the copy's daemon has reported damaged objects, or missing ones that another copy at hand may have.
+// isRepairable reports whether the copy's daemon has reported damaged objects, or missing objects
+// that another available copy may have.
 func (t *tables) isRepairable(set *schema.CopySetRecord, c *schema.CopyRecord) bool {
 	stored := t.reported(c)
 	return stored.Damaged > stored.Missing || stored.Missing > 0 && slices.ContainsFunc(set.Copies, func(o schema.CopyRecord) bool {

@@ -18,17 +18,19 @@ type CopySet struct {
 	Copies    []VolumeCopy
 	// Origins has the copies of the volumes from which this one was cloned.
 	Origins []VolumeCopy
-	// NoDisk says why no copy was added although one was wanted; "" if none was, or it was added.
+	// NoDisk says why a requested copy was not added; otherwise it is "".
 	NoDisk string
 	// Grant allows the use of the copies at their daemons; "" if there are none.
 	Grant string
 }
 
-// ChangeCopies returns a volume's copies on the cluster's own disks and the right to use them, after the change if the request has one. The
-// volume is also found by its ID if it was deleted before its clones.
+// ChangeCopies applies the requested change, if any, to a volume's copies on store disks, and
+// returns the copies with a grant to use them. A volume that was deleted before its clones is found
+// by its ID.
 //
-// Errors: ErrInvalid; ErrNotFound, also if the volume's store is elsewhere; ErrForeignLog; ErrSuperseded, as a SupersededError; ErrEpochAhead;
-// ErrWriterClosed; ErrConflict if the set has another number or does not allow the change; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound, also if the volume's store is elsewhere; ErrForeignLog;
+// ErrSuperseded, as a SupersededError; ErrEpochAhead; ErrWriterClosed; ErrConflict if the set has
+// another number or does not allow the change; ErrUnavailable.
 func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopiesRequest) (*CopySet, error) {
 	if err := r.check(); err != nil {
 		return nil, err
@@ -55,7 +57,7 @@ func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopie
 	return s.copySet(c, &use)
 }
 
-// copyUse is what a client may do with the copies of a volume.
+// copyUse holds a client's rights to the copies of a volume.
 type copyUse struct {
 	ident    *identity
 	volumeID string
@@ -71,7 +73,8 @@ func (u *copyUse) ownersAt(record etcd.Entry, owner string, groups []string) gra
 	return grant.Owners{Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.life, Revision: record.ModRevision}
 }
 
-// copiesFor checks the client's rights, and changes the copies of a volume if that is wanted. It returns nil if the change has to be tried again.
+// copiesFor checks the client's rights, and changes the copies of a volume if the request has a
+// change. It returns nil if the change must be retried.
 func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
 	if !v.rec.UsesStoreDisks() {
 		return nil, fmt.Errorf("volume %s has no copies on the cluster's own disks, its store is elsewhere: %w", v.rec.Name, ErrNotFound)
@@ -87,7 +90,7 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	if gateway {
 		err = errors.Join(s.mayWrite(ctx, l, l.rec.IsRecovering()), l.checkWriter(r.Writer))
 	} else {
-		err = s.mayWrite(ctx, l, true) // a daemon that tends the volume asks before it opens the log
+		err = s.mayWrite(ctx, l, true) // a daemon that repairs the volume asks before it opens the log
 	}
 	if err != nil {
 		return nil, err
@@ -143,8 +146,9 @@ func idsOfCopies(cs []VolumeCopy) []string {
 	return ids
 }
 
-// copiesWithOrigins returns the copies of a volume, and those of the volumes from which it was cloned, the nearest first. If these are too many for
-// a grant, each volume is left with its best ones. snapshots has, by the ID of each origin, the snapshot through which the volume descends from it.
+// copiesWithOrigins returns the copies of a volume and of its origins, the nearest origin first. If
+// they exceed the limit of a grant, only the best copies of each origin are returned. snapshots
+// has, by the ID of each origin, the snapshot through which the volume descends from that origin.
 func (v *View) copiesWithOrigins(id string, set *schema.CopySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -166,10 +170,12 @@ func (v *View) copiesWithOrigins(id string, set *schema.CopySetRecord, o *Volume
 	return own, origins[:min(len(origins), grant.MaxCopies-len(own))], snapshots
 }
 
-// maxOrigins is from how many volumes one may have been cloned, each from the next. A grant names a copy of each, and those of the volume itself.
+// maxOrigins is the maximum depth of a chain of clones. A grant must name one copy of each origin,
+// and all copies of the volume itself.
 const maxOrigins = grant.MaxCopies - maxCopies - 1
 
-// checkOrigins returns an error if a clone's gateway could not read all volumes from which it was cloned.
+// checkOrigins returns an error if a clone's gateway could not read all volumes from which it was
+// cloned.
 func (v *View) checkOrigins(o *VolumeOrigin) error {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -185,7 +191,7 @@ func (v *View) checkOrigins(o *VolumeOrigin) error {
 	return nil
 }
 
-// rank is higher the more a reader can expect of the copy.
+// rank orders copies for readers: complete copies first, then available copies.
 func (c *VolumeCopy) rank() (n int) {
 	if c.State == CopyOK || c.State == CopyDraining {
 		n++
@@ -196,7 +202,8 @@ func (c *VolumeCopy) rank() (n int) {
 	return n
 }
 
-// originOf returns the snapshot from which a volume was cloned, or nil. The volume may have been deleted before its clones.
+// originOf returns the snapshot from which a volume was cloned, or nil. The volume may have been
+// deleted before its clones.
 func (t *tables) originOf(volumeID string) *VolumeOrigin {
 	if v := t.volumes[volumeID]; v != nil && v.rec != nil {
 		return v.rec.Origin

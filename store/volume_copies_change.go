@@ -13,17 +13,19 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// ChangeCopiesRequest changes a volume's copies on behalf of its gateway. Without a change it only asks for them.
+// ChangeCopiesRequest changes a volume's copies on behalf of its gateway. Without a change it only
+// asks for them.
 type ChangeCopiesRequest struct {
-	// Writer is the writer of the volume's log; its Log field is not used. Without a WriterID, the client is not the gateway, and can change
-	// only the copies of a deleted volume.
+	// Writer is the writer of the volume's log; its Log field is not used. Without a WriterID, the
+	// client is not the gateway, and can change only the copies of a deleted volume.
 	Writer WriterRef
-	// Number is that of the set that the change is for.
+	// Number is the number of the copy set on which the change is based.
 	Number int64
 	// The changes are made in this order, all or none. Add places another copy.
 	Adopt, Incomplete, Complete, Remove []string
 	Add                                 bool
-	// Unlisted asks for the copies that daemons have reported, if the cluster does not know the volume.
+	// Unlisted asks for the copies that daemons have reported, if the cluster does not know the
+	// volume.
 	Unlisted bool
 }
 
@@ -48,11 +50,11 @@ func (r *ChangeCopiesRequest) check() error {
 	return checkClientKey(r.Writer.ClientKey)
 }
 
-// copyChange is a change of a set, as far as it is decided.
+// copyChange accumulates a change of a copy set.
 type copyChange struct {
 	set            *schema.CopySetRecord
 	removed, added []schema.CopyRecord
-	told           []string // what the journal says about it
+	told           []string // for the journal entry
 	noDisk         string
 	guard          placeGuard
 }
@@ -107,7 +109,7 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 	if err := c.apply(r, adopted); err != nil {
 		return nil, err
 	}
-	if len(c.removed) > 0 && len(r.Complete) == 0 { // a recovery gives copies up that can't be read
+	if len(c.removed) > 0 && len(r.Complete) == 0 { // a recovery abandons unreadable copies
 		if done, err := s.auditBeforeRemoval(ctx, v, l, set, &next); err != nil || !done {
 			return nil, err
 		}
@@ -143,7 +145,8 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 	return c, nil
 }
 
-// add places another copy if one is wanted. If there is no place, the other changes are made nevertheless.
+// add places another copy if the request asks for it. If no disk is eligible, the other changes are
+// still made.
 func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	if !r.Add {
 		return nil
@@ -168,7 +171,8 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	return nil
 }
 
-// findCopies returns those of the copies that a daemon has reported for this volume, that are not in the set, and that were not removed from it.
+// findCopies returns the requested copies that a daemon has reported for this volume, and that are
+// neither in the set nor marked for removal.
 func (v *View) findCopies(volumeID string, set *schema.CopySetRecord, ids []string) (found []schema.CopyRecord) {
 	if len(ids) == 0 {
 		return nil
@@ -187,7 +191,7 @@ func (v *View) findCopies(volumeID string, set *schema.CopySetRecord, ids []stri
 	return found
 }
 
-// discard returns the change after which the copies' daemons remove them.
+// discard returns the change that marks copies for removal by their daemons.
 func (s *Store) discard(ctx context.Context, volumeID string, copies []schema.CopyRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
 	cmps, exist, err := s.remaining(ctx, s.view.located(copies))
 	if err != nil {
@@ -200,7 +204,8 @@ func (s *Store) discard(ctx context.Context, volumeID string, copies []schema.Co
 	return cmps, ops, nil
 }
 
-// discardAll returns the change after which nothing is left of a volume's copies.
+// discardAll returns the change that deletes a volume's copy set and marks all its copies for
+// removal.
 func (s *Store) discardAll(ctx context.Context, volumeID string) ([]clientv3.Cmp, []clientv3.Op, error) {
 	es, _, err := s.read(ctx, schema.PrefixCopies+volumeID)
 	if err != nil || !es[0].Exists() {

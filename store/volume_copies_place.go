@@ -16,10 +16,10 @@ import (
 	"github.com/gravenio/graven/store/placement"
 )
 
-// NoDiskError says why there is no place for copies of a volume. It wraps a placement.NoPlacementError.
+// NoDiskError says why copies of a volume can't be placed. It wraps a placement.NoPlacementError.
 type NoDiskError struct {
 	Disks  []string // the daemons that offer a disk
-	CutOff []string // those whose disks others can't reach
+	CutOff []string // the daemons whose disks are unreachable
 	Err    *placement.NoPlacementError
 }
 
@@ -50,14 +50,15 @@ func (e *NoDiskError) Error() string {
 // Unwrap makes the placement's details available.
 func (e *NoDiskError) Unwrap() error { return e.Err }
 
-// wishes narrow the choice of disks.
+// wishes influence the choice of disks.
 type wishes struct {
-	prefer  []string // the daemons with replicas of the volume's log: they have what is written, so the gateway does not send it to them again
+	prefer  []string // daemons with a replica of the log, to which the gateway need not send the data again
 	exclude []string // daemons that get no copy now
 }
 
-// placeCopies adds n incomplete copies to a set, on disks in failure domains in which it has none yet. The error is a NoDiskError if there
-// are too few. guard is for the transaction that records the set.
+// placeCopies adds n incomplete copies to a set, on disks in failure domains that the set does not
+// use yet. The error is a NoDiskError if too few disks are eligible. guard is for the transaction
+// that records the set.
 func (v *View) placeCopies(set *schema.CopySetRecord, n int, w wishes) (added []schema.CopyRecord, guard placeGuard, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -76,10 +77,12 @@ func (v *View) placeCopies(set *schema.CopySetRecord, n int, w wishes) (added []
 	return added, guard, nil
 }
 
-// smallCopies is how many copies of a size must fit on a disk for them to be placed without regard to each other.
+// smallCopies defines a small copy: that many copies of its size fit into the disk's free space.
+// Placements of small copies are not serialized.
 const smallCopies = 64
 
-// placeGuard keeps two large copies from being promised the same room: a placement fails if another one was made that the view has not seen.
+// placeGuard prevents two large copies from being placed in the same free space: a placement fails
+// if the view has not seen every earlier placement.
 type placeGuard struct {
 	seen int64 // the view's revision; 0 if there is nothing to guard
 }
@@ -91,7 +94,8 @@ func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp,
 	return append(cmps, clientv3.Compare(clientv3.ModRevision(schema.KeyPlaced), "<", g.seen+1)), append(ops, put(schema.KeyPlaced, schema.NewHeader()))
 }
 
-// place returns daemons whose disks can take n more copies, if possible without becoming nearly full. The error is a NoDiskError if there are too few.
+// place returns daemons whose disks can take n more copies, if possible without becoming nearly
+// full. The error is a NoDiskError if there are too few.
 func (t *tables) place(set *schema.CopySetRecord, n int, w wishes) ([]string, error) {
 	r := t.roomFor(set, n, w)
 	ids, err := t.ample.Place(r, rand.Uint64())
@@ -104,7 +108,8 @@ func (t *tables) place(set *schema.CopySetRecord, n int, w wishes) ([]string, er
 	return ids, err
 }
 
-// roomFor returns the request for n more copies. Each needs as much room as the largest one that there is.
+// roomFor returns the placement request for n more copies. Each needs as much space as the largest
+// existing copy.
 func (t *tables) roomFor(set *schema.CopySetRecord, n int, w wishes) placement.Request {
 	r := placement.Request{
 		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
@@ -118,7 +123,8 @@ func (t *tables) roomFor(set *schema.CopySetRecord, n int, w wishes) placement.R
 	return r
 }
 
-// HasDisks says whether volumes can be created on the cluster's own disks, which survive a restart of their hosts.
+// HasDisks says whether volumes can be created on the cluster's own disks, which survive a restart
+// of their hosts.
 func (v *View) HasDisks() bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -126,7 +132,8 @@ func (v *View) HasDisks() bool {
 	return err == nil
 }
 
-// remaining compares that none of the copies' daemons is deleted meanwhile, and returns those that exist.
+// remaining returns the comparisons that no daemon of these copies is deleted concurrently, and the
+// copies whose daemons exist.
 func (s *Store) remaining(ctx context.Context, copies []schema.CopyRecord) (cmps []clientv3.Cmp, exist []schema.CopyRecord, err error) {
 	keys := make([]string, len(copies))
 	for i, c := range copies {

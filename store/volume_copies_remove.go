@@ -9,9 +9,10 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// auditBeforeRemoval keeps a gateway of an older release from removing a copy before the daemons have audited the remaining ones, which are in next. That
-// gateway does not notice that a copy has lost objects, but it repairs those that a daemon names, and repeats its request. The error is ErrConflict until
-// then. Without an error, false means that the change has to be tried again.
+// auditBeforeRemoval prevents an older gateway from removing a copy before the daemons have audited
+// the remaining copies, which are in next. Such a gateway does not detect missing objects itself,
+// but it repairs the objects that a daemon reports, and repeats its request. Until then the error
+// is ErrConflict. Without an error, false means that the change must be retried.
 func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *logEntries, set, next *schema.CopySetRecord) (bool, error) {
 	if !s.view.removalWaits(v.id, next) {
 		next.AuditRound = 0
@@ -27,8 +28,10 @@ func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *log
 	return false, fmt.Errorf("no copy of volume %s is removed before the daemons have found the remaining copies complete: %w", v.rec.Name, ErrConflict)
 }
 
-// removalWaits says whether the remaining copies of a volume have to be audited or repaired before another copy goes. A gateway that reports its last segment
-// has seen to that itself. Nothing tells the release of whoever repairs a deleted volume, so its copies are always audited.
+// removalWaits reports whether the remaining copies of a volume must be audited or repaired before
+// a copy is removed. A gateway that reports its last segment has checked them itself. The release
+// of the process that repairs a deleted volume is unknown, so such a volume's copies are always
+// audited.
 func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

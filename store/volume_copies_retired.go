@@ -10,8 +10,9 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// retiredCopiesFor is copiesFor for a volume that was deleted before its clones. It has no gateway any more, so its copies are changed without a
-// writer, or with that of a clone. See mayKeep for who may do that.
+// retiredCopiesFor is copiesFor for a volume that was deleted before its clones. Such a volume has
+// no gateway, so its copies are changed without a writer, or by the writer of a clone. mayKeep
+// checks the caller's rights.
 func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
 	es, at, err := s.readAt(ctx, schema.PrefixRetired+id, schema.PrefixCopies+id)
 	if err != nil {
@@ -34,7 +35,7 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	use.volumeID, use.origin, use.write = id, left.Origin, true
 	use.owners = use.ownersAt(es[0], rec.Owner, rec.Groups)
 	set := rec.InGeneration(use.ident.life)
-	// Without a clone's log, the deleted volume's record stands in the place of one.
+	// Without a clone's log, the transaction compares the retired record instead of a log record.
 	l := &logEntries{log: es[0]}
 	if r.Writer.WriterID == "" {
 		err = s.mayKeep(ctx, id, &left, &set, false)
@@ -55,8 +56,9 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: left.Name}}, l, &set, r)
 }
 
-// movedCopies returns copies of a deleted volume that daemons have reported and its set lacks, if no copy is known to be complete. After a restore of etcd,
-// all may have moved since the backup, and there is no log that names them.
+// movedCopies returns the reported copies of a deleted volume that are not in its copy set, if no
+// copy is known to be complete. After a restore of etcd, all copies may have moved since the
+// backup, and no log names them.
 func (v *View) movedCopies(id string, set *schema.CopySetRecord) (ids []string) {
 	if set.CompleteCopies() > 0 {
 		return nil
@@ -74,7 +76,8 @@ func (v *View) movedCopies(id string, set *schema.CopySetRecord) (ids []string) 
 	return ids[:min(len(ids), maxCopies)]
 }
 
-// cloneServedBy returns the log of the volume that this writer serves, if it was cloned from the deleted one, also indirectly; else "".
+// cloneServedBy returns the log of the volume that this writer serves, if that volume descends from
+// the deleted volume; otherwise "".
 func (v *View) cloneServedBy(retiredID, writerID string) string {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -98,7 +101,8 @@ func (v *View) cloneServedBy(retiredID, writerID string) string {
 	return ""
 }
 
-// cloneLogOf returns the log of the clone of a deleted volume that the caller serves as this writer.
+// cloneLogOf returns the log of the clone of a deleted volume that the caller serves as this
+// writer.
 func (s *Store) cloneLogOf(ctx context.Context, id string, left *schema.RetiredRecord, w WriterRef) (*logEntries, error) {
 	clone := s.view.cloneServedBy(id, w.WriterID)
 	if clone == "" {
@@ -111,8 +115,9 @@ func (s *Store) cloneLogOf(ctx context.Context, id string, left *schema.RetiredR
 	return l, errors.Join(s.mayWrite(ctx, l, l.rec.IsRecovering()), l.checkWriter(w))
 }
 
-// mayKeep returns an error unless the caller may read and change all copies of a deleted volume: its last owners may, and a daemon that has one
-// of the copies, or has opened a clone to repair it. To own a clone gives no such right, because other clients' clones need the same objects.
+// mayKeep returns an error unless the caller may read and change all copies of a deleted volume.
+// Its last owners may, and so may a daemon that holds a copy or has opened a clone for repair.
+// Owning a clone gives no such right, because other clients' clones need the same objects.
 func (s *Store) mayKeep(ctx context.Context, id string, left *schema.RetiredRecord, set *schema.CopySetRecord, repairsClone bool) error {
 	p, ok := caller.In(ctx)
 	former := schema.LogRecord{Owner: set.Owner, Groups: set.Groups}
@@ -138,8 +143,9 @@ func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool 
 	return false
 }
 
-// retiredToTend returns the deleted volumes whose copies the daemon has to repair or move. That does not depend on their clones, whose gateways may
-// lack the right, and whose owners can keep agents from opening them.
+// retiredToTend returns the deleted volumes whose copies the daemon must repair or move. Their
+// repair must not depend on their clones: a clone's gateway may lack the rights, and its owner can
+// prevent agents from opening it.
 func (t *tables) retiredToTend(daemonID, diskID string) (ids []string) {
 	for id := range t.onDisk[diskID] {
 		if set := t.retiredSet(id); set != nil && t.tender(set) == daemonID && t.needsGateway(set, false) {
@@ -154,7 +160,8 @@ func (t *tables) retiredToTend(daemonID, diskID string) (ids []string) {
 	return ids
 }
 
-// retiredSet returns the copies of a volume that was deleted before its clones, or nil for another volume.
+// retiredSet returns the copies of a volume that was deleted before its clones, or nil for another
+// volume.
 func (t *tables) retiredSet(id string) *schema.CopySetRecord {
 	if t.retired[id] == nil || t.sets[id] == nil {
 		return nil

@@ -7,7 +7,8 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// tend returns the idle volumes that the daemon has to serve, because their copies need a gateway. Only one daemon has to: see tender.
+// tend returns the idle volumes that the daemon must serve to repair their copies. repairDaemon
+// chooses one daemon for each volume.
 func (t *tables) tend(daemonID string, after time.Duration) []string {
 	row := t.disks[daemonID]
 	if row == nil || !t.offers(daemonID) {
@@ -24,7 +25,7 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 			continue
 		}
 		set := t.sets[id].InGeneration(t.life)
-		if v.rec.Stores[0].URL != ClusterStore && set.CompleteCopies() == 0 { // a move to the disks has not begun; only the log says whether one has ended
+		if v.rec.Stores[0].URL != ClusterStore && set.CompleteCopies() == 0 { // a move to the store disks has not begun; only the log knows whether a move has finished
 			continue
 		}
 		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.differ(id, &set) || t.originNeedsGateway(id)) {
@@ -35,8 +36,8 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 	return ids
 }
 
-// originNeedsGateway says the same about a deleted volume from which this one was cloned, if no other clone is to look after that one.
-// Agents of an older release can repair a deleted volume only in this way.
+// originNeedsGateway is needsGateway for the deleted origins that this clone is responsible for.
+// Older agents can repair a deleted volume only by serving its clone.
 func (t *tables) originNeedsGateway(id string) bool {
 	for seen := map[string]bool{id: true}; ; {
 		o := t.originOf(id)
@@ -54,8 +55,8 @@ func (t *tables) originNeedsGateway(id string) bool {
 	}
 }
 
-// tender returns the first daemon, by ID, with a complete copy that can be used, or with any copy if none is known to be complete. A draining
-// daemon comes last.
+// tender returns the daemon that repairs a copy set: the first by ID that has an available complete
+// copy, or any available copy if no copy is known to be complete. Draining daemons come last.
 func (t *tables) tender(set *schema.CopySetRecord) string {
 	complete, best, draining := set.CompleteCopies(), "", true
 	for i := range set.Copies {
@@ -72,15 +73,15 @@ func (t *tables) tender(set *schema.CopySetRecord) string {
 	return best
 }
 
-// needsGateway says whether a gateway could bring the volume closer to having two complete copies that can be used. One that was never
-// opened has no objects, so its copies lack nothing.
+// needsGateway reports whether a gateway could bring the volume closer to two complete, available
+// copies. A volume that was never opened has no objects, so its copies are complete.
 func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
 	good, wanted := 0, false
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
 		switch {
-		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.failingFor(daemonID) == 0: // its disk works, and has lost something
+		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.failingFor(daemonID) == 0: // the disk is available, but has lost the copy
 			return true
 		case state == CopyOK && (c.Complete || neverOpened):
 			good++
@@ -100,7 +101,8 @@ func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool 
 	return err == nil
 }
 
-// isOverdue says whether the copies on a disk that can't be used are to be replaced. The limits for the replicas of logs apply.
+// isOverdue reports whether the copies on an unavailable disk must be rebuilt elsewhere. The grace
+// time and safety limit for replicas of logs apply.
 func (t *tables) isOverdue(daemonID string) bool {
 	limits := t.planner.Limits
 	return !t.planner.Paused && t.liveness.Brake(plannerLimits(&limits, 0)) == "" && t.failingFor(daemonID) >= time.Duration(limits.GraceSeconds)*time.Second

@@ -7,28 +7,31 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// WeakCopies is a volume that has fewer than two complete copies at hand.
+// WeakCopies is a degraded volume: fewer than two of its copies are complete and available.
 type WeakCopies struct {
 	VolumeID string
 	// Title names the volume, which may have been deleted before its clones.
 	Title string
-	// Name and LogID are those of the volume and its log, or "".
+	// Name and LogID identify the volume and its log; "" for a deleted volume.
 	Name, LogID string
 	Served      bool
 	Copies      []VolumeCopy
-	// Known says whether any copy is known to be complete. After a restore of etcd, a gateway has to find out.
+	// Known says whether any copy is known to be complete. After a restore of etcd, a gateway has
+	// to find out.
 	Known bool
-	// NoDisk says why there is no place for another copy; "" if there is one, or a copy is being filled.
+	// NoDisk says why no further copy can be placed; "" if a copy can be placed, or is being
+	// rebuilt.
 	NoDisk string
-	// Clones need its copies, too.
+	// Clones are the clones that also depend on these copies.
 	Clones []Dependent
 }
 
-// AtHand says whether the copy's objects can be read now.
+// AtHand reports whether the copy is available.
 func (c *VolumeCopy) AtHand() bool { return c.State == CopyOK || c.State == CopyDraining }
 
-// WeakCopies returns the volumes that have fewer than two complete copies at hand, by title. A copy with missing objects does not count.
-// Volumes that no gateway has opened have no objects yet.
+// WeakCopies returns the volumes that have fewer than two complete, available copies, sorted by
+// title. A copy with missing objects does not count. Volumes that no gateway has opened are
+// omitted, because they have no objects yet.
 func (v *View) WeakCopies() []WeakCopies {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -42,7 +45,7 @@ func (v *View) WeakCopies() []WeakCopies {
 		if vol := v.t.volumes[id]; vol != nil && vol.rec != nil {
 			weak.LogID = vol.rec.LogID
 			l := v.t.logs[weak.LogID]
-			if l == nil || l.rec.Epoch == 0 || !vol.rec.DeletingSince.IsZero() || vol.rec.Stores[0].URL != ClusterStore { // it is only on its way there
+			if l == nil || l.rec.Epoch == 0 || !vol.rec.DeletingSince.IsZero() || vol.rec.Stores[0].URL != ClusterStore { // a move to the store disks has not finished
 				continue
 			}
 			weak.Name, weak.Served = vol.rec.Name, l.writer != nil && !l.writer.rec.Recovering

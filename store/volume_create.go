@@ -15,22 +15,25 @@ import (
 // CreateVolumeRequest creates a volume.
 type CreateVolumeRequest struct {
 	Name string
-	// From is the snapshot as which the disk begins, or nil. With it, the volume has the snapshot's size and its store.
+	// From is the snapshot to clone, or nil. A clone has the snapshot's size and its origin's
+	// store.
 	From      *SnapshotOf
 	SizeBytes int64
 	Stores    []VolumeStore
-	// BlockSize is 512 or 4096; 0 is what the origin has, or else 512 unless servers of an older release run.
+	// BlockSize is 512 or 4096. With 0, a clone inherits its origin's block size, and any other
+	// volume gets 512 unless older servers are running.
 	BlockSize int
-	// MinCopies is how many copies on the cluster's own disks must have a write before the log forgets it; 0 is 1, or what the origin has.
+	// MinCopies is how many copies on store disks must have a write before the log is trimmed. With
+	// 0, a clone inherits its origin's value, and any other volume gets 1.
 	MinCopies int
-	// ForImport gives the volume an unfinished import from the start.
+	// ForImport marks the new volume as having an unfinished import.
 	ForImport bool
-	// Exclude has the daemons that get no copy at first.
+	// Exclude has the daemons on which the initial copies must not be placed.
 	Exclude []string
 	// Adopt is nil unless the volume's objects are in its store already.
 	Adopt *Adoption
-	// Log describes the volume's log, except for its name. Its idempotency key and its request hash are the
-	// volume's.
+	// Log describes the volume's log, except for its name. Its idempotency key and its request hash
+	// are the volume's.
 	Log CreateLogRequest
 }
 
@@ -38,8 +41,9 @@ type CreateVolumeRequest struct {
 //
 // With the store ClusterStore, its copies are placed in the same transaction.
 //
-// Errors: those of CreateLog; NoDiskError and ErrOlderServers for ClusterStore; for a clone also ErrNotFound, ErrForeignLog, ErrOlderServers, and ErrConflict if its origin or the snapshot is being deleted, or a
-// command of an older release has the origin open.
+// Errors: those of CreateLog; NoDiskError and ErrOlderServers for ClusterStore; for a clone also
+// ErrNotFound, ErrForeignLog, ErrOlderServers, and ErrConflict if its origin or the snapshot is
+// being deleted, or a command of an older release has the origin open.
 func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volume, error) {
 	if err := r.check(); err != nil {
 		return nil, err
@@ -103,7 +107,7 @@ func checkVolumeSize(bytes int64) error {
 	return nil
 }
 
-// volumeCreation is what a volume adds to the creation of its log.
+// volumeCreation is the volume's part of the transaction that creates its log.
 type volumeCreation struct {
 	id     string
 	from   *SnapshotOf
@@ -115,7 +119,8 @@ type volumeCreation struct {
 	blockSize int // 0 for the default
 }
 
-// add returns the comparisons and writes for the log's transaction. name is the entry of the volume's name.
+// add returns the comparisons and writes for the log's transaction. name is the entry of the
+// volume's name.
 func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life uint64, name etcd.Entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
 	if name.Exists() {
 		return nil, nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNameTaken)
@@ -145,8 +150,8 @@ func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life u
 		append(ops, put(schema.PrefixVolumes+v.id, v.rec), put(name.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id})), nil
 }
 
-// CreatedVolume returns the volume that CreateVolume made under this idempotency key and request hash, or nil. See
-// CreatedLog.
+// CreatedVolume returns the volume that CreateVolume made under this idempotency key and request
+// hash, or nil. See CreatedLog.
 func (s *Store) CreatedVolume(ctx context.Context, key, hash string) (*Volume, error) {
 	log, err := s.CreatedLog(ctx, key, hash)
 	if log == nil || err != nil {

@@ -12,12 +12,13 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// DeleteVolume begins the deletion of a volume: no gateway can open it any more. After its objects have been removed
-// from the store, call it again with emptied, to delete the volume and its log. ifMatch is the ModRevision that the
-// volume must have, or 0.
+// DeleteVolume begins the deletion of a volume: no gateway can open it any more. After its objects
+// have been removed from the store, call it again with emptied, to delete the volume and its log.
+// ifMatch is the ModRevision that the volume must have, or 0.
 //
-// Errors: those of DeleteLog; ErrConflict if the volume has clones (see [Store.RetireVolume]) or is being migrated, and for emptied if the deletion has not begun, or if it is the
-// last clone of a deleted volume, whose objects have to be removed, too (see [Store.DropOrigin]).
+// Errors: those of DeleteLog; ErrConflict if the volume has clones (see [Store.RetireVolume]) or is
+// being migrated, and for emptied if the deletion has not begun, or if it is the last clone of a
+// deleted volume, whose objects have to be removed, too (see [Store.DropOrigin]).
 func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64, emptied bool) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
@@ -25,7 +26,7 @@ func (s *Store) DeleteVolume(ctx context.Context, idOrName string, ifMatch int64
 	if err != nil {
 		return err
 	}
-	id := v.id // once: another volume may have the name by the second attempt
+	id := v.id // only once: another volume may take the name before a retry
 	return etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, id)
 		if err != nil {
@@ -97,7 +98,7 @@ type volumeEnd struct {
 	detail string // for the journal
 }
 
-// records returns the writes that delete everything that is on record about a volume.
+// records returns the writes that delete all records of a volume.
 func (v *volumeEntries) records() []clientv3.Op {
 	return []clientv3.Op{
 		clientv3.OpDelete(v.volume.Key), clientv3.OpDelete(schema.PrefixVolumeNames + v.rec.Name), clientv3.OpDelete(schema.PrefixVolumeReports + v.id),
@@ -123,7 +124,8 @@ func describeVolume(v *schema.VolumeRecord) string {
 	return clipDetail(text)
 }
 
-// mayOpen returns an error unless the log may be opened by this request. owner is the volume that it belongs to, or nil.
+// mayOpen returns an error unless the log may be opened by this request. owner is the volume that
+// it belongs to, or nil.
 func (r *OpenLogRequest) mayOpen(l *logEntries, owner *volumeEntries) error {
 	switch {
 	case owner == nil && r.Volume:
@@ -134,13 +136,14 @@ func (r *OpenLogRequest) mayOpen(l *logEntries, owner *volumeEntries) error {
 		return owner.logError(l)
 	case r.Volume && !owner.rec.DeletingSince.IsZero():
 		return fmt.Errorf("volume %s is being deleted: %w", owner.rec.Name, ErrConflict)
-	case r.Volume && !r.Clone && owner.rec.Origin != nil: // it would take an empty log for that of an empty disk
+	case r.Volume && !r.Clone && owner.rec.Origin != nil: // the gateway would mistake the clone for an empty disk
 		return invalid("clone", "volume %s is a clone, and this gateway, or an API server that it has asked, is older than 0.4.0: upgrade it", owner.rec.Name)
 	}
 	return nil
 }
 
-// unchanged returns the comparisons that guard a transaction which depends on the volume, if there is one.
+// unchanged returns the comparisons that guard a transaction which depends on the volume, if there
+// is one.
 func (v *volumeEntries) unchanged() []clientv3.Cmp {
 	if v == nil {
 		return nil

@@ -5,11 +5,12 @@ import (
 	"fmt"
 )
 
-// Commands look for guests themselves before they change or delete a volume's disk; see [hostlist.List.User]. This file is for those that don't, and
-// for guests that they can't know of.
+// Commands check for guests before they change or delete a volume's disk; see hostlist.List.User.
+// The checks in this file cover older commands, and guests that a command can't detect.
 
-// noTarget returns an error while the gateway on the target of a live migration runs. Its guest may be connected although no process has the log.
-// A migration begins only while one has, so the caller's comparison of the writer guards the answer.
+// noTarget returns an error while the gateway on the target of a live migration is running. Its
+// guest may be connected although no process has the log open. A migration begins only while a
+// gateway has the log open, so the caller's comparison of the writer guards the result.
 func (s *Store) noTarget(ctx context.Context, v *volumeEntries) error {
 	h, err := s.readHosts(ctx, v.id)
 	if err != nil {
@@ -22,7 +23,8 @@ func (s *Store) noTarget(ctx context.Context, v *volumeEntries) error {
 		"stop the guest and its gateways, then run `graven volume release %[1]s --hostname %[3]s`", v.rec.Name, h.list.Entries[0].Host, h.list.Entries[1].Host)}
 }
 
-// spareTarget refuses a command of an older release under the guest of a migration, since such a command does not say whether it changes the disk.
+// spareTarget refuses an older command during a live migration, because such a command does not say
+// whether it changes the disk.
 func (s *Store) spareTarget(ctx context.Context, o *opening, v *volumeEntries) error {
 	if v == nil || o.req.Name != commandName || o.keepsClones {
 		return nil

@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// gatewayName is the writer's name of a volume's gateway, in all releases. Commands that open a volume have others.
+	// gatewayName is the writer's name of a volume's gateway, in all releases. Commands that open a
+	// volume have others.
 	gatewayName = "volume serve"
-	// joinedTTL is for how long a second host keeps its place without a gateway.
+	// joinedTTL is how long a migration's target stays listed without a running gateway.
 	joinedTTL = time.Minute
 	maxHost   = 255
 	maxSocket = 107
@@ -34,7 +35,7 @@ const (
 	HostEnter    HostAction = "enter"
 )
 
-// ListHostRequest asks for a place in a volume's list of hosts.
+// ListHostRequest requests an entry in a volume's list of hosts.
 type ListHostRequest struct {
 	Action  HostAction
 	EntryID string // chosen by the client, so that a repetition changes nothing
@@ -52,7 +53,7 @@ type hostEntries struct {
 	hosts    etcd.Entry
 	life     uint64
 	list     hostlist.List
-	former   hostlist.List // of an earlier generation, if there is none of this one
+	former   hostlist.List // the list of an earlier generation, if the current generation has no list
 	gateways []etcd.Entry  // of the listed hosts, while there are two
 }
 
@@ -86,7 +87,8 @@ func (h *hostEntries) now() hostlist.Now {
 	return now
 }
 
-// user returns who has the log, unless that gives way to everybody.
+// user returns the process that has the log open. It ignores a recovering agent, which any client
+// may fence.
 func (l *logEntries) user() hostlist.Now {
 	if w := l.writerRec; w != nil && !w.Recovering {
 		return hostlist.Now{Writer: w.Host, Gateway: w.Name == gatewayName}
@@ -94,10 +96,10 @@ func (l *logEntries) user() hostlist.Now {
 	return hostlist.Now{}
 }
 
-// ListHost gives a host a place in a volume's list.
+// ListHost adds a host to a volume's list of hosts.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost; ErrNotServed, if there is no gateway to join; ErrOlderServers, for a pinned
-// entry; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost; ErrNotServed, if there is no
+// gateway to join; ErrOlderServers, for a pinned entry; ErrConflict; ErrUnavailable.
 func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest) (*VolumeHosts, error) {
 	if err := r.check(); err != nil {
 		return nil, err
@@ -133,7 +135,7 @@ func (r *ListHostRequest) check() error {
 	return checkUUID("entry_id", r.EntryID)
 }
 
-// ReleaseHost removes an entry from a volume's list of hosts. That it is no longer there is no error.
+// ReleaseHost removes an entry from a volume's list of hosts. It is idempotent.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrConflict; ErrUnavailable.
 func (s *Store) ReleaseHost(ctx context.Context, idOrName, entryID string) error {
@@ -153,7 +155,7 @@ func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*h
 		if err != nil {
 			return false, err
 		}
-		idOrName = h.id // once: another volume may have the name by the second attempt
+		idOrName = h.id // only once: another volume may take the name before a retry
 		if err := h.log.mayOwn(ctx); err != nil {
 			return false, err
 		}
@@ -188,7 +190,7 @@ func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.L
 	return ok, err
 }
 
-// hostsOps returns the writes of a list, and of the journal's entry if hosts come or go.
+// hostsOps returns the write of a list, and of a journal entry if hosts were added or removed.
 func (s *Store) hostsOps(ctx context.Context, v *volumeEntries, l *logEntries, before hostlist.List, next schema.HostsRecord) ([]clientv3.Op, error) {
 	ops := []clientv3.Op{put(schema.PrefixHosts+v.id, next)}
 	e, ok := tellHosts(before, next.List)
@@ -200,7 +202,7 @@ func (s *Store) hostsOps(ctx context.Context, v *volumeEntries, l *logEntries, b
 	return append(ops, told), err
 }
 
-// tellHosts returns what the journal gets about a change of a list.
+// tellHosts returns the journal entry for a change of a list of hosts.
 func tellHosts(before, after hostlist.List) (JournalEntry, bool) {
 	var came, gone []string
 	for _, e := range after.Entries {
@@ -243,7 +245,7 @@ func hostsError(volume string, err error) error {
 	return fmt.Errorf("volume %s: %w", volume, err)
 }
 
-// worded is an error of a kind with a text of its own.
+// worded is an error that matches a sentinel but has its own message.
 type worded struct {
 	kind error
 	text string

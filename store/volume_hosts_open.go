@@ -10,14 +10,14 @@ import (
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
-// hostOpen is what the open of a volume's log by a gateway does to the volume's list of hosts.
+// hostOpen is the change to a volume's list of hosts when a gateway opens the volume's log.
 type hostOpen struct {
 	hosts        etcd.Entry
 	before, next hostlist.List
-	fences       bool // the writer that has the lease is on another host, and has to give way
+	fences       bool // the current writer is on another host, and will be fenced
 }
 
-// openAsHost returns nil for an open that is not a gateway's.
+// openAsHost returns the change to the list of hosts, or nil unless a gateway opens the log.
 func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) (*hostOpen, error) {
 	r := &o.req
 	if v == nil || r.Recovering || r.HostEntry == "" && r.Name != gatewayName {

@@ -14,26 +14,28 @@ import (
 	"github.com/gravenio/graven/volume/hostlist"
 )
 
-// HostGateway is how the other gateway of a live migration reaches and recognizes one.
+// HostGateway is the address and key of a gateway, with which its peer in a live migration reaches
+// and authenticates it.
 type HostGateway = schema.HostGateway
 
-// VolumeHosts is all that a volume's gateways obey.
+// VolumeHosts is the state that determines which of a volume's gateways may serve it.
 type VolumeHosts struct {
-	// Version differs if anything else does, except for Rewritten and the sockets.
+	// Version changes with every other field, except for Rewritten and the sockets.
 	Version    string
 	Generation uint64
 	hostlist.List
 	Gateways  map[string]HostGateway // by the ID of the entry
 	Writer    *Writer                // nil if no process has the log's lease
 	SizeBytes int64
-	// Rewritten says that a command has changed the disk since a gateway last opened the log. Clients from before that must not use it.
+	// Rewritten says that a command has changed the disk since a gateway last opened the log.
+	// Clients that connected before the change must not use the disk.
 	Rewritten bool `json:",omitempty"`
 }
 
 func (h *hostEntries) public() *VolumeHosts {
 	out := &VolumeHosts{Generation: h.life, List: h.list, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.life), Gateways: map[string]HostGateway{}}
 	for i, e := range h.gateways {
-		if rec, err := decodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // its gateway writes a damaged one again
+		if rec, err := decodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // the gateway rewrites a damaged record
 			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway
 		}
 	}
@@ -44,7 +46,8 @@ func (h *hostEntries) public() *VolumeHosts {
 	return out
 }
 
-// digest leaves out what servers of older releases don't know, so that all servers name the same version. That changes only under a new writer.
+// digest omits the fields that older servers don't know, so that all servers compute the same
+// version. These fields change only together with the writer.
 func (h *VolumeHosts) digest() string {
 	known := *h
 	known.Entries, known.Rewritten = slices.Clone(h.Entries), false
@@ -55,8 +58,8 @@ func (h *VolumeHosts) digest() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// VolumeHosts returns a volume's hosts as etcd has them now, never those of a view that lags. While they have the version known, it waits for
-// a change, until wait is closed.
+// VolumeHosts reads a volume's hosts from etcd, never from the view, which may lag. While their
+// version equals known, it waits for a change, until wait is closed.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
 func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-chan struct{}) (*VolumeHosts, error) {
@@ -84,10 +87,11 @@ func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-
 	}
 }
 
-// AnnounceGateway records for a minute that the gateway of an entry runs, and how it is reached. With ending, it records instead that the
-// gateway ends under its clients.
+// AnnounceGateway records for a minute that the gateway of an entry is running, and how to reach
+// it. With ending, it records instead that the gateway is stopping while it still has clients.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost if the entry is no longer listed; ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost if the entry is no longer listed;
+// ErrConflict; ErrUnavailable.
 func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g HostGateway, ending bool) error {
 	if _, err := netip.ParseAddrPort(g.Address); g.Address != "" && err != nil {
 		return invalid("address", "must be an IP address and a port, not %q", clip(g.Address))
@@ -113,12 +117,12 @@ func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g
 	}
 	heard, err := s.heard(ctx, volumeID, entryID, g)
 	if err == nil {
-		_, _, err = s.commit(ctx, nil, []clientv3.Op{heard}) // of an entry that is gone, it means nothing and expires
+		_, _, err = s.commit(ctx, nil, []clientv3.Op{heard}) // if the entry was removed meanwhile, the record is ignored and expires
 	}
 	return err
 }
 
-// heard returns the write that shows an entry's gateway for joinedTTL.
+// heard returns the write that announces an entry's gateway for joinedTTL.
 func (s *Store) heard(ctx context.Context, volumeID, entryID string, g HostGateway) (clientv3.Op, error) {
 	lease, _, err := s.etcd.GrantLease(ctx, joinedTTL)
 	return put(schema.GatewayKey(volumeID, entryID), schema.GatewayRecord{Header: schema.NewHeader(), HostGateway: g}, clientv3.WithLease(lease)), err

@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/imported"
 )
 
-// UnfinishedImport is an import that runs, or was cut off.
+// UnfinishedImport is an import that is running or was interrupted.
 type UnfinishedImport struct {
 	RollbackTo string // the snapshot that undoes it, or ""
 }
@@ -41,8 +41,9 @@ func snapshotID(s *Snapshot) imported.ID {
 	return id
 }
 
-// spareImport refuses a gateway of a release that would serve a part of an import. Later ones, which name their socket, look for the mark in the
-// volume itself, since the registered list may be out of date.
+// spareImport refuses an older gateway, which would serve a partial import. Newer gateways, which
+// send their socket path, look for the import marker in the volume itself, because the registered
+// list may be out of date.
 func (s *Store) spareImport(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
 	if v == nil || o.req.Name != gatewayName || o.req.Recovering || o.req.Socket != "" {
 		return nil

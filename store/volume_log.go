@@ -7,12 +7,14 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// ReplaceVolumeLog gives a volume a new, empty log in place of the one with the ID old, all of whose replicas are lost. The new log has the name,
-// the owner and the groups of the old one, and its epochs go on after that one's: a gateway deletes what earlier epochs have left in the store.
-// CreatedVolume finds what it has made under an idempotency key.
+// ReplaceVolumeLog gives a volume a new, empty log in place of the log with the ID old, all of
+// whose replicas are lost. The new log has the old log's name, owner and groups. It continues the
+// old log's epochs, because a gateway deletes only objects of earlier epochs from the store.
+// CreatedVolume finds the result by its idempotency key.
 //
-// Errors: those of CreateLog; ErrNotFound; ErrForeignLog; ErrPrecondition if the volume has another log; ErrLogInUse, as an InUseError, while a
-// writer's lease is valid; ErrConflict if the volume is being deleted; ErrOlderServers.
+// Errors: those of CreateLog; ErrNotFound; ErrForeignLog; ErrPrecondition if the volume has another
+// log; ErrLogInUse, as an InUseError, while a writer's lease is valid; ErrConflict if the volume is
+// being deleted; ErrOlderServers.
 func (s *Store) ReplaceVolumeLog(ctx context.Context, idOrName, old string, log CreateLogRequest) (*Volume, error) {
 	if err := log.checkForVolume(); err != nil {
 		return nil, err
@@ -31,14 +33,15 @@ func (s *Store) ReplaceVolumeLog(ctx context.Context, idOrName, old string, log 
 	return s.volumeOf(call, made)
 }
 
-// logReplacement is what the creation of a log does to the log in whose place it comes.
+// logReplacement is the part of a log's creation that deletes the log that it replaces.
 type logReplacement struct {
 	volumeID, logID string
 	volume          *volumeEntries // as last read
 	old             *logEntries    // as last read
 }
 
-// add returns the change of the volume and its old log, and completes the record of the new one. It returns nil if the old log has to be read again.
+// add returns the change of the volume and its old log, and completes the record of the new log. It
+// returns nil if the old log must be read again.
 func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *schema.LogRecord) (*setChange, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, err
@@ -73,7 +76,7 @@ func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *s
 	return &setChange{append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next))}, nil
 }
 
-// entry returns what the journal gets.
+// entry returns the journal entry.
 func (r *logReplacement) entry(rec *schema.LogRecord) JournalEntry {
 	return JournalEntry{
 		Kind: JournalVolumeLogReplaced, Volume: r.volume.rec.Name,
@@ -81,7 +84,8 @@ func (r *logReplacement) entry(rec *schema.LogRecord) JournalEntry {
 	}
 }
 
-// PlacementRules returns the rules by which the replicas of a log are placed; none if there is no such log.
+// PlacementRules returns the rules by which the replicas of a log are placed; none if there is no
+// such log.
 func (v *View) PlacementRules(logID string) PlacementRules {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

@@ -9,9 +9,11 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 
-// MoveVolumeStore records where a volume's store is now. It may have another ID if etcd was restored to a state from before a move: the volume's log knows the
-// right one, and no gateway opens the volume with another. While the volume is being deleted, its objects have to be found, too. ifMatch is the ModRevision
-// that the volume must have, or 0.
+// MoveVolumeStore records the current location of a volume's object store. The store's ID may
+// differ from the registered ID if etcd was restored to a state before a move. The volume's log has
+// the correct ID, and no gateway opens the volume with a different store. The call also works
+// during the volume's deletion, which must find the objects. ifMatch is the ModRevision that the
+// volume must have, or 0.
 func (s *Store) MoveVolumeStore(ctx context.Context, idOrName string, to VolumeStore, ifMatch int64) error {
 	if err := checkVolumeStore(&to, ""); err != nil {
 		return err

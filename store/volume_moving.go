@@ -16,15 +16,18 @@ import (
 // maxFormer is how many of its former stores a volume remembers.
 const maxFormer = 64
 
-// FormerStore is a store that a volume has left, or that it gave up on its way there. It never returns: a gateway that was stopped while it removed the
-// volume's objects there may go on later.
+// FormerStore is an object store that a volume has left, or the destination of an abandoned move.
+// The volume never returns to it: a gateway that was suspended while it deleted the volume's
+// objects there may resume later.
 type FormerStore = schema.FormerStore
 
-// MoveVolume has a volume move to another store while it is used. Its record has both until the gateway says that it has arrived, the one to which it moves
-// last. On its way, a volume can only move back. One that no gateway serves moves when the next one opens it.
+// MoveVolume starts to move a volume to another object store, online. The volume's record lists
+// both stores, the destination last, until the gateway reports that the move has finished. During a
+// move, the volume can only be moved back. An idle volume moves when a gateway next opens it.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError for ClusterStore; ErrGatewaySilent, if the gateway may still begin; ErrConflict,
-// with the reason, also the gateway's; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError for ClusterStore;
+// ErrGatewaySilent, if the gateway may still begin; ErrConflict, with the reason, also the
+// gateway's; ErrUnavailable.
 func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore) error {
 	if err := checkVolumeStore(&to, ""); err != nil {
 		return err
@@ -54,7 +57,7 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	case !errors.Is(err, ErrConflict):
 		return err
 	}
-	undone := s.changeStores(ctx, v.id, func(v *volumeEntries, _ *logEntries) (*storeChange, error) { // the gateway can't
+	undone := s.changeStores(ctx, v.id, func(v *volumeEntries, _ *logEntries) (*storeChange, error) { // the gateway has refused the move
 		if !slices.Equal(v.rec.Stores, made) {
 			return nil, nil
 		}
@@ -63,10 +66,11 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	return errors.Join(err, undone)
 }
 
-// VolumeArrived records that all of a volume's objects are in the last one of its stores, and gives the other one up. With emptied, it records that a former store
-// has nothing of the volume any more. w is the writer of the volume's log; its Log field is not used.
+// VolumeArrived records that all of a volume's objects are in the destination of its move, and
+// retires the source store. With emptied, it records that a former store no longer has objects of
+// the volume. w is the writer of the volume's log; its Log field is not used.
 //
-// Errors: those of ReportVolume; ErrConflict if the volume shall be elsewhere by now.
+// Errors: those of ReportVolume; ErrConflict if the destination has changed.
 func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef, storeID string, emptied bool) error {
 	return s.changeStores(ctx, idOrName, func(v *volumeEntries, l *logEntries) (*storeChange, error) {
 		if err := s.mayWrite(ctx, l, l.rec.IsRecovering()); err != nil {
@@ -95,7 +99,8 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 	})
 }
 
-// markEmptied returns the change after which a former store has nothing of the volume, or nil if that is known.
+// markEmptied returns the change that marks a former store as empty, or nil if it is already
+// marked.
 func markEmptied(v *schema.VolumeRecord, l *logEntries, storeID string) *storeChange {
 	former := slices.Clone(v.Former)
 	i := slices.IndexFunc(former, func(f FormerStore) bool { return f.StoreID == storeID && !f.Emptied })
@@ -106,7 +111,7 @@ func markEmptied(v *schema.VolumeRecord, l *logEntries, storeID string) *storeCh
 	return &storeChange{stores: v.Stores, former: former, cmps: []clientv3.Cmp{l.log.Unchanged()}}
 }
 
-// storeChange gives a volume other stores.
+// storeChange changes a volume's object stores.
 type storeChange struct {
 	stores []VolumeStore
 	former []FormerStore
@@ -138,7 +143,8 @@ func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*
 	})
 }
 
-// beginMove returns the change after which a volume moves, or nil if it does already.
+// beginMove returns the change that starts a move, or nil if the destination is already the
+// volume's last store.
 func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, err
@@ -190,7 +196,8 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 	return change, err
 }
 
-// giveUpStores returns the change that leaves a volume some of its stores, and adds the others to the former ones. The daemons remove copies that it has no longer.
+// giveUpStores returns the change that keeps some of a volume's stores and makes the others former
+// stores. If the volume leaves the store disks, its copies are marked for removal.
 func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
 	change := keepOnlyStores(&v.rec, left)
 	if next := (schema.VolumeRecord{Stores: left}); !v.rec.UsesStoreDisks() || next.UsesStoreDisks() {
@@ -201,7 +208,8 @@ func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []Volum
 	return change, err
 }
 
-// keepOnlyStores returns the change of the record alone. A store that the volume has is no former one: a gateway would empty it.
+// keepOnlyStores is giveUpStores for the volume record only. A current store must never be listed
+// as a former store, because a gateway would empty it.
 func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 	former := slices.Clone(v.Former)
 	for _, st := range v.Stores {
@@ -215,9 +223,10 @@ func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 	return &storeChange{stores: left, former: former[max(0, len(former)-maxFormer):]}
 }
 
-// findStore returns what else changes when the record gets the store in which the volume was before etcd was restored. The operator may be wrong, so nothing is
-// removed: a former store only by a gateway that has opened the volume in the new one, and copies on the cluster's own disks stay as unlisted ones. The volume's
-// gateway adopts those that its log names.
+// findStore returns the additional changes when an operator corrects the volume's store after a
+// restore of etcd. The operator may be wrong, so nothing is deleted: a former store is emptied only
+// by a gateway that has opened the volume in the new store, and copies on store disks remain as
+// unlisted copies. The volume's gateway adopts the copies that its log names.
 func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
 	change := keepOnlyStores(&v.rec, []VolumeStore{to})
 	ident, err := s.identityIn(ctx, l.asOf)

@@ -7,14 +7,15 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// OriginCopies is a volume from which another one was cloned, also indirectly, with its copies on the daemons' disks. The clone reads them, too.
+// OriginCopies is a volume from which a clone descends, directly or indirectly, with its copies on
+// store disks. The clone also reads these copies.
 type OriginCopies struct {
 	VolumeID, Name string
 	Deleted        bool
 	Copies         []VolumeCopy
 }
 
-// originIDs returns the volumes from which one was cloned, the nearest first.
+// originIDs returns the IDs of a volume's origins, the nearest first.
 func (t *tables) originIDs(id string) (ids []string) {
 	for o := t.originOf(id); o != nil && !slices.Contains(ids, o.VolumeID); o = t.originOf(o.VolumeID) {
 		ids = append(ids, o.VolumeID)
@@ -22,7 +23,7 @@ func (t *tables) originIDs(id string) (ids []string) {
 	return ids
 }
 
-// origins returns those of a volume that have copies.
+// origins returns the origins of a volume that have copies.
 func (t *tables) origins(id string) (all []OriginCopies) {
 	for _, origin := range t.originIDs(id) {
 		o := OriginCopies{VolumeID: origin, Name: t.volumeName(origin, ""), Copies: t.volumeCopies(origin)}
@@ -42,7 +43,8 @@ type Dependent struct {
 	Served                bool
 }
 
-// addDependents gives each volume the clones that need it, also indirectly, by name.
+// addDependents adds to each volume the clones that depend on it, directly or indirectly, sorted by
+// name.
 func (t *tables) addDependents(weak []WeakCopies) {
 	if len(weak) == 0 {
 		return
@@ -66,7 +68,7 @@ func (t *tables) isServed(id string) bool {
 	return w != nil && !w.Recovering
 }
 
-// isUnreadable says whether a volume has complete copies, and none of them is at hand.
+// isUnreadable reports whether a volume has complete copies, and all of them are unavailable.
 func (t *tables) isUnreadable(id string) bool {
 	set := t.sets[id]
 	if v := t.volumes[id]; set == nil || set.Generation < t.life || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
@@ -78,8 +80,9 @@ func (t *tables) isUnreadable(id string) bool {
 	})
 }
 
-// storeTrouble says why a volume can't use its store, or returns "". A gateway notices only what its requests meet, so the copies count, too: while the
-// volume is served, and until they are back if it already was in trouble.
+// storeTrouble returns why a volume can't use its store, or "". A gateway notices only the failures
+// of its own requests, so unavailable copies also count: while the volume is served, and, if an
+// outage has already started, until the copies are available again.
 func (t *tables) storeTrouble(id string, already bool) string {
 	if already || t.isServed(id) {
 		if t.isUnreadable(id) {

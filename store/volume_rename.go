@@ -12,8 +12,8 @@ import (
 
 // RenameVolume gives a volume another name. Its snapshots and clones stay.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrNameTaken; ErrLogInUse, as an InUseError, because a gateway's socket and export have the name;
-// ErrConflict; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrNameTaken; ErrLogInUse, as an InUseError,
+// because a gateway's socket and export have the name; ErrConflict; ErrUnavailable.
 func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 	if err := checkLogName(name); err != nil {
 		return err
@@ -25,7 +25,7 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 		if err != nil {
 			return false, err
 		}
-		idOrName = v.id // once: another volume may have the name by the second attempt
+		idOrName = v.id // only once: another volume may take the name before a retry
 		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeNames+name)
 		if err != nil {
 			return false, err
@@ -47,7 +47,7 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 	})
 }
 
-// tryRename has the entry of the new name in l.
+// tryRename commits the rename. l.extra has the entry of the new name.
 func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, name string) (bool, error) {
 	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.rec.Name, name)})
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// ReportVolume records what a gateway reports about its volume. w is the writer of the volume's log; its Log field is
-// not used.
+// ReportVolume records what a gateway reports about its volume. w is the writer of the volume's
+// log; its Log field is not used.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrSuperseded, as a SupersededError; ErrEpochAhead; ErrWriterClosed; ErrConflict
-// (retry); ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrSuperseded, as a SupersededError; ErrEpochAhead;
+// ErrWriterClosed; ErrConflict (retry); ErrUnavailable.
 func (s *Store) ReportVolume(ctx context.Context, idOrName string, w WriterRef, r VolumeReport) error {
 	if err := checkVolumeReport(&r); err != nil {
 		return err

@@ -7,15 +7,16 @@ import (
 	"github.com/google/uuid"
 )
 
-// ResizeVolume has a volume's gateway make the disk larger, and waits for it until ctx ends. The volume's record gets the size that the
-// gateway reports.
+// ResizeVolume asks a volume's gateway to grow the disk, and waits for the result until ctx ends.
+// The volume's record gets the size that the gateway reports.
 //
 // Errors: those of DeleteSnapshot.
 func (s *Store) ResizeVolume(ctx context.Context, idOrName string, bytes int64) error {
 	return s.resizeVolume(ctx, idOrName, SnapshotTask{SizeBytes: bytes})
 }
 
-// ResizeVolumeUnderGuest is ResizeVolume after which the gateway ends its connections to QEMU, which learns a size only when it connects.
+// ResizeVolumeUnderGuest is like ResizeVolume, but the gateway then closes its connections to QEMU,
+// which reads the size only when it connects.
 func (s *Store) ResizeVolumeUnderGuest(ctx context.Context, idOrName string, bytes int64) error {
 	return s.resizeVolume(ctx, idOrName, SnapshotTask{SizeBytes: bytes, Reconnect: true})
 }

@@ -13,13 +13,16 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// RetiredVolume is what is left of a volume that was deleted before its clones: objects in its store that they need.
+// RetiredVolume describes a volume that was deleted while it had clones. The objects that the
+// clones need remain in its store.
 type RetiredVolume = schema.RetiredVolume
 
-// RetireVolume deletes a volume that has clones, with its log and its name. What the clones need stays in the store: see [Store.DropOrigin]. It may be
-// repeated with the volume's ID. ifMatch is the ModRevision that the volume must have, or 0.
+// RetireVolume deletes a volume that has clones, with its log and its name. The objects that the
+// clones need remain in the store; see [Store.DropOrigin]. The call may be repeated with the
+// volume's ID. ifMatch is the ModRevision that the volume must have, or 0.
 //
-// Errors: those of DeleteLog; ErrConflict if it has no clones, or one for which its gateway does not keep the snapshot yet; ErrOlderServers.
+// Errors: those of DeleteLog; ErrConflict if the volume has no clones, or its gateway does not yet
+// hold the snapshot of some clone; ErrOlderServers.
 func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64) (*RetiredVolume, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
@@ -32,7 +35,7 @@ func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64
 	if err != nil {
 		return nil, err
 	}
-	id := v.id // once: another volume may have the name by the second attempt
+	id := v.id // only once: another volume may take the name before a retry
 	var rec *schema.RetiredRecord
 	err = etcd.Retry(ctx, fmt.Errorf("delete volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
 		v, err := s.readVolume(ctx, id)
@@ -61,7 +64,8 @@ func retiredOf(rec *schema.RetiredRecord) *RetiredVolume {
 	return &rec.RetiredVolume
 }
 
-// keepForClones completes the end of a volume whose objects stay for its clones, and returns the record for them.
+// keepForClones completes the deletion of a volume whose objects remain for its clones, and returns
+// the retired record.
 func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*schema.RetiredRecord, error) {
 	v := end.volumeEntries
 	if !v.rec.DeletingSince.IsZero() {
@@ -74,7 +78,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*schema.Reti
 	if err != nil {
 		return nil, err
 	}
-	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // else it may show clones that are gone
+	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // otherwise the view may show deleted clones
 		return nil, err
 	}
 	if err := s.noTarget(ctx, v); err != nil {
@@ -98,7 +102,8 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*schema.Reti
 		return nil, err
 	}
 	rec.Checkpoint = last.Checkpoint
-	// The record of a deleted clone goes without a trace, but only when a gateway has opened the log.
+	// noNewerClone can't detect that a clone's record was deleted. But only a gateway deletes such
+	// a record, and the comparisons of log and writer detect the gateway.
 	end.cmps = []clientv3.Cmp{v.volume.Unchanged(), noNewerClone(v.id, seen), l.log.Unchanged(), l.writer.Unchanged()}
 	end.ops = append(v.records(), put(schema.PrefixRetired+v.id, rec))
 	if copies := l.extra[1]; copies.Exists() {
@@ -113,7 +118,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*schema.Reti
 	return rec, nil
 }
 
-// readRetired reads what is left of a deleted volume; nil if that is nothing.
+// readRetired reads the retired record of a deleted volume; nil if there is no such record.
 func (s *Store) readRetired(ctx context.Context, id string) (*schema.RetiredRecord, etcd.Entry, error) {
 	es, _, err := s.read(ctx, schema.PrefixRetired+id)
 	if err != nil || !es[0].Exists() {
@@ -134,8 +139,9 @@ func notAgain(err error) error {
 	return err
 }
 
-// letGo returns the change after which the volume o no longer keeps its snapshot for the clone with this ID. of is the record that names o. It returns a
-// lastCloneError if o was deleted, and is kept for nothing else.
+// letGo returns the change that releases the origin's snapshot for the clone with this ID. of is
+// the record that names the origin o. The error is a lastCloneError if the origin was deleted and
+// is kept only for this clone.
 func (s *Store) letGo(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, name string) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if o == nil {
 		return nil, nil, nil
@@ -148,7 +154,7 @@ func (s *Store) letGo(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, n
 	switch {
 	case es[0].ModRevision != of.ModRevision:
 		return nil, nil, errReadAgain
-	case !left.Exists() && !origin.Exists(): // this clone has never had its snapshot
+	case !left.Exists() && !origin.Exists(): // the snapshot was never held for this clone
 		return nil, nil, nil
 	case !left.Exists():
 		return []clientv3.Cmp{origin.NotRecreated()}, []clientv3.Op{put(schema.CloneKey(o.VolumeID, id), newCloneRecord(o, name, schema.CloneDeleted))}, nil
@@ -159,10 +165,10 @@ func (s *Store) letGo(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, n
 	}
 	others := slices.DeleteFunc(slices.Clone(rec.Clones), func(c string) bool { return c == id })
 	switch len(others) {
-	case len(rec.Clones): // this clone has never had its snapshot
+	case len(rec.Clones): // the snapshot was never held for this clone
 		return nil, nil, nil
 	case 0:
-		if err := s.view.WaitRevision(ctx, rev); err != nil { // the client looks there for what to remove
+		if err := s.view.WaitRevision(ctx, rev); err != nil { // the client reads from the view which objects to remove
 			return nil, nil, err
 		}
 		return nil, nil, &lastCloneError{rec.Name, o.VolumeID}
@@ -171,7 +177,8 @@ func (s *Store) letGo(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, n
 	return []clientv3.Cmp{left.Unchanged()}, []clientv3.Op{put(left.Key, rec)}, nil
 }
 
-// lastCloneError means that a volume is the last one for which the objects of a deleted one are kept.
+// lastCloneError means that a volume is the last clone for which a deleted volume's objects are
+// kept.
 type lastCloneError struct{ name, id string }
 
 func (e *lastCloneError) Error() string {
@@ -180,10 +187,13 @@ func (e *lastCloneError) Error() string {
 
 func (e *lastCloneError) Unwrap() error { return ErrConflict }
 
-// DropOrigin records that the objects of a deleted volume have been removed from its store, because the last of its clones is being deleted. That one then
-// stands for it at the volume from which it was cloned itself, if that was deleted, too. ifMatch is the ModRevision that the clone must have, or 0.
+// DropOrigin records that the objects of a deleted volume have been removed from its store, because
+// its last clone is being deleted. If the deleted volume was itself the last clone of a deleted
+// volume, the clone takes its place there. ifMatch is the ModRevision that the clone must have, or
+// 0.
 //
-// Errors: ErrNotFound; ErrForeignLog; ErrPrecondition; ErrConflict if the clone is not being deleted, or not the last one, or the other volume was not deleted.
+// Errors: ErrNotFound; ErrForeignLog; ErrPrecondition; ErrConflict if the clone is not being
+// deleted or is not the last clone, or if the origin was not deleted.
 func (s *Store) DropOrigin(ctx context.Context, idOrName, originID string, ifMatch int64) error {
 	if err := checkUUID("emptied_origin", originID); err != nil {
 		return err
@@ -243,7 +253,7 @@ func (s *Store) tryDropOrigin(ctx context.Context, v *volumeEntries, originID st
 	return ok, err
 }
 
-// standIn returns the change after which the objects of a deleted volume are kept for this clone alone.
+// standIn returns the change that makes this clone the only clone of a deleted volume.
 func (s *Store) standIn(ctx context.Context, o *VolumeOrigin, id string) ([]clientv3.Cmp, []clientv3.Op, error) {
 	rec, left, err := s.readRetired(ctx, o.VolumeID)
 	if err != nil {

@@ -8,27 +8,32 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// MaxSnapshots is how many snapshots a volume can have. Their list then has about 200 KiB, and is one value in etcd; see schema.SnapshotChangesRecord.
+// MaxSnapshots is how many snapshots a volume can have. Their list then has about 200 KiB, and is
+// one value in etcd; see schema.SnapshotChangesRecord.
 const MaxSnapshots = 1024
 
-// snapshotTaskTTL is how long etcd keeps a snapshot task at least, if the server that waits for it dies.
+// snapshotTaskTTL is how long etcd keeps a snapshot task at least, if the server that waits for it
+// dies.
 const snapshotTaskTTL = 30 * time.Second
 
 // Snapshot is a snapshot of a volume, as the volume's gateway has reported it.
 type Snapshot = schema.Snapshot
 
-// SnapshotTaskKind is what a client wants of a volume's gateway.
+// SnapshotTaskKind is the operation that a client requests from a volume's gateway.
 type SnapshotTaskKind = schema.SnapshotTaskKind
 
 // The kinds of snapshot tasks.
 const (
 	SnapshotCreate = schema.SnapshotCreate
 	SnapshotDelete = schema.SnapshotDelete
-	// VolumeResize makes the disk larger. It is no change of a snapshot, and goes the same way.
+	// VolumeResize grows the disk. It changes no snapshot, but reaches the gateway as a snapshot
+	// task.
 	VolumeResize = schema.VolumeResize
-	// VolumeMove has the gateway look at the volume's stores on record, since it shall move, or no longer.
+	// VolumeMove makes the gateway read the volume's stores again, because a move has been started
+	// or reversed.
 	VolumeMove = schema.VolumeMove
-	// SnapshotHold keeps a snapshot for a clone, whose volume ID is the task's, and SnapshotRelease does no longer.
+	// SnapshotHold protects a snapshot for a clone, and SnapshotRelease ends the protection. The
+	// task's ID is the clone's volume ID.
 	SnapshotHold    = schema.SnapshotHold
 	SnapshotRelease = schema.SnapshotRelease
 )
@@ -36,7 +41,7 @@ const (
 // SnapshotTask is a client's request that only the volume's gateway can carry out.
 type SnapshotTask = schema.SnapshotTask
 
-// SnapshotTaskResult is what became of a snapshot task.
+// SnapshotTaskResult is the result of a snapshot task.
 type SnapshotTaskResult = schema.SnapshotTaskResult
 
 var snapshotPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._:+-]{0,62}$`)

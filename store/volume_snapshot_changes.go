@@ -9,11 +9,11 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// etcd keeps each value of a key until it compacts its history. So a long list of snapshots is seldom written whole: a second record has what
-// has changed since.
+// etcd keeps every value of a key until it compacts its history. So a long list of snapshots is
+// rarely rewritten in full: a second record holds the delta.
 //
-// Servers of clonesLevel know only the whole list. While they are admitted, the changes are limited to what they can do without: see
-// [schema.SnapshotChangesRecord.essential].
+// Servers of clonesLevel read only the full list. While they are admitted, the delta holds only
+// changes that they can safely miss; see [schema.SnapshotChangesRecord.IsEssential].
 
 // shortList is the size up to which a list is always written whole.
 const shortList = 1 << 10
@@ -47,8 +47,8 @@ func (l *snapshotList) putWhole(next *schema.SnapshotsRecord) []clientv3.Op {
 	return []clientv3.Op{put(l.whole.Key, next), clientv3.OpDelete(l.changed.Key)}
 }
 
-// putSnapshots returns what records the next list. It is written whole when its changes have together taken as many bytes as it has. cluster is
-// the cluster's record as it was read with l.
+// putSnapshots returns the change that records the next list. The full list is rewritten once its
+// deltas together have reached its size. cluster is the cluster record, read together with l.
 func (s *Store) putSnapshots(l *snapshotList, next *schema.SnapshotsRecord, cluster etcd.Entry) ([]clientv3.Cmp, []clientv3.Op) {
 	c := schema.DiffSnapshots(&l.base, next)
 	if l.changes.AppliesTo(&l.base) {
@@ -59,7 +59,7 @@ func (s *Store) putSnapshots(l *snapshotList, next *schema.SnapshotsRecord, clus
 	case size <= shortList || c.Written+len(ops[0].ValueBytes()) >= size:
 	case !c.IsEssential(&l.base):
 		return nil, ops
-	case s.view.staysGuarded(cluster) && l.whole.ModRevision > cluster.ModRevision: // else a write of an older server may still be on its way
+	case s.view.staysGuarded(cluster) && l.whole.ModRevision > cluster.ModRevision: // otherwise an older server's write may still be in flight
 		return []clientv3.Cmp{cluster.Unchanged()}, ops
 	}
 	return nil, l.putWhole(next)
@@ -85,7 +85,8 @@ func (t *tables) changeSnapshots(volumeID string, change func(*snapshotRow)) {
 	}
 }
 
-// unsettledSnapshots returns the volumes with changes that servers of clonesLevel need in the whole list, or that these have left behind.
+// unsettledSnapshots returns the volumes whose delta servers of clonesLevel need in the full list,
+// or whose delta such a server has made obsolete.
 func (t *tables) unsettledSnapshots() (volumeIDs []string) {
 	for id, row := range t.snapshotRecords {
 		if c := row.changes; c != nil && (!c.AppliesTo(row.base) || c.IsEssential(row.base)) {
@@ -95,7 +96,8 @@ func (t *tables) unsettledSnapshots() (volumeIDs []string) {
 	return volumeIDs
 }
 
-// settleSnapshots moves the changes of a volume's list into the whole list, unless others have followed meanwhile.
+// settleSnapshots merges the delta into a volume's full list, unless either has changed
+// concurrently.
 func (s *Store) settleSnapshots(ctx context.Context, volumeID string) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()

@@ -14,27 +14,30 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// SnapshotReport is what a gateway reports about the snapshots of its volume.
+// SnapshotReport is a gateway's report about the snapshots of its volume.
 type SnapshotReport struct {
-	// Snapshots is the whole list, the oldest first; nil if it is as last reported. Only of new ones does CreatedAt count.
+	// Snapshots is the full list, the oldest first; nil if it is unchanged. CreatedAt is used only
+	// for new snapshots.
 	Snapshots []Snapshot
-	// SizeBytes is the size of the disk. It counts only with a list, and only if it is not 0.
+	// SizeBytes is the size of the disk. It is ignored if it is 0 or Snapshots is nil.
 	SizeBytes int64
-	// Deleting has the IDs of the snapshots that the gateway is about to delete. They get no further clones, and the holds for their waiting clones
-	// come before any other task. It counts only with a list.
+	// Deleting has the IDs of the snapshots that the gateway is about to delete. They can't be
+	// cloned any more, and the holds for their waiting clones precede all other tasks. It is
+	// ignored if Snapshots is nil.
 	Deleting []string
-	// Waits says that the gateway waits for tasks. It counts only with a list.
+	// Waits says that the gateway polls for tasks. It is ignored if Snapshots is nil.
 	Waits bool
 	// Number counts the different lists and sizes that the gateway has reported.
 	Number int64
 	// RolledBackTo names the snapshot to which the disk was rolled back just now, or is "".
 	RolledBackTo string
-	// Result is of the task that the gateway got last, or nil.
+	// Result is the result of the gateway's latest task, or nil.
 	Result *SnapshotTaskResult
 }
 
-// ReportSnapshots records what a gateway reports about the snapshots of its volume. w is the writer of the volume's log; its Log field is
-// not used. A list that is older than the recorded one is ignored, and so is the result of a task whose client has given up.
+// ReportSnapshots records what a gateway reports about the snapshots of its volume. w is the writer
+// of the volume's log; its Log field is not used. A list that is older than the recorded one is
+// ignored, and so is the result of a task whose client has given up.
 //
 // Errors: those of ReportVolume.
 func (s *Store) ReportSnapshots(ctx context.Context, idOrName string, w WriterRef, r SnapshotReport) error {
@@ -103,7 +106,8 @@ func (r *SnapshotReport) check() error {
 	return checkUUID("result.task_id", r.Result.TaskID)
 }
 
-// trySnapshots writes what a report changes. l has the list, the task, the clone and the list's changes as its extra entries.
+// trySnapshots writes what a report changes. l has the list, the task, the clone and the list's
+// changes as its extra entries.
 func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntries, r *SnapshotReport) (bool, error) {
 	task, clone := l.extra[1], l.extra[2]
 	before, err := decodeSnapshotList(l.extra[0], l.extra[3])
@@ -122,7 +126,7 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 	var ops []clientv3.Op
 	after, size := r.apply(&before.SnapshotsRecord, l.rec.Epoch, v.rec.SizeBytes)
 	switch {
-	case size != v.rec.SizeBytes: // older servers have to see its number
+	case size != v.rec.SizeBytes: // older servers must see the new number
 		ops = before.putWhole(after)
 	case after != &before.SnapshotsRecord:
 		cmps, ops = s.putSnapshots(before, after, l.asOf.cluster)
@@ -135,7 +139,7 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 		cmps, ops = append(cmps, v.volume.Unchanged()), append(ops, put(v.volume.Key, next))
 		entries = append(entries, snapshotTaskEntry(ctx, &done, JournalVolumeResized, resizeDetail(v.rec.SizeBytes, size)))
 	}
-	if r.RolledBackTo != "" && !l.rec.Rewritten && l.rec.Writer.Name == commandName { // one of an older release says so only now
+	if r.RolledBackTo != "" && !l.rec.Rewritten && l.rec.Writer.Name == commandName { // an older command did not announce the rollback
 		next := l.rec
 		next.Rewritten = true
 		ops = append(ops, put(l.log.Key, next))
@@ -160,8 +164,8 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 	return s.commitSnapshots(ctx, l, len(after.Deleting) > 0, cmps, ops)
 }
 
-// commitSnapshots makes the writes, if there are any. While snapshots are about to be deleted, it returns only when the view, from which the gateway
-// gets its tasks, has all their clones.
+// commitSnapshots makes the writes, if there are any. While snapshots are about to be deleted, it
+// returns only when the view, from which the gateway gets its tasks, has all their clones.
 func (s *Store) commitSnapshots(ctx context.Context, l *logEntries, deleting bool, cmps []clientv3.Cmp, ops []clientv3.Op) (ok bool, err error) {
 	rev := l.asOf.revision
 	if len(ops) > 0 {
@@ -175,8 +179,9 @@ func (s *Store) commitSnapshots(ctx context.Context, l *logEntries, deleting boo
 	return true, nil
 }
 
-// apply returns the record of the reported list, or before if that stays, and the size of the disk, which is on record as size. A size that
-// changes leaves its number in the record, so that no older one follows.
+// apply returns the record of the reported list, or before if the report changes nothing, and the
+// size of the disk. size is the registered size. A change of the size also stores the report's
+// number, so that a delayed report can't restore an older size.
 func (r *SnapshotReport) apply(before *schema.SnapshotsRecord, epoch uint64, size int64) (*schema.SnapshotsRecord, int64) {
 	now := cmp.Or(r.SizeBytes, size)
 	switch {
@@ -190,7 +195,8 @@ func (r *SnapshotReport) apply(before *schema.SnapshotsRecord, epoch uint64, siz
 	}, now
 }
 
-// dated returns the reported snapshots. Those on record keep their time: a gateway reports only ages, which no clock can get wrong by much.
+// dated returns the reported snapshots. Registered snapshots keep their creation time: a gateway
+// reports only ages, which don't depend on its clock's offset.
 func dated(reported, before []Snapshot) []Snapshot {
 	known := make(map[string]time.Time, len(before))
 	for i := range before {
@@ -205,7 +211,8 @@ func dated(reported, before []Snapshot) []Snapshot {
 	return out
 }
 
-// snapshotTaskEntry returns what the journal gets. A change that a client wanted is that client's, others are the gateway's.
+// snapshotTaskEntry returns the journal entry for a change. A requested change is attributed to the
+// client, and any other change to the gateway.
 func snapshotTaskEntry(ctx context.Context, t *schema.SnapshotTaskRecord, kind JournalKind, detail string) JournalEntry {
 	if t.Entry.Kind == kind && t.Entry.Detail == detail {
 		e := t.Entry
@@ -215,7 +222,7 @@ func snapshotTaskEntry(ctx context.Context, t *schema.SnapshotTaskRecord, kind J
 	return signed(ctx, JournalEntry{Kind: kind, Detail: detail})
 }
 
-// entries returns what the journal gets about snapshots.
+// entries returns the journal entries for created and deleted snapshots, and for a rollback.
 func (r *SnapshotReport) entries(ctx context.Context, before, after []Snapshot, task *schema.SnapshotTaskRecord) (all []JournalEntry) {
 	for _, c := range []struct {
 		kind  JournalKind

@@ -11,11 +11,13 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// CreateSnapshot has a volume's gateway take a snapshot, and waits for it until ctx ends. With an idempotency key, a repetition takes no
-// second snapshot: the ID follows from the key.
+// CreateSnapshot asks a volume's gateway to take a snapshot, and waits for the result until ctx
+// ends. With an idempotency key, a repeated call takes no second snapshot, because the snapshot's
+// ID is derived from the key.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrNameTaken; ErrNotServed; ErrGatewaySilent, if the snapshot may still be taken;
-// ErrConflict, with the gateway's reason; ErrIdempotencyMismatch; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrNameTaken; ErrNotServed; ErrGatewaySilent, if
+// the snapshot may still be taken; ErrConflict, with the gateway's reason; ErrIdempotencyMismatch;
+// ErrUnavailable.
 func (s *Store) CreateSnapshot(ctx context.Context, idOrName, name, key string) (*Snapshot, error) {
 	if err := checkSnapshotName("name", name); err != nil {
 		return nil, err
@@ -50,7 +52,8 @@ func (s *Store) CreateSnapshot(ctx context.Context, idOrName, name, key string) 
 	return taken, nil
 }
 
-// DeleteSnapshot has a volume's gateway delete a snapshot, by ID or name, and waits for it until ctx ends.
+// DeleteSnapshot asks a volume's gateway to delete a snapshot, by ID or name, and waits for the
+// result until ctx ends.
 //
 // Errors: those of CreateSnapshot.
 func (s *Store) DeleteSnapshot(ctx context.Context, idOrName, snapshot string) error {
@@ -109,8 +112,8 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 	return out, nil
 }
 
-// carryOut gives a task to the volume's gateway and waits for its result. It returns the snapshot that the gateway has taken, if any. e is what the
-// journal is to say.
+// carryOut submits a task to the volume's gateway and waits for its result. It returns the snapshot
+// that the gateway has taken, if any. e is the journal entry for the completed task.
 func (s *Store) carryOut(ctx context.Context, v *snapshotVolume, task SnapshotTask, e JournalEntry) (*Snapshot, error) {
 	if !v.served {
 		return nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNotServed)
@@ -133,8 +136,9 @@ func (s *Store) carryOut(ctx context.Context, v *snapshotVolume, task SnapshotTa
 	return done.Taken, nil
 }
 
-// addSnapshotTask writes a task, unless it is there already, with or without its result, because the client has repeated its request.
-// It awaits etcd's answer even if the client gives up: only then can the caller remove the task again.
+// addSnapshotTask writes a task, unless a repeated request has already written it. It waits for
+// etcd's response even if the client gives up, because only then can the caller remove the task
+// again.
 func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *schema.SnapshotTaskRecord) error {
 	ctx, cancel := s.call(context.WithoutCancel(ctx))
 	defer cancel()
@@ -151,7 +155,8 @@ func (s *Store) addSnapshotTask(ctx context.Context, v *snapshotVolume, rec *sch
 	})
 }
 
-// dropSnapshotTask removes a task that nobody waits for any more. If that fails, the task's lease removes it.
+// dropSnapshotTask removes a task whose client has stopped waiting. If that fails, the task expires
+// with its lease.
 func (s *Store) dropSnapshotTask(ctx context.Context, v *snapshotVolume, taskID string) {
 	ctx, cancel := s.call(context.WithoutCancel(ctx))
 	defer cancel()

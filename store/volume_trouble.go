@@ -6,14 +6,14 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// LostGateway is the last gateway of a volume that should have one.
+// LostGateway is the last gateway of a volume that should be served and is not.
 type LostGateway struct {
 	Host    string
 	Since   time.Time // zero if it is not known
-	Stopped bool      // it was stopped under its clients; else its lease has expired
+	Stopped bool      // it was stopped while it had clients; otherwise its lease expired
 }
 
-// unclosedGateway returns the host of the last gateway, if that has not closed the log.
+// unclosedGateway returns the host of the last gateway, if that gateway did not close the log.
 func unclosedGateway(l *schema.LogRecord) *string {
 	if w := l.Writer; w != nil && w.Name == gatewayName && !w.Recovering && l.ClosedEpoch != l.Epoch {
 		return &w.Host
@@ -46,7 +46,8 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 type VolumeSummary struct {
 	States               map[VolumeState]int
 	SizeBytes, UsedBytes int64
-	// Notable are the volumes, in no order, that have lost their gateway, whose last report names a problem, or whose store lacks data while no process has them open.
+	// Notable has, in no order, the volumes that have lost their gateway, whose last report names a
+	// problem, or that are idle while their object store lacks data.
 	Notable []Volume
 }
 

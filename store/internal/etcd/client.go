@@ -37,7 +37,7 @@ type Client struct {
 	shared []*SharedLease
 }
 
-// NewClient starts nothing. Leases are renewed only while run is running.
+// NewClient starts nothing. Leases are renewed only while Run is running.
 func NewClient(client *clientv3.Client, o Options) *Client {
 	c := &Client{client: client, opts: o, keeper: newKeeper(o.Lease), late: newKeeper(o.Lease)}
 	c.late.late = true
@@ -55,8 +55,8 @@ func (c *Client) Run(ctx context.Context) error {
 	return c.keeper.run(ctx)
 }
 
-// CallContext returns a context with the timeout for one call. With it, an etcd member without a leader
-// refuses requests at once.
+// CallContext returns a context with the timeout for one call. With it, an etcd member without a
+// leader refuses requests at once.
 func (c *Client) CallContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(clientv3.WithRequireLeader(ctx), c.opts.CallTimeout, errCallTimeout)
 }

@@ -31,9 +31,9 @@ type DialOptions struct {
 
 // External is a connection to an etcd that this program does not run.
 type External struct {
-	// Client is for New. Close closes it.
+	// Client is for store.New. Close closes it.
 	Client *clientv3.Client
-	// Lease is for Options.Lease. It sends keep-alives to etcd's leader.
+	// Lease is for store.Options.Lease. It sends keep-alives to etcd's leader.
 	Lease pb.LeaseClient
 
 	leader *LeaderLease
@@ -146,7 +146,7 @@ func (l *LeaderLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOptio
 	return pb.NewLeaseClient(conn.ActiveConnection()).LeaseKeepAlive(ctx, opts...)
 }
 
-// Moved implements follower.
+// Moved implements leaderTracker.
 func (l *LeaderLease) Moved(ctx context.Context) bool {
 	if len(l.config.Endpoints) == 1 {
 		return false
@@ -228,9 +228,9 @@ func (l *LeaderLease) drop() {
 	}
 }
 
-// OldestEtcd is the oldest supported release of etcd. In older ones a watch may lose an event after
-// a compaction, or report progress beyond events that it has not delivered; the view would stay
-// wrong.
+// OldestEtcd is the oldest supported release of etcd. In older releases a watch may lose an event
+// after a compaction, or report progress beyond events that it has not delivered; a cache that
+// follows the watch would stay wrong.
 const OldestEtcd = "3.5.13"
 
 // versionPatience is how long Dial waits for the members' versions.

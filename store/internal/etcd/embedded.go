@@ -47,7 +47,7 @@ type EmbeddedOptions struct {
 type Embedded struct {
 	// Client is connected without a socket. Close closes it.
 	Client *clientv3.Client
-	// Lease is for Options.Lease.
+	// Lease is for store.Options.Lease.
 	Lease pb.LeaseClient
 
 	etcd   *embed.Etcd
@@ -172,8 +172,8 @@ func (e *Embedded) Endpoint() string {
 // Err delivers the error after which etcd has stopped.
 func (e *Embedded) Err() <-chan error { return e.etcd.Err() }
 
-// Close stops etcd and waits until it has stopped. Stop everything that uses Client first. Close may
-// be called more than once.
+// Close stops etcd and waits until it has stopped. Stop everything that uses Client first. Close
+// may be called more than once.
 func (e *Embedded) Close() error {
 	var err error
 	e.close.Do(func() {

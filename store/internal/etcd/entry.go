@@ -5,7 +5,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// Entry is a key and its value as read; the key does not exist if mod is 0.
+// Entry is a key and its value as read from etcd. The key does not exist if ModRevision is 0.
 type Entry struct {
 	Key            string
 	Value          []byte

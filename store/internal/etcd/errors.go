@@ -17,8 +17,8 @@ var (
 
 var errCallTimeout = errors.New("etcd did not answer in time")
 
-// ErrLeaseLost says that nothing was written, because etcd does not have the lease for a key: etcd
-// was rolled back. The next attempt uses a new lease.
+// ErrLeaseLost says that nothing was written because etcd, after a restore, no longer has a key's
+// lease. The next attempt uses a new lease.
 var ErrLeaseLost = fmt.Errorf("%w: etcd has lost a lease; try again", ErrUnavailable)
 
 // WrapError converts an error of etcd's client: to the cause if the caller's context has ended,
@@ -40,8 +40,8 @@ func WrapError(ctx context.Context, op string, err error) error {
 	}
 }
 
-// WriteFailed converts the error of a write that failed or whose answer was lost. Later writes use new
-// shared leases.
+// WriteFailed converts the error of a write that failed or whose answer was lost. Later writes use
+// new shared leases.
 func (c *Client) WriteFailed(ctx context.Context, op string, err error) error {
 	c.DropSharedLeases()
 	if errors.Is(err, rpctypes.ErrLeaseNotFound) {

@@ -15,20 +15,20 @@ import (
 )
 
 // etcd's client sends each request to the next member in turn, and does not repeat transactions. If
-// a member is partitioned, its share of the requests would fail. So a request that is not answered
-// soon is repeated at the next member.
+// a member is partitioned, its share of the requests would fail. So a request that gets no timely
+// response is repeated at the next member.
 
 const (
 	// tries limits how often a request is sent.
 	tries = 8
-	// askShare and writeShare are the fractions of Options.CallTimeout after which a read or write
-	// is repeated for the first time. The time doubles with each repetition, so as not to overload
-	// a slow etcd.
+	// readFraction and writeFraction are the fractions of Options.CallTimeout after which a read or
+	// a write is first repeated. The time doubles with each repetition, so that a slow etcd is not
+	// overloaded.
 	askShare, writeShare = 20, 10
 )
 
-// OnAnyMember sends a request that may be repeated. If it is not answered in time, it is also sent
-// to the next member. The first answer is returned.
+// OnAnyMember sends an idempotent request. If the response is late, it also sends the request to
+// the next member. It returns the first response.
 func OnAnyMember[T any](ctx context.Context, c *Client, question func(context.Context) (T, error)) (T, error) {
 	type answer struct {
 		value T
@@ -91,8 +91,8 @@ func FailoverPause(asked int) time.Duration {
 	return min(400*time.Millisecond, 10*time.Millisecond<<asked)
 }
 
-// answeredByNobody says whether another member may succeed: this one has no leader, can't be
-// reached, or another server answers in its place.
+// answeredByNobody reports whether the request may succeed at another member: this member has no
+// leader or is unreachable, or a proxy has responded in its place.
 func answeredByNobody(err error) bool {
 	if e, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		return e.Code() == codes.Unavailable
@@ -105,14 +105,14 @@ func neverTaken(err error) bool {
 	return errors.Is(err, rpctypes.ErrNoLeader) || errors.Is(err, rpctypes.ErrNotCapable) || notEtcd(err)
 }
 
-// notEtcd says whether the server that answered does not know etcd's calls. A proxy or gateway answers
-// so, with 404, for a member that it can't find.
+// notEtcd says whether the server that answered does not know etcd's calls. A proxy or gateway
+// answers so, with 404, for a member that it can't find.
 func notEtcd(err error) bool { return status.Code(err) == codes.Unimplemented }
 
-// WriteOnce makes a transaction at most once, at any member. If its answer is lost, it is repeated
-// only if it can't succeed twice, because it changes a key that it compares. The repetition finds
-// out whether the first one succeeded, unless the keys have changed since. made is the revision of
-// the change, or 0 if a comparison failed.
+// WriteOnce applies a transaction at most once, at any member. If the response is lost, it repeats
+// the transaction only if the transaction can't succeed twice, because it changes a key that it
+// compares. The repetition finds out whether the first attempt succeeded, unless the keys have
+// changed since. revision is that of the change, or 0 if a comparison failed.
 func (c *Client) WriteOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, made int64, err error) {
 	limit, lost := c.first(writeShare), false
 	for try := 1; ; try++ {
@@ -185,9 +185,9 @@ func endsItself(cmps []clientv3.Cmp, ops []clientv3.Op) bool {
 	return false
 }
 
-// wrote returns the revision of the transaction, or 0 if it was not made, given the present values
-// of the keys that it writes. A journal entry has a unique key, which makes the answer certain;
-// without one, it is certain only if the keys have not changed since.
+// wrote returns the revision of the transaction, or 0 if etcd has not applied it, given the current
+// values of the keys that it writes. A key with the unique prefix makes the result certain. Without
+// such a key, the result is certain only if the keys have not changed since.
 func wrote(ops []clientv3.Op, resp *clientv3.TxnResponse, uniquePrefix string) (made int64, certain bool) {
 	found := make(map[string]*mvccpb.KeyValue)
 	for _, r := range resp.Responses {

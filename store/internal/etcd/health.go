@@ -11,8 +11,8 @@ import (
 
 // Health is the state of the databases of etcd's members.
 type Health struct {
-	// NoSpace and Corrupt are etcd's own alarms. With either, etcd refuses writes until an operator has
-	// fixed the cause and disarmed the alarm.
+	// NoSpace and Corrupt are etcd's own alarms. With either, etcd refuses writes until an operator
+	// has fixed the cause and disarmed the alarm.
 	NoSpace, Corrupt bool
 	// DBBytes and QuotaBytes are those of the member that is closest to its quota; 0 if unknown.
 	DBBytes, QuotaBytes int64

@@ -20,14 +20,15 @@ import (
 // answer. When the stream breaks, it is reopened and unanswered requests are sent again; renewing
 // twice is harmless.
 //
-// etcd answers in order, and for an expired lease only after it has revoked it, which takes seconds
-// if thousands expire at once. So leases that may have expired use another keeper; see RenewLease.
+// etcd responds in order, and for an expired lease only after it has revoked the lease, which takes
+// seconds if thousands expire at once. So leases that may have expired use a second renewer; see
+// RenewLease.
 type keeper struct {
 	lease pb.LeaseClient
-	// follow is how often the keeper checks whether etcd's leader has changed.
+	// follow is how often the renewer checks whether etcd's leader has changed.
 	follow time.Duration
-	// late is set for the keeper of leases that may have expired: it opens a stream only when it is
-	// needed, and tolerates long silence.
+	// late is set for the renewer of leases that may have expired. That renewer opens a stream only
+	// on demand, and tolerates long silence.
 	late bool
 	// patience is how long a stream may be silent. Only run's goroutine uses it.
 	patience time.Duration
@@ -35,10 +36,10 @@ type keeper struct {
 	mu      sync.Mutex
 	waiting map[clientv3.LeaseID][]chan int64
 	unsent  []clientv3.LeaseID
-	wake    chan struct{} // has room for one: unsent is not empty
+	wake    chan struct{} // capacity 1; signals that unsent is not empty
 	answers int           // number received
 	lives   map[clientv3.LeaseID]time.Time
-	sweepAt int // the size of lives at which expired entries are removed
+	sweepAt int // the size of validUntil at which expired entries are removed
 }
 
 // follower is a lease client that can tell whether etcd's leader has changed, so that the stream
@@ -47,8 +48,8 @@ type follower interface {
 	Moved(ctx context.Context) bool
 }
 
-// followEvery is how often a follower is asked. A stream to a former leader still works, only
-// slower.
+// followEvery is the default of Options.LeaderCheckInterval. A stream to a former leader still
+// works, but is slower.
 const followEvery = 10 * time.Second
 
 // The range of how long a stream may be silent before it is reopened.

@@ -25,8 +25,8 @@ func (c *Client) GrantLease(ctx context.Context, ttl time.Duration) (clientv3.Le
 }
 
 // RenewLease renews a lease and returns its time to live, or zero if it has expired. A lease that
-// may have expired is first checked, and renewed over a separate stream if it has, so that it does
-// not delay valid ones.
+// may have expired is checked first. If it is overdue, it is renewed over a separate stream, so
+// that it does not delay valid leases.
 func (c *Client) RenewLease(ctx context.Context, id clientv3.LeaseID) (time.Duration, error) {
 	began, k := time.Now(), c.keeper
 	if !k.sure(id) {
@@ -101,8 +101,8 @@ func (l *SharedLease) ID(ctx context.Context) (clientv3.LeaseID, error) {
 	return id, nil
 }
 
-// DropSharedLeases makes later writes use new shared leases. Call it whenever etcd may have lost leases,
-// as after a restore.
+// DropSharedLeases makes later writes use new shared leases. Call it whenever etcd may have lost
+// leases, as after a restore.
 func (c *Client) DropSharedLeases() {
 	c.mu.Lock()
 	shared := c.shared

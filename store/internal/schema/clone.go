@@ -2,7 +2,7 @@ package schema
 
 import "time"
 
-// VolumeOrigin is the snapshot as which a clone began, with the names at that time.
+// VolumeOrigin is the snapshot from which a clone was created, with the names at that time.
 type VolumeOrigin struct {
 	VolumeID   string `json:"volume_id"`
 	SnapshotID string `json:"snapshot_id"`
@@ -10,11 +10,12 @@ type VolumeOrigin struct {
 	Snapshot   string `json:"snapshot"`
 }
 
-// CloneRecord stands by the volume of which the clone is. Only a deletion of the clone ends its need for the snapshot, never a missing record:
-// after a restore of etcd, the records of clones may be missing that still live.
+// CloneRecord registers a clone under the key of its origin volume, whose gateway must hold the
+// snapshot. Only the clone's deletion releases the snapshot. A missing record never does, because a
+// restored etcd may lack the records of clones that still exist.
 type CloneRecord struct {
 	Header
-	Name       string     `json:"name"` // the clone's
+	Name       string     `json:"name"` // of the clone
 	SnapshotID string     `json:"snapshot_id"`
 	Snapshot   string     `json:"snapshot"`
 	State      CloneState `json:"state"`
@@ -24,30 +25,34 @@ type CloneRecord struct {
 // AwaitsHold reports whether the snapshot has yet to be held for the clone.
 func (c *CloneRecord) AwaitsHold() bool { return c.State == CloneWanted && c.Error == "" }
 
-// CloneState is what a volume's gateway has to do about a clone.
+// CloneState is the state of the hold that the origin's gateway keeps on a clone's snapshot.
 type CloneState string
 
 const (
-	CloneWanted  CloneState = "wanted"  // it shall keep the snapshot, unless it has reported that it can't
-	CloneHeld    CloneState = "held"    // it keeps the snapshot
-	CloneDeleted CloneState = "deleted" // it shall no longer keep the snapshot, and then the record goes
+	CloneWanted  CloneState = "wanted"  // the gateway must hold the snapshot, unless it has reported an error
+	CloneHeld    CloneState = "held"    // the gateway holds the snapshot
+	CloneDeleted CloneState = "deleted" // the gateway must release the snapshot; then the record is deleted
 )
 
-// RetiredRecord keeps the objects of a deleted volume for its clones. The deletion of the last clone removes the objects, then the record. Servers
-// of older releases do not know this table, so none of them takes the objects for those of a volume whose deletion was cut off.
+// RetiredRecord keeps the objects of a deleted volume for its clones. The deletion of the last
+// clone removes the objects and then this record. Older servers don't know this table, so they
+// never mistake the objects for the remains of an interrupted deletion.
 type RetiredRecord struct {
 	Header
 	RetiredVolume
 	Name      string        `json:"name"`
-	Origin    *VolumeOrigin `json:"cloned_from,omitempty"` // it keeps its snapshot until the record goes
+	Origin    *VolumeOrigin `json:"cloned_from,omitempty"` // its snapshot is held until this record is deleted
 	DeletedAt time.Time     `json:"deleted_at"`
-	// AllClones says that Clones has never lacked one. The clones of an adopted volume arrive one after the other.
+	// AllClones says that Clones has always been complete. It is false for an adopted volume, whose
+	// clones are adopted one at a time.
 	AllClones bool `json:"all_clones,omitempty"`
 }
 
-// RetiredVolume is what is left of a volume that was deleted before its clones: objects in its store that they need.
+// RetiredVolume describes a volume that was deleted while it had clones. The objects that the
+// clones need remain in its store.
 type RetiredVolume struct {
-	// Checkpoint names the last one on record, which says what the clones need.
+	// Checkpoint names the volume's last registered checkpoint, which determines the objects that
+	// the clones need.
 	Checkpoint string `json:"checkpoint"`
 	// Clones has the IDs of the clones that are left.
 	Clones []string `json:"clones"`

@@ -9,7 +9,7 @@ type ClusterRecord struct {
 	Header
 	ClusterID string    `json:"cluster_id"`
 	CreatedAt time.Time `json:"created_at"`
-	// EtcdID is etcd's own cluster ID in hexadecimal. Life is the cluster generation.
+	// EtcdID is etcd's own cluster ID in hexadecimal. Generation is the cluster generation.
 	EtcdID     string `json:"etcd_id,omitempty"`
 	Generation uint64 `json:"life,omitempty"`
 }
@@ -23,7 +23,8 @@ type WatermarkKeyRecord struct {
 	Secret []byte `json:"secret"`
 }
 
-// ServerRecord stands beside a server's key in the election.
+// ServerRecord announces a running server's level, which says which records the server can handle.
+// The record shares the lease of the server's key in the leader election.
 type ServerRecord struct {
 	Header
 	Level int `json:"level"`

@@ -6,32 +6,35 @@ import (
 )
 
 const (
-	// numbersPerGeneration is more than a set changes in one cluster generation.
+	// numbersPerGeneration exceeds the number of changes to a copy set in one cluster generation.
 	numbersPerGeneration = 1 << 24
 )
 
-// CopySetRecord lists the copies of a volume. It lasts until nothing needs the volume's objects.
+// CopySetRecord lists the copies of a volume. It exists as long as the volume or a clone needs the
+// volume's objects.
 type CopySetRecord struct {
 	Header
 	// Number changes with each change of the set.
 	Number    int64 `json:"number"`
 	MinCopies int   `json:"min_copies"`
-	// FailureDomain is what no two copies share; "" is the host.
+	// FailureDomain is the kind of domain that no two copies may share; "" means the host.
 	FailureDomain string `json:"failure_domain,omitempty"`
-	// Labels are those that the daemons with copies must have.
+	// Labels are required of each daemon that holds a copy.
 	Labels map[string]string `json:"labels,omitempty"`
-	// Generation is the cluster generation of the last change. In a later one, the copies may lack what was stored after the backup of etcd, so
-	// none counts as complete.
+	// Generation is the cluster generation of the last change. In a later generation, no copy
+	// counts as complete, because a copy may lack objects that were stored after the backup of
+	// etcd.
 	Generation uint64       `json:"life,omitempty"`
 	Copies     []CopyRecord `json:"copies"`
-	// Owner and Groups are those of the volume's log, once the volume is deleted and only its clones need the copies.
+	// Owner and Groups are copied from the volume's log when the volume is deleted and only its
+	// clones still need the copies.
 	Owner  string   `json:"owner,omitempty"`
 	Groups []string `json:"groups,omitempty"`
 	// AuditRound is not 0 while the removal of a copy waits for audits of the others.
 	AuditRound int64 `json:"audit_round,omitempty"`
 }
 
-// InGeneration returns the set as it counts in this cluster generation.
+// InGeneration returns a copy of the set that is valid in this cluster generation.
 func (c CopySetRecord) InGeneration(life uint64) CopySetRecord {
 	c.Header, c.MinCopies, c.Copies = NewHeader(), max(1, c.MinCopies), slices.Clone(c.Copies)
 	for i := range c.Copies {
@@ -67,10 +70,10 @@ type CopyRecord struct {
 	DiskID   string `json:"disk_id"`
 	Complete bool   `json:"complete,omitempty"`
 
-	SetRevision int64 `json:"-"` // the revision of its set; 0 outside of the view
+	SetRevision int64 `json:"-"` // the ModRevision of its copy set; 0 outside the view
 }
 
-// UnneededRecord is a copy that its daemon has to remove.
+// UnneededRecord marks a copy that its daemon must remove.
 type UnneededRecord struct {
 	Header
 	VolumeID string    `json:"volume_id"`

@@ -22,7 +22,7 @@ type DaemonRecord struct {
 	Identity  string    `json:"identity,omitempty"`
 	LastSeen  time.Time `json:"last_seen,omitzero"`
 	DownSince time.Time `json:"down_since,omitzero"`
-	// Returns are the last times at which it came back without having been stopped.
+	// Returns are the times of the daemon's latest returns from a crash or an expired lease.
 	Returns []time.Time `json:"returns,omitempty"`
 }
 
@@ -62,7 +62,7 @@ type GoneRecord struct {
 	Lost   bool   `json:"lost,omitempty"`
 }
 
-// StoppedRecord says that an incarnation has left by itself. It is only shown to operators.
+// StoppedRecord names the daemon's last incarnation that shut down cleanly. It is only for display.
 type StoppedRecord struct {
 	Header
 	Incarnation uint64 `json:"incarnation"`

@@ -8,15 +8,17 @@ import (
 // Version is the schema version of all values, except for KeyRingVersion and GuardedVersion.
 const Version = 1
 
-// KeyRingVersion is the schema version of the grant keys. Schema 1 had one key; it is converted with
-// the first change.
+// KeyRingVersion is the schema version of the grant keys. Version 1 had a single key; the first
+// change converts the record.
 const KeyRingVersion = 2
 
-// GuardedVersion is the schema version of the cluster's record while etcd has records that servers before clonesLevel would mishandle. Every server
-// reads that record with each request to etcd, so one that does not know this version stops.
+// GuardedVersion is the schema version of the cluster record while etcd has records that servers
+// older than 0.4.0 would mishandle. Every server reads the cluster record with each request to
+// etcd, so a server that does not know this version stops.
 //
-// Servers of clonesLevel handle all records well, but don't know the version either. They announce their level even while they can't read the record,
-// and it has the first schema version as long as one of them runs.
+// Servers of 0.4.0 to 0.6.0 handle all records correctly, but don't know this version either. They
+// announce their level even while they can't read the cluster record, and the record keeps version
+// 1 as long as such a server runs.
 const GuardedVersion = 2
 
 type Header struct {
@@ -50,7 +52,7 @@ func Decode[T Record](key string, value []byte) (T, error) {
 	return rec, nil
 }
 
-// Encode cannot fail: records are made of plain types.
+// Encode returns the JSON of a record. It cannot fail, because records consist of plain types.
 func Encode(rec any) string {
 	b, err := json.Marshal(rec)
 	if err != nil {

@@ -22,8 +22,8 @@ const (
 	KeyRetired   KeyState = "retired"   // its grants are accepted only to reconnect
 )
 
-// KeyRingRecord has all grant keys in one value, so that one comparison guards each change. Exactly one
-// key signs.
+// KeyRingRecord has all grant keys in one value, so that one comparison guards each change. Exactly
+// one key signs.
 type KeyRingRecord struct {
 	Header
 	KeysVersion uint64    `json:"keys_version"`
@@ -82,7 +82,7 @@ type RingKey struct {
 	Since uint64 `json:"since"`
 }
 
-// SingleKeyRecord is schema 1 of the grant keys: one, which signs.
+// SingleKeyRecord is version 1 of the grant keys: a single signing key.
 type SingleKeyRecord struct {
 	Header
 	Seed []byte `json:"seed"`

@@ -2,7 +2,8 @@ package schema
 
 import "github.com/gravenio/graven/volume/hostlist"
 
-// HostsRecord is a volume's list of hosts. One of an earlier cluster generation does not count: the guest may have moved since.
+// HostsRecord is a volume's list of hosts. A list of an earlier cluster generation is ignored,
+// because the guest may have migrated since.
 type HostsRecord struct {
 	Header
 	Generation uint64 `json:"life"`
@@ -21,7 +22,8 @@ type GatewayRecord struct {
 	HostGateway
 }
 
-// HostGateway is how the other gateway of a live migration reaches and recognizes one.
+// HostGateway is the address and key of a gateway, with which its peer in a live migration reaches
+// and authenticates it.
 type HostGateway struct {
 	Address string `json:"address,omitempty"` // "" while it does not listen
 	Key     string `json:"key,omitempty"`     // the SHA-256 of its TLS key

@@ -35,8 +35,8 @@ type JournalEntry struct {
 	Daemons []string `json:"daemons,omitempty"`
 	Volumes []string `json:"volumes,omitempty"`
 	Logs    []string `json:"logs,omitempty"`
-	// Who requested it, how the caller was authenticated, from where, and in which request; empty
-	// for what the control plane does on its own.
+	// Who, Via, From and RequestID are the caller's name, authentication method, address and
+	// request. They are empty for actions of the control plane itself.
 	Who       string `json:"who,omitempty"`
 	Via       string `json:"via,omitempty"`
 	From      string `json:"from,omitempty"`
@@ -57,14 +57,15 @@ type GivenUp struct {
 	Detail    string `json:"detail"`
 }
 
-// OutageRecord has subjects that the journal calls away, and has not called back yet. With it, the next leader goes on where the last one ended.
+// OutageRecord lists outages whose start is in the journal and whose end is not. It lets a new
+// leader continue where the previous leader stopped.
 type OutageRecord struct {
 	Header
 	Kind  OutageKind       `json:"kind"`
 	Since map[string]int64 `json:"since"` // by ID, in milliseconds since 1970
 }
 
-// OutageKind is what can go away and return.
+// OutageKind is the kind of resource that can become unavailable.
 type OutageKind string
 
 const (
@@ -76,6 +77,7 @@ const (
 
 type ActivityRecord struct {
 	Header
-	// Logs has, by log ID: appends, bytes, the microseconds that they took, and how many milliseconds ago they began and ended.
+	// Logs has, by log ID: appends, bytes, the microseconds that they took, and how many
+	// milliseconds ago they began and ended.
 	Logs map[string][5]int64 `json:"logs"`
 }

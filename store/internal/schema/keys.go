@@ -2,7 +2,7 @@ package schema
 
 import "strings"
 
-// The tables; each is a prefix of keys.
+// The tables. A key consists of Prefix, a table, and usually a slash and an ID.
 const (
 	TableCluster         = "cluster"
 	TableDaemons         = "daemons"

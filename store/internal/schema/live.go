@@ -28,8 +28,8 @@ type LiveRecord struct {
 	Missing    []string  `json:"missing,omitempty"`
 	ReportedAt time.Time `json:"reported_at"`
 	TTLSeconds int64     `json:"ttl_seconds"`
-	// Generation is the cluster generation in which the daemon registered. A later one may not know all
-	// its replicas.
+	// Generation is the cluster generation in which the daemon registered. In a later generation,
+	// the record may lack some of the daemon's replicas.
 	Generation uint64 `json:"life,omitempty"`
 	// Seals has the seals that named a newer set than their logs' records when the daemon
 	// registered.

@@ -14,21 +14,24 @@ type LogRecord struct {
 	Replicas      []ReplicaRecord `json:"replicas"`
 	SetVersion    uint64          `json:"set_version"`
 	Epoch         uint64          `json:"epoch"`
-	// EpochsFrom is not 0 if the log took the place of a volume's lost one: its epochs go on after those of that one.
+	// EpochsFrom is the last epoch of the lost log that this log replaces, or 0. This log's epochs
+	// continue after it.
 	EpochsFrom uint64 `json:"epochs_from,omitempty"`
 	Nonce      string `json:"nonce,omitempty"`
-	// Generation is the cluster generation in which the log was created or last opened. If it is an
-	// earlier one, the replicas may have a higher epoch than the record.
+	// Generation is the cluster generation in which the log was created or last opened. If it is
+	// not the current generation, the replicas may have a higher epoch than the record.
 	Generation uint64 `json:"life,omitempty"`
 	// Writer and TTLSeconds belong to the newest writer, which can get a new lease with them.
 	// ClosedEpoch is the last epoch that was closed.
 	Writer      *Writer `json:"writer,omitempty"`
 	TTLSeconds  int64   `json:"ttl_seconds,omitempty"`
 	ClosedEpoch uint64  `json:"closed_epoch,omitempty"`
-	// LostGateway is the host of a gateway that did not close the log, while only others than gateways have opened it since.
+	// LostGateway is the host of a gateway that did not close the log. It is kept until another
+	// gateway opens the log.
 	LostGateway *string `json:"lost_gateway,omitempty"`
-	// Rewritten says that a command has opened the log to change the volume's disk, and no gateway has opened it since. It is in this record because
-	// servers of older releases drop it with each open.
+	// Rewritten says that a command has opened the log to change the volume's disk, and no gateway
+	// has opened the log since. The flag is in this record so that older servers, which drop
+	// unknown members, clear it with each open.
 	Rewritten bool `json:"rewritten,omitempty"`
 	// ReportedEpoch is the last epoch whose writer has reported which replicas are behind.
 	ReportedEpoch uint64    `json:"told_epoch,omitempty"`
@@ -36,7 +39,7 @@ type LogRecord struct {
 	// Owner is the log's creator, and Groups are the creator's groups.
 	Owner  string   `json:"owner,omitempty"`
 	Groups []string `json:"groups,omitempty"`
-	// ClientKey is that of the newest writer's OpenLogRequest.
+	// ClientKey is the key with which the newest writer opened the log.
 	ClientKey string `json:"client_key,omitempty"`
 	// Placement has the placement rules, which also apply to replacements.
 	Placement PlacementRules `json:"placement,omitzero"`
@@ -58,10 +61,11 @@ func (l *LogRecord) OpenQuorum() int {
 	return max(l.Members()-l.AckQuorum+1, l.AckQuorum)
 }
 
-// LastEpoch returns the highest epoch of the log's writers, and of the log's in whose place it came.
+// LastEpoch returns the highest epoch of the log, or of the log that it replaces.
 func (l *LogRecord) LastEpoch() uint64 { return max(l.Epoch, l.EpochsFrom) }
 
-// KeepsRightsOf reports whether all to whom the log belonged before still have their rights.
+// KeepsRightsOf reports whether the log's previous owner and all its previous groups keep their
+// rights.
 func (l *LogRecord) KeepsRightsOf(before *LogRecord) bool {
 	return l.Owner == before.Owner && !slices.ContainsFunc(before.Groups, func(g string) bool { return !slices.Contains(l.Groups, g) })
 }
@@ -122,11 +126,11 @@ func (l *LogRecord) RemoveReplica(id string) ReplicaRecord {
 	return gone
 }
 
-// RewrittenIn reports whether a command has changed the volume's disk since a gateway last opened the log. A record of an earlier cluster generation
-// does not count: guests may have started since.
+// RewrittenIn reports whether a command has changed the volume's disk since a gateway last opened
+// the log. A record of an earlier cluster generation does not count: guests may have started since.
 func (l *LogRecord) RewrittenIn(life uint64) bool { return l.Rewritten && l.Generation >= life }
 
-// EmptyCopySet returns the set for a volume with this log, without copies.
+// EmptyCopySet returns a copy set with the log's placement rules and no copies.
 func (l *LogRecord) EmptyCopySet() CopySetRecord {
 	return CopySetRecord{FailureDomain: l.Placement.FailureDomain, Labels: l.Placement.Labels}
 }
@@ -134,9 +138,9 @@ func (l *LogRecord) EmptyCopySet() CopySetRecord {
 // ReplicaState is the state of a replica in its log's record.
 type ReplicaState string
 
-// The states of a replica. Allocated: placed, but never opened. Present: a member of the replica set
-// that may hold records. Learner: being filled as a replacement, and not counted; a log has at most
-// one. A condemned replica no longer belongs to a log and is not listed.
+// The states of a replica. Allocated: placed, but never opened. Present: a member of the replica
+// set that may hold records. Learner: being filled as a replacement, and not counted; a log has at
+// most one. A condemned replica no longer belongs to a log and is not listed.
 const (
 	ReplicaAllocated ReplicaState = "allocated"
 	ReplicaPresent   ReplicaState = "present"

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// SnapshotsRecord is the list of a volume's snapshots, the oldest first. Epoch and Number say which of two lists is newer.
+// SnapshotsRecord is the list of a volume's snapshots, the oldest first. Epoch and Number say which
+// of two lists is newer.
 type SnapshotsRecord struct {
 	Header
 	Epoch     uint64     `json:"epoch"`
 	Number    int64      `json:"number"`
 	Snapshots []Snapshot `json:"snapshots"`
-	// Deleting and Waits are those of the SnapshotReport.
+	// Deleting and Waits are as in store.SnapshotReport.
 	Deleting []string `json:"deleting,omitempty"`
 	Waits    bool     `json:"waits,omitempty"`
 }
@@ -22,7 +23,7 @@ type Snapshot struct {
 	Name       string    `json:"name"`
 	CreatedAt  time.Time `json:"at"`
 	SizeBytes  int64     `json:"size"`
-	// AloneBytes is what the store keeps for this snapshot alone.
+	// AloneBytes is the size of the data that only this snapshot references.
 	AloneBytes int64 `json:"alone,omitempty"`
 }
 
@@ -35,25 +36,29 @@ func (s *Snapshot) sameAs(o *Snapshot) bool {
 type SnapshotTaskRecord struct {
 	Header
 	SnapshotTask
-	// Entry is what the journal gets when the gateway has carried out the task. It names the client that wanted it.
+	// Entry is written to the journal when the gateway has carried out the task. It names the
+	// client that requested the task.
 	Entry  JournalEntry        `json:"entry"`
 	Result *SnapshotTaskResult `json:"result,omitempty"`
 	// Taken is the snapshot that the gateway has taken.
 	Taken *Snapshot `json:"taken,omitempty"`
 }
 
-// SnapshotTaskKind is what a client wants of a volume's gateway.
+// SnapshotTaskKind is the operation that a client requests from a volume's gateway.
 type SnapshotTaskKind string
 
 // The kinds of snapshot tasks.
 const (
 	SnapshotCreate SnapshotTaskKind = "create"
 	SnapshotDelete SnapshotTaskKind = "delete"
-	// VolumeResize makes the disk larger. It is no change of a snapshot, and goes the same way.
+	// VolumeResize grows the disk. It changes no snapshot, but reaches the gateway as a snapshot
+	// task.
 	VolumeResize SnapshotTaskKind = "resize"
-	// VolumeMove has the gateway look at the volume's stores on record, since it shall move, or no longer.
+	// VolumeMove makes the gateway read the volume's stores again, because a move has been started
+	// or reversed.
 	VolumeMove SnapshotTaskKind = "move"
-	// SnapshotHold keeps a snapshot for a clone, whose volume ID is the task's, and SnapshotRelease does no longer.
+	// SnapshotHold protects a snapshot for a clone, and SnapshotRelease ends the protection. The
+	// task's ID is the clone's volume ID.
 	SnapshotHold    SnapshotTaskKind = "hold"
 	SnapshotRelease SnapshotTaskKind = "release"
 )
@@ -68,7 +73,7 @@ type SnapshotTask struct {
 	Reconnect  bool             `json:"reconnect,omitempty"`  // the same
 }
 
-// String says what is to be done.
+// String describes the operation, for error messages.
 func (t *SnapshotTask) String() string {
 	switch t.Kind {
 	case VolumeResize:
@@ -79,10 +84,10 @@ func (t *SnapshotTask) String() string {
 	return fmt.Sprintf("%s snapshot %s", t.Kind, t.Name)
 }
 
-// SnapshotTaskResult is what became of a snapshot task.
+// SnapshotTaskResult is the result of a snapshot task.
 type SnapshotTaskResult struct {
 	TaskID    string           `json:"-"`
-	Kind      SnapshotTaskKind `json:"-"` // counts only for those of clones
+	Kind      SnapshotTaskKind `json:"-"` // only for holds and releases
 	NameTaken bool             `json:"name_taken,omitempty"`
 	// Error says why the gateway could not carry out the task; "" if it did.
 	Error string `json:"error,omitempty"`

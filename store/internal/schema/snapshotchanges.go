@@ -2,13 +2,15 @@ package schema
 
 import "slices"
 
-// SnapshotChangesRecord is how a volume's list of snapshots differs from its SnapshotsRecord.
+// SnapshotChangesRecord is the delta between a volume's SnapshotsRecord, called the base, and the
+// current list of its snapshots.
 type SnapshotChangesRecord struct {
 	Header
-	// BaseEpoch and BaseNumber name that record. If a server of clonesLevel has written another one, the changes no longer count.
+	// BaseEpoch and BaseNumber identify the base. If a server older than 0.7.0 has replaced the
+	// base, the delta is obsolete.
 	BaseEpoch  uint64 `json:"base_epoch"`
 	BaseNumber int64  `json:"base_number"`
-	// Written is how many bytes the earlier changes of that record had.
+	// Written is the total size in bytes of the earlier deltas of the same base.
 	Written int `json:"written,omitempty"`
 
 	Epoch    uint64   `json:"epoch"`
@@ -16,13 +18,14 @@ type SnapshotChangesRecord struct {
 	Deleting []string `json:"deleting,omitempty"`
 	Waits    bool     `json:"waits,omitempty"`
 
-	// Removed and Alone name snapshots by their index in the record; Removed is sorted. Added follow the record's snapshots.
+	// Removed and Alone name snapshots by their index in the base; Removed is sorted. Added are
+	// appended to the base's snapshots.
 	Removed []int         `json:"removed,omitempty"`
 	Alone   map[int]int64 `json:"alone,omitempty"`
 	Added   []Snapshot    `json:"added,omitempty"`
 }
 
-// AppliesTo reports whether the changes count for a record. Either may be nil.
+// AppliesTo reports whether the delta belongs to this base. Either may be nil.
 func (c *SnapshotChangesRecord) AppliesTo(base *SnapshotsRecord) bool {
 	return c != nil && base != nil && c.V != 0 && base.V != 0 && c.BaseEpoch == base.Epoch && c.BaseNumber == base.Number
 }
@@ -52,7 +55,7 @@ func (c *SnapshotChangesRecord) Apply(base *SnapshotsRecord) SnapshotsRecord {
 	return SnapshotsRecord{Header: NewHeader(), Epoch: c.Epoch, Number: c.Number, Snapshots: append(all, c.Added...), Deleting: c.Deleting, Waits: c.Waits}
 }
 
-// DiffSnapshots returns what turns base into next.
+// DiffSnapshots returns the delta from base to next.
 func DiffSnapshots(base, next *SnapshotsRecord) *SnapshotChangesRecord {
 	c := &SnapshotChangesRecord{
 		Header: NewHeader(), BaseEpoch: base.Epoch, BaseNumber: base.Number,

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// VolumeRecord is a volume. What it shares with its log is in the log's record.
+// VolumeRecord describes a volume. The volume's owner and its gateway are in the record of its log.
 type VolumeRecord struct {
 	Header
 	Name      string        `json:"name"`
@@ -14,42 +14,45 @@ type VolumeRecord struct {
 	Former    []FormerStore `json:"former_stores,omitempty"`
 	LogID     string        `json:"log_id"`
 	CreatedAt time.Time     `json:"created_at"`
-	// InitialFormat is missing for volumes that the release before has created, whose gateways may go on serving them.
+	// InitialFormat is missing for volumes that 0.2.0 created. Gateways of that release may still
+	// serve them.
 	InitialFormat int `json:"initial_format,omitempty"`
-	// ForImport stands for the mark of an unfinished import until the volume's first writer has made that.
+	// ForImport marks an unfinished import until the volume's first writer has stored its own
+	// marker.
 	ForImport bool `json:"for_import,omitempty"`
 	// Origin is nil unless the volume is a clone.
 	Origin *VolumeOrigin `json:"cloned_from,omitempty"`
-	// Adopted says that its objects are older than this record.
+	// Adopted says that the volume's objects existed before this record was created.
 	Adopted bool `json:"adopted,omitempty"`
-	// DeletingSince is when its deletion began.
+	// DeletingSince is when the volume's deletion began.
 	DeletingSince time.Time `json:"deleting_since,omitzero"`
 }
 
-// UsesStoreDisks says whether the volume has copies on the cluster's own disks.
+// UsesStoreDisks reports whether the volume has copies on the daemons' store disks.
 func (v *VolumeRecord) UsesStoreDisks() bool {
 	return slices.ContainsFunc(v.Stores, func(st VolumeStore) bool { return st.URL == ClusterStore })
 }
 
-// IsMoving says whether the volume is on its way from one store to another.
+// IsMoving reports whether the volume is being moved to another object store.
 func (v *VolumeRecord) IsMoving() bool { return len(v.Stores) > 1 }
 
-// ClusterStore is the store URL of volumes whose objects are on the disks of the cluster's own daemons.
+// ClusterStore is the store URL of volumes whose objects are on the daemons' store disks.
 const ClusterStore = "cluster://"
 
-// VolumeStore is where a volume keeps what its log no longer has.
+// VolumeStore is the object store that holds a volume's data after the data has left the log.
 type VolumeStore struct {
 	// StoreID is in the store's marker, by which a gateway recognizes it.
 	StoreID string `json:"store_id"`
-	// URL names no secrets. The control plane does not read it.
+	// URL contains no credentials. The control plane never accesses the store.
 	URL string `json:"url"`
 }
 
-// FormerStore is a store that a volume has left, or that it gave up on its way there. It never returns: a gateway that was stopped while it removed the
-// volume's objects there may go on later.
+// FormerStore is an object store that a volume has left, or the destination of an abandoned move.
+// The volume never returns to it: a gateway that was suspended while it deleted the volume's
+// objects there may resume later.
 type FormerStore struct {
 	VolumeStore
-	// Emptied says that nothing of the volume is left there.
+	// Emptied says that all of the volume's objects have been deleted from the store.
 	Emptied bool `json:"emptied,omitempty"`
 }
 
@@ -58,8 +61,9 @@ type VolumeNameRecord struct {
 	VolumeID string `json:"volume_id"`
 }
 
-// BlockSizeRecord is the logical block size of a volume's attached disks. It has a key of its own, since older servers drop what they don't know
-// from the volume's record. Each change rewrites that record, too, so a comparison of that covers both.
+// BlockSizeRecord is the logical block size of a volume's attached disks. It has its own key,
+// because older servers drop unknown members from the volume record. Each change also rewrites the
+// volume record, so comparing the volume record guards both keys.
 type BlockSizeRecord struct {
 	Header
 	Bytes int `json:"bytes"`
@@ -70,40 +74,45 @@ type VolumeReportRecord struct {
 	VolumeReport
 }
 
-// VolumeReport is what a gateway reports about its volume.
+// VolumeReport is a gateway's report about its volume.
 type VolumeReport struct {
 	At time.Time `json:"at"`
-	// UsedBytes is how much of the disk holds data, and StoredBytes what its objects take in the store.
+	// UsedBytes is the allocated size of the disk, and StoredBytes the size of its objects in the
+	// object store.
 	UsedBytes   int64 `json:"used_bytes"`
 	StoredBytes int64 `json:"stored_bytes"`
 	// FreeingBytes is the part of StoredBytes that is about to be deleted.
 	FreeingBytes int64 `json:"freeing_bytes,omitempty"`
-	// UnstoredBytes is the part of the log that the store does not have yet, and UnstoredSince when the
-	// oldest write in it was acknowledged.
+	// UnstoredBytes is the part of the log that the store does not have yet, and UnstoredSince when
+	// the oldest write in it was acknowledged.
 	UnstoredBytes int64     `json:"unstored_bytes,omitempty"`
 	UnstoredSince time.Time `json:"unstored_since,omitzero"`
-	// StoreError says why the gateway can't write to the store, and Damage which object was found to be
-	// damaged first, or why the volume can't be opened; "" if all is well.
+	// StoreError says why the gateway can't write to the store, and Damage which object was found
+	// to be damaged first, or why the volume can't be opened; "" if all is well.
 	StoreError string `json:"store_error,omitempty"`
 	Damage     string `json:"damage,omitempty"`
-	// Checkpoint names the newest checkpoint in the store. The gateway keeps what it needs until a newer one is recorded here.
+	// Checkpoint names the newest checkpoint in the store. The gateway keeps the objects of this
+	// checkpoint until a newer checkpoint is registered here.
 	Checkpoint string `json:"checkpoint,omitempty"`
 	// LastSegment names the newest segment in the store; "" if the gateway is of an older release.
 	LastSegment string `json:"last_segment,omitempty"`
 	// FormatVersion is the format of the volume in its store.
 	FormatVersion int `json:"format_version,omitempty"`
-	// UncopiedBytes is what the copy that is being filled still lacks, or the store to which the volume is being moved, and UncopiedSeconds how long that will take; 0 if it is not known.
+	// UncopiedBytes is how much remains to be copied to a copy that is being rebuilt, or to the
+	// destination of a move. UncopiedSeconds is the estimated time for it; 0 if unknown.
 	UncopiedBytes   int64 `json:"uncopied_bytes,omitempty"`
 	UncopiedSeconds int64 `json:"uncopied_seconds,omitempty"`
-	// CopyError says why the move of the volume, or the filling of a copy, does not go on; "" if it does.
+	// CopyError says why the move or the rebuild makes no progress; "" if it does.
 	CopyError string `json:"copy_error,omitempty"`
-	// WaitsFor says what writes wait for, or is "". WritesFail says that they fail, because store and log are full. WaitingSince is when either began.
+	// WaitsFor says why writes are blocked, or is "". WritesFail says that writes fail, because the
+	// store and the log are full. WaitingSince is when either condition began.
 	WaitsFor     string    `json:"waits_for,omitempty"`
 	WritesFail   bool      `json:"writes_fail,omitempty"`
 	WaitingSince time.Time `json:"waiting_since,omitzero"`
 }
 
-// Lag returns how old the oldest write was that the store did not have.
+// Lag returns the age, at the time of the report, of the oldest write that was not yet in the
+// object store.
 func (r *VolumeReport) Lag() time.Duration {
 	if r.UnstoredSince.IsZero() {
 		return 0
