@@ -24,10 +24,10 @@ const maxShared = 2048
 // activity has the reports that this server has not written yet, by log ID.
 type activity struct {
 	mu   sync.Mutex
-	logs map[string]*heardActivity
+	logs map[string]*pendingActivity
 }
 
-type heardActivity struct {
+type pendingActivity struct {
 	history.Activity
 	from, to time.Time
 }
@@ -51,9 +51,9 @@ func (a *activity) add(logID string, more history.Activity, now time.Time) {
 			return
 		}
 		if a.logs == nil {
-			a.logs = make(map[string]*heardActivity)
+			a.logs = make(map[string]*pendingActivity)
 		}
-		h = &heardActivity{from: now.Add(-more.During)}
+		h = &pendingActivity{from: now.Add(-more.During)}
 		a.logs[logID] = h
 	}
 	h.Appends, h.Bytes, h.Took, h.to = h.Appends+more.Appends, h.Bytes+more.Bytes, h.Took+more.Took, now

@@ -111,7 +111,7 @@ func (s *Store) Leave(ctx context.Context, daemonID string, incarnation uint64) 
 		key := schema.PrefixLive + daemonID
 		_, ok, err := s.commit(ctx,
 			[]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", live.mod)},
-			append(leaving(live.rec.Addresses, nil), stopped, clientv3.OpDelete(key)))
+			append(releaseAddresses(live.rec.Addresses, nil), stopped, clientv3.OpDelete(key)))
 		if ok {
 			s.etcd.RevokeLease(ctx, live.lease)
 		}
@@ -151,18 +151,18 @@ func (s *Store) SetDraining(ctx context.Context, daemonID string, draining bool,
 		if draining {
 			kind, text = JournalDaemonDraining, "it receives no new replicas, and its replicas are moved to other daemons"
 		}
-		told, err := s.daemonEntry(ctx, kind, daemonID, "%s", text)
+		journalOp, err := s.daemonJournalOp(ctx, kind, daemonID, "%s", text)
 		if err != nil {
 			return false, err
 		}
-		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(es[0].Key, rec), told})
+		rev, ok, err := s.commit(ctx, []clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(es[0].Key, rec), journalOp})
 		is.rec, is.mod = rec, rev
 		return ok, err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return s.view.shownDaemon(&is)
+	return s.view.publicDaemon(&is)
 }
 
 // daemonEntries holds a daemon's records as read from etcd.
@@ -173,9 +173,9 @@ type daemonEntries struct {
 	live, space etcd.Entry
 }
 
-// shownDaemon returns a daemon in its public form from records that may be newer than the view.
+// publicDaemon returns a daemon in its public form from records that may be newer than the view.
 // Only the view knows when the daemon was last heard from and when it went down.
-func (v *View) shownDaemon(is *daemonEntries) (*Daemon, error) {
+func (v *View) publicDaemon(is *daemonEntries) (*Daemon, error) {
 	d := &daemonRow{rec: &is.rec, recMod: is.mod, spaceMod: is.space.ModRevision}
 	if is.space.Exists() {
 		space, err := decodeEntry[schema.SpaceRecord](is.space)
@@ -194,7 +194,7 @@ func (v *View) shownDaemon(is *daemonEntries) (*Daemon, error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	if seen := v.t.daemons[is.id]; seen != nil {
-		d.heard, d.downAt, d.replicas = seen.heard, seen.downAt, seen.replicas
+		d.lastHeartbeat, d.downAt, d.replicas = seen.lastHeartbeat, seen.downAt, seen.replicas
 	}
 	out := v.t.daemon(is.id, d)
 	return &out, nil
@@ -258,7 +258,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 			return false, busy("%d bytes are reserved on it for replicas or for regions that it has yet to remove", n)
 		}
 	}
-	unused, noDisk, err := s.endDisk(ctx, id, nil, rev)
+	unused, noDisk, err := s.deleteDisk(ctx, id, nil, rev)
 	if err != nil {
 		return false, err
 	}
@@ -266,7 +266,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 	if err != nil {
 		return false, err
 	}
-	told, err := s.daemonEntry(ctx, JournalDaemonDeleted, id, "its pool was %s, in incarnation %d", rec.PoolID, rec.Incarnation)
+	journalOp, err := s.daemonJournalOp(ctx, JournalDaemonDeleted, id, "its pool was %s, in incarnation %d", rec.PoolID, rec.Incarnation)
 	if err != nil {
 		return false, err
 	}
@@ -278,7 +278,7 @@ func (s *Store) tryDeleteDaemon(ctx context.Context, id string, ifMatch int64) (
 		),
 		append(noDisk,
 			clientv3.OpDelete(daemon.Key), clientv3.OpDelete(space.Key),
-			clientv3.OpDelete(schema.PrefixPools+rec.PoolID), told,
+			clientv3.OpDelete(schema.PrefixPools+rec.PoolID), journalOp,
 			put(schema.PrefixGone+id, schema.GoneRecord{Header: schema.NewHeader(), At: time.Now().UTC()}, clientv3.WithLease(lease)),
 		))
 	return ok, err

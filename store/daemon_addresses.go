@@ -85,9 +85,9 @@ func (c claim) free(e etcd.Entry, daemonID string) error {
 		"%s and its port are %s, which daemon %s uses; choose another address, or stop that daemon", c.field, c.at, owner)}
 }
 
-// claiming returns the comparisons and writes that reserve the addresses of these keys for the
-// daemon while its lease is valid.
-func claiming(es []etcd.Entry, daemonID string, lease clientv3.LeaseID) (cmps []clientv3.Cmp, ops []clientv3.Op) {
+// claimAddresses returns the comparisons and writes that reserve the addresses of these keys for
+// the daemon while its lease is valid.
+func claimAddresses(es []etcd.Entry, daemonID string, lease clientv3.LeaseID) (cmps []clientv3.Cmp, ops []clientv3.Op) {
 	for _, e := range es {
 		cmps = append(cmps, e.Unchanged())
 		ops = append(ops, put(e.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: daemonID}, clientv3.WithLease(lease)))
@@ -95,15 +95,15 @@ func claiming(es []etcd.Entry, daemonID string, lease clientv3.LeaseID) (cmps []
 	return cmps, ops
 }
 
-// leaving returns the deletions of address keys that are not among the kept claims.
-func leaving(a Addresses, kept []claim) (ops []clientv3.Op) {
-	for _, c := range besides(addressClaims(a), kept) {
+// releaseAddresses returns the deletions of address keys that are not among the kept claims.
+func releaseAddresses(a Addresses, kept []claim) (ops []clientv3.Op) {
+	for _, c := range subtractClaims(addressClaims(a), kept) {
 		ops = append(ops, clientv3.OpDelete(c.key))
 	}
 	return ops
 }
 
-// besides returns the claims that are not among others.
-func besides(cs, others []claim) []claim {
+// subtractClaims returns the claims that are not among others.
+func subtractClaims(cs, others []claim) []claim {
 	return slices.DeleteFunc(slices.Clone(cs), func(c claim) bool { return slices.Contains(others, c) })
 }

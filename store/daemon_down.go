@@ -84,18 +84,18 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 	if es[1].Exists() {
 		return false, &DaemonError{DaemonID: id, Detail: "it is up, so it is not lost; drain it, or stop it first", Err: ErrDaemonBusy}
 	}
-	unused, noDisk, err := s.endDisk(ctx, id, g, rev)
+	unused, noDisk, err := s.deleteDisk(ctx, id, g, rev)
 	if err != nil {
 		return false, err
 	}
-	logs, last := s.view.without(id)
+	logs, last := s.view.logsAffectedBy(id)
 	if len(last) > 0 {
 		return false, &DaemonError{DaemonID: id, Err: ErrLastCopies, Detail: fmt.Sprintf(
-			"without it, too few complete replicas remain of %s; start other daemons again, or recover the logs (`graven log recover`) or delete them first", named(last))}
+			"without it, too few complete replicas remain of %s; start other daemons again, or recover the logs (`graven log recover`) or delete them first", listNames(last))}
 	}
-	entry, err := s.entry(ctx, signed(ctx, JournalEntry{
+	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
 		Kind: JournalDaemonLost, DaemonID: id,
-		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %d logs: %s", id, rec.PoolID, len(logs), named(logs)),
+		Detail: fmt.Sprintf("daemon %s with pool %s was removed as lost, with its replicas of %d logs: %s", id, rec.PoolID, len(logs), listNames(logs)),
 	}))
 	if err != nil {
 		return false, err
@@ -111,9 +111,9 @@ func (s *Store) tryGiveUp(ctx context.Context, id string, g *GiveUp) (bool, erro
 	return ok, err
 }
 
-// without returns the names of the logs that have a replica on the daemon, and of those that have
-// too few complete replicas without it.
-func (v *View) without(id string) (logs, last []string) {
+// logsAffectedBy returns the names of the logs that have a replica on the daemon, and of those that
+// have too few complete replicas without it.
+func (v *View) logsAffectedBy(id string) (logs, last []string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	d := v.t.daemons[id]
@@ -132,8 +132,8 @@ func (v *View) without(id string) (logs, last []string) {
 	return logs, last
 }
 
-// named lists up to maxNamed of the names.
-func named(names []string) string {
+// listNames lists up to maxNamed of the names.
+func listNames(names []string) string {
 	if len(names) == 0 {
 		return "none"
 	}
@@ -144,10 +144,10 @@ func named(names []string) string {
 	return text
 }
 
-// barred refuses a daemon that was removed as lost. The pool that it had is refused for ever.
-// Another pool is refused while logs still name replicas on the daemon, because these would be
-// looked for in the new pool.
-func (s *Store) barred(gone etcd.Entry, r *RegisterRequest) error {
+// refuseLostDaemon refuses a daemon that was removed as lost. The pool that it had is refused for
+// ever. Another pool is refused while logs still name replicas on the daemon, because these would
+// be looked for in the new pool.
+func (s *Store) refuseLostDaemon(gone etcd.Entry, r *RegisterRequest) error {
 	if !gone.Exists() {
 		return nil
 	}

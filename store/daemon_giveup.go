@@ -12,9 +12,9 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// auditsLast is how long audits remain valid after the request that started them has stopped
+// auditValidity is how long audits remain valid after the request that started them has stopped
 // waiting. A repeated request reuses them.
-const auditsLast = 10 * time.Minute
+const auditValidity = 10 * time.Minute
 
 // errUnaudited means that the daemon can't be removed as lost until other daemons have audited
 // their copies.
@@ -47,9 +47,9 @@ func (s *Store) GiveUpDaemon(ctx context.Context, daemonID string, g GiveUp) err
 			return err
 		}
 		for on := s.view.volumesOn(daemonID); on.seen <= seen || len(on.unaudited) > 0; on = s.view.volumesOn(daemonID) {
-			if !s.view.passes(waiting, on.seen) {
+			if !s.view.waitPast(waiting, on.seen) {
 				return &DaemonError{DaemonID: daemonID, Err: ErrConflict, Detail: fmt.Sprintf(
-					"other daemons are still checking the remaining copies of %s; repeat the request", named(on.unaudited))}
+					"other daemons are still checking the remaining copies of %s; repeat the request", listNames(on.unaudited))}
 			}
 		}
 	}
@@ -67,7 +67,7 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 		return 0, verdict
 	}
 	err = etcd.Retry(ctx, conflict, func() (done bool, err error) { // after a refusal, the next request starts new audits
-		seen, done, err = s.tryAskAudits(ctx, daemonID, ask)
+		seen, done, err = s.tryRequestAudits(ctx, daemonID, ask)
 		return done, err
 	})
 	if err != nil {
@@ -76,9 +76,10 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 	return seen, verdict
 }
 
-// tryAskAudits starts a round of audits in the daemon's disk record, unless a round is still valid.
-// If ask is false, it ends the round. The daemon is down, so it does not write that record itself.
-func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (seen int64, done bool, err error) {
+// tryRequestAudits starts a round of audits in the daemon's disk record, unless a round is still
+// valid. If ask is false, it ends the round. The daemon is down, so it does not write that record
+// itself.
+func (s *Store) tryRequestAudits(ctx context.Context, daemonID string, ask bool) (seen int64, done bool, err error) {
 	es, _, err := s.read(ctx, schema.PrefixDisks+daemonID, schema.PrefixLive+daemonID)
 	if err != nil || !es[0].Exists() || es[1].Exists() {
 		return 0, true, err
@@ -87,7 +88,7 @@ func (s *Store) tryAskAudits(ctx context.Context, daemonID string, ask bool) (se
 	switch {
 	case err != nil, !ask && rec.AuditRound == 0:
 		return 0, true, err
-	case ask && answers(rec.AuditRound, rec.AuditRound):
+	case ask && auditSatisfies(rec.AuditRound, rec.AuditRound):
 		return es[0].ModRevision - 1, true, nil
 	case ask:
 		rec.AuditRound = s.view.nextAuditRound()
@@ -112,8 +113,8 @@ func (v *View) nextAuditRound() int64 {
 	return round + 1
 }
 
-// passes waits until the view is past a revision, and reports whether that was before ctx ended.
-func (v *View) passes(ctx context.Context, revision int64) bool {
+// waitPast waits until the view is past a revision, and reports whether that was before ctx ended.
+func (v *View) waitPast(ctx context.Context, revision int64) bool {
 	for {
 		v.mu.RLock()
 		now, advanced := v.revision, v.advanced

@@ -32,15 +32,15 @@ func (s *Store) Heartbeat(ctx context.Context, r HeartbeatRequest) (*HeartbeatAn
 	if err := s.checkWatermark(ctx, r.DaemonID, r.Incarnation, r.Mark); err != nil {
 		return nil, err
 	}
-	s.view.heard(r.DaemonID)
+	s.view.recordHeartbeat(r.DaemonID)
 	if err := s.takeResults(ctx, r.DaemonID, r.Results); err != nil {
 		return nil, err
 	}
 	if err := s.rewriteLive(ctx, r, live); err != nil {
 		return nil, err
 	}
-	s.keysHeard(ctx, r.KeysVersion)
-	mark := s.mark() // first, because the identity's lock must not be taken under the view's
+	s.onKeysConfirmed(ctx, r.KeysVersion)
+	mark := s.watermark() // first, because the identity's lock must not be taken under the view's
 	s.view.mu.RLock()
 	defer s.view.mu.RUnlock()
 	g, err := s.view.t.granting()
@@ -82,7 +82,7 @@ func (r *HeartbeatRequest) check() error {
 // reads etcd before it reports that there is no lease.
 func (s *Store) renewDaemon(ctx context.Context, id string, incarnation uint64) (*liveRow, time.Duration, error) {
 	live := s.view.live(id)
-	if live == nil || live.rec.Incarnation != incarnation || live.rec.Outdated || s.formerLife(live.rec) || !s.view.mayHear(ctx, id) {
+	if live == nil || live.rec.Incarnation != incarnation || live.rec.Outdated || s.isFromEarlierGeneration(live.rec) || !s.view.isDaemonCaller(ctx, id) {
 		var err error
 		if live, err = s.readLive(ctx, id, incarnation); err != nil {
 			return nil, 0, err
@@ -147,7 +147,7 @@ func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*l
 	if err != nil {
 		return nil, err
 	}
-	if s.formerLife(&liveRec) {
+	if s.isFromEarlierGeneration(&liveRec) {
 		return nil, &DaemonError{
 			DaemonID: id, Err: ErrLeaseExpired,
 			Detail: "etcd was restored from a backup since the daemon registered; register again with the pool's inventory",
@@ -159,11 +159,11 @@ func (s *Store) readLive(ctx context.Context, id string, incarnation uint64) (*l
 	return newLiveRow(&liveRec, live, time.Now()), nil
 }
 
-// formerLife says whether the daemon registered before etcd was rolled back. Then its record lacks
-// what the pool has received since.
-func (s *Store) formerLife(live *schema.LiveRecord) bool {
-	id := s.known()
-	return id != nil && live.Generation < id.life
+// isFromEarlierGeneration says whether the daemon registered before etcd was rolled back. Then its
+// record lacks what the pool has received since.
+func (s *Store) isFromEarlierGeneration(live *schema.LiveRecord) bool {
+	id := s.knownIdentity()
+	return id != nil && live.Generation < id.generation
 }
 
 // rewriteLive updates the live record if it has changed enough.
@@ -187,7 +187,7 @@ func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next sch
 	key := schema.PrefixLive + id
 	cmps := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", old.mod)}
 	ops := []clientv3.Op{put(key, next, clientv3.WithLease(old.lease))}
-	if fresh := besides(addressClaims(next.Addresses), addressClaims(old.rec.Addresses)); len(fresh) > 0 {
+	if fresh := subtractClaims(addressClaims(next.Addresses), addressClaims(old.rec.Addresses)); len(fresh) > 0 {
 		es, _, err := s.read(ctx, keysOf(fresh)...)
 		if err != nil {
 			return false, err
@@ -197,10 +197,10 @@ func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next sch
 				return false, err
 			}
 		}
-		claimIf, claimOps := claiming(es, id, old.lease)
+		claimIf, claimOps := claimAddresses(es, id, old.lease)
 		cmps, ops = append(cmps, claimIf...), append(ops, claimOps...)
 	}
-	ops = append(ops, leaving(old.rec.Addresses, addressClaims(next.Addresses))...)
+	ops = append(ops, releaseAddresses(old.rec.Addresses, addressClaims(next.Addresses))...)
 	_, ok, err := s.commit(ctx, cmps, ops)
 	return ok, err
 }
@@ -241,8 +241,8 @@ func (s *Store) freeMoved(id string, old, now int64) bool {
 	if d == nil || d.rec == nil {
 		return true
 	}
-	books := unreserved(d.rec, d.reserved)
-	return max(old-now, now-old) >= max(1, d.rec.CapacityBytes/100) || min(old, now) < books
+	reservation := unreserved(d.rec, d.reserved)
+	return max(old-now, now-old) >= max(1, d.rec.CapacityBytes/100) || min(old, now) < reservation
 }
 
 // sameReplicas compares what does not change with every append, and the progress of a replica

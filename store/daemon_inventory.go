@@ -9,10 +9,8 @@ import (
 // request is limited to 1.5 MiB, so the descriptions are shortened if there are many, and a large
 // inventory is stored compressed.
 
-const (
-	// damageBytes limits the total length of all damage descriptions of a daemon.
-	damageBytes = 256 << 10
-)
+// damageBytes limits the total length of all damage descriptions of a daemon.
+const damageBytes = 256 << 10
 
 // cutDamage shortens the damage descriptions of an inventory to damageBytes in total, all to the
 // same length. The same report always gives the same record.

@@ -27,7 +27,7 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 		return nil, err
 	}
 	r.Replicas = cutDamage(r.Replicas)
-	ident, err := s.mustKnow()
+	ident, err := s.requireIdentity()
 	if err != nil {
 		return nil, err
 	}
@@ -53,8 +53,8 @@ func (s *Store) Register(ctx context.Context, r RegisterRequest) (*Registration,
 	// daemon.
 	reg.ClusterID = ident.clusterID
 	reg.Grants, err = s.rules(ctx)
-	reg.Mark = s.mark()
-	s.keysHeard(ctx, r.KeysVersion)
+	reg.Mark = s.watermark()
+	s.onKeysConfirmed(ctx, r.KeysVersion)
 	return reg, err
 }
 
@@ -72,7 +72,7 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 	if err != nil {
 		return nil, err
 	}
-	ident, err := s.mustKnow() // as of that read
+	ident, err := s.requireIdentity() // as of that read
 	if err != nil {
 		return nil, err
 	}
@@ -83,11 +83,11 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 	if err := g.guard(); err != nil {
 		return nil, err
 	}
-	found, err := s.judge(ctx, rev, r)
+	found, err := s.compareInventory(ctx, rev, r)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.barred(g.gone, &r); err != nil {
+	if err := s.refuseLostDaemon(g.gone, &r); err != nil {
 		return nil, err
 	}
 	if proved, err := s.detectRollback(ctx, r.DaemonID, r.Mark, ident, rev); proved || err != nil {
@@ -95,18 +95,18 @@ func (s *Store) tryRegister(ctx context.Context, r RegisterRequest, lease client
 	}
 	cmps := []clientv3.Cmp{g.daemon.Unchanged(), g.live.Unchanged(), g.pool.Unchanged(), g.gone.Unchanged()}
 	rec := g.newRecord(name, found.verdicts)
-	told, err := s.noteArrival(ctx, g, &rec)
+	journalOp, err := s.recordRegistration(ctx, g, &rec)
 	if err != nil {
 		return nil, err
 	}
 	ops := []clientv3.Op{
 		put(g.daemon.Key, rec),
-		put(g.live.Key, g.newLive(found, ttl, ident.life), clientv3.WithLease(lease)),
+		put(g.live.Key, g.newLive(found, ttl, ident.generation), clientv3.WithLease(lease)),
 		put(g.pool.Key, schema.OwnerRecord{Header: schema.NewHeader(), DaemonID: r.DaemonID}),
 		clientv3.OpDelete(schema.PrefixGone + r.DaemonID),
 	}
-	claimIf, claimOps := claiming(g.addresses, r.DaemonID, lease)
-	cmps, ops = append(cmps, claimIf...), slices.Concat(ops, claimOps, told)
+	claimIf, claimOps := claimAddresses(g.addresses, r.DaemonID, lease)
+	cmps, ops = append(cmps, claimIf...), slices.Concat(ops, claimOps, journalOp)
 	if !g.space.Exists() {
 		cmps = append(cmps, g.space.Unchanged())
 		ops = append(ops, put(g.space.Key, schema.SpaceRecord{Header: schema.NewHeader()}))
@@ -206,8 +206,8 @@ func ownerOf(e etcd.Entry) (string, error) {
 	return rec.DaemonID, err
 }
 
-// judge compares the inventory with the view at revision rev or later.
-func (s *Store) judge(ctx context.Context, rev int64, r RegisterRequest) (found findings, err error) {
+// compareInventory compares the inventory with the view at revision rev or later.
+func (s *Store) compareInventory(ctx context.Context, rev int64, r RegisterRequest) (found findings, err error) {
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
 		return found, err
 	}
@@ -241,11 +241,11 @@ func (g *registering) newRecord(name string, verdicts []ReplicaVerdict) schema.D
 	return rec
 }
 
-func (g *registering) newLive(found findings, ttl time.Duration, life uint64) schema.LiveRecord {
+func (g *registering) newLive(found findings, ttl time.Duration, generation uint64) schema.LiveRecord {
 	r := &g.req
 	return schema.LiveRecord{
 		Header: schema.NewHeader(), Incarnation: r.Incarnation, Addresses: r.Addresses, FreeBytes: r.Free,
 		Health: r.Health, Replicas: r.Replicas, Missing: found.missing, Seals: found.ahead, ReportedAt: time.Now().UTC(),
-		TTLSeconds: int64(ttl / time.Second), Generation: life, KeysVersion: r.KeysVersion,
+		TTLSeconds: int64(ttl / time.Second), Generation: generation, KeysVersion: r.KeysVersion,
 	}
 }

@@ -35,15 +35,15 @@ func (t *tables) wasStopped(id string, rec *schema.DaemonRecord) bool {
 	return ok && incarnation == rec.Incarnation
 }
 
-// noteArrival records a return in the daemon's next record, and returns the writes of the journal
-// entries about a registration. The leader writes the entry for a daemon that returns after its
-// lease has expired.
-func (s *Store) noteArrival(ctx context.Context, g *registering, next *schema.DaemonRecord) ([]clientv3.Op, error) {
+// recordRegistration records a return in the daemon's next record, and returns the writes of the
+// journal entries about a registration. The leader writes the entry for a daemon that returns after
+// its lease has expired.
+func (s *Store) recordRegistration(ctx context.Context, g *registering, next *schema.DaemonRecord) ([]clientv3.Op, error) {
 	r := &g.req
 	if !g.daemon.Exists() {
-		told, err := s.daemonEntry(ctx, JournalDaemonRegistered, r.DaemonID,
+		journalOp, err := s.daemonJournalOp(ctx, JournalDaemonRegistered, r.DaemonID,
 			"for the first time, with pool %s of %d bytes on %s at %s", r.PoolID, r.Capacity, r.Media, hostPort(r.Addresses))
-		return []clientv3.Op{told}, err
+		return []clientv3.Op{journalOp}, err
 	}
 	next.Returns = g.rec.Returns
 	s.view.mu.RLock()
@@ -60,6 +60,6 @@ func (s *Store) noteArrival(ctx context.Context, g *registering, next *schema.Da
 	if flapping(next.Returns, next.RegisteredAt) {
 		text += "; while it is flapping, its next restarts get no entry"
 	}
-	told, err := s.daemonEntry(ctx, JournalDaemonRestarted, r.DaemonID, "%s", text)
-	return []clientv3.Op{told}, err
+	journalOp, err := s.daemonJournalOp(ctx, JournalDaemonRestarted, r.DaemonID, "%s", text)
+	return []clientv3.Op{journalOp}, err
 }

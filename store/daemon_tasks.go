@@ -121,7 +121,7 @@ func (s *Store) takeTask(ctx context.Context, daemonID string, r TaskResult) (bo
 	if err != nil || !rec.RunsOn(daemonID) {
 		return err == nil, err
 	}
-	op, changed, err := s.judgeTask(ctx, es[0].Key, &rec, r)
+	op, changed, err := s.applyTaskResult(ctx, es[0].Key, &rec, r)
 	if err != nil || !changed {
 		return err == nil, err
 	}
@@ -129,9 +129,9 @@ func (s *Store) takeTask(ctx context.Context, daemonID string, r TaskResult) (bo
 	return ok, err
 }
 
-// judgeTask returns the write that a result causes. A replacement ends when its log's record
+// applyTaskResult returns the write that a result causes. A replacement ends when its log's record
 // changes, so only its error is recorded here.
-func (s *Store) judgeTask(ctx context.Context, key string, rec *schema.TaskRecord, r TaskResult) (clientv3.Op, bool, error) {
+func (s *Store) applyTaskResult(ctx context.Context, key string, rec *schema.TaskRecord, r TaskResult) (clientv3.Op, bool, error) {
 	switch {
 	case !rec.IsReplacement() && r.Done:
 		op, err := s.putEnded(ctx, key, rec, planner.Done, "")

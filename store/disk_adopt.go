@@ -49,7 +49,7 @@ func (s *Store) unlistedCopiesFor(ctx context.Context, id string, use *copyUse) 
 	if err := mayAdopt(ctx); err != nil {
 		return nil, err
 	}
-	ident, err := s.mustKnow()
+	ident, err := s.requireIdentity()
 	if err != nil {
 		return nil, err
 	}
@@ -72,8 +72,8 @@ func (v *View) CopyVolume(volumeID, copyID string) (vol Volume, minCopies int, o
 	if set == nil || set.Find(copyID) == nil {
 		return vol, 0, false
 	}
-	if left := v.t.retired[volumeID]; left != nil {
-		vol = Volume{VolumeID: volumeID, Name: left.Name, State: VolumeDeleting, ClonedFrom: v.t.clonedFrom(volumeID, left.Origin)}
+	if retired := v.t.retired[volumeID]; retired != nil {
+		vol = Volume{VolumeID: volumeID, Name: retired.Name, State: VolumeDeleting, ClonedFrom: v.t.clonedFrom(volumeID, retired.Origin)}
 		vol.Log.Owner, vol.Log.Groups = set.Owner, set.Groups
 		return vol, set.MinCopies, true
 	}

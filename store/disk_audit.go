@@ -34,12 +34,12 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 		if t.sets[stored.VolumeID] == nil {
 			continue
 		}
-		set := t.sets[stored.VolumeID].InGeneration(t.life)
+		set := t.sets[stored.VolumeID].InGeneration(t.generation)
 		c := set.Find(stored.CopyID)
 		a, known := t.auditOf(stored.VolumeID)
 		// A copy with missing objects is audited repeatedly, even if it is now marked incomplete,
 		// because the volume may no longer need these objects.
-		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.askedRound(&set), t.pruneRound(stored.VolumeID, daemonID))) {
+		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.requestedRound(&set), t.pruneRound(stored.VolumeID, daemonID))) {
 			a.CopyID, a.Round = stored.CopyID, round
 			all = append(all, a)
 		}
@@ -63,9 +63,9 @@ func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 	return a, true
 }
 
-// askedRound returns the round in which a volume's copies must be audited because a copy is being
-// removed or abandoned; otherwise 0.
-func (t *tables) askedRound(set *schema.CopySetRecord) int64 {
+// requestedRound returns the round in which a volume's copies must be audited because a copy is
+// being removed or abandoned; otherwise 0.
+func (t *tables) requestedRound(set *schema.CopySetRecord) int64 {
 	round := set.AuditRound
 	for i := range set.Copies {
 		if row := t.disks[t.diskOwners[set.Copies[i].DiskID]]; row != nil {
@@ -83,12 +83,12 @@ const pruneAfter = 30 * time.Second
 // remove the objects that no clone needs; 0 for any other volume. The deletion may have been
 // interrupted, or the daemon may have been unavailable when a clone was deleted.
 func (t *tables) pruneRound(volumeID, daemonID string) int64 {
-	left, d := t.retired[volumeID], t.daemons[daemonID]
-	if left == nil || !left.AllClones || d == nil || d.rec == nil {
+	retired, d := t.retired[volumeID], t.daemons[daemonID]
+	if retired == nil || !retired.AllClones || d == nil || d.rec == nil {
 		return 0
 	}
 	var round int64
-	for _, at := range []time.Time{left.DeletedAt.Add(pruneAfter), d.rec.RegisteredAt} {
+	for _, at := range []time.Time{retired.DeletedAt.Add(pruneAfter), d.rec.RegisteredAt} {
 		if time.Since(at) > 0 {
 			round = max(round, at.UnixMilli())
 		}
@@ -96,10 +96,10 @@ func (t *tables) pruneRound(volumeID, daemonID string) int64 {
 	return round
 }
 
-// answers reports whether an audit of this round satisfies the requested round, which is 0 if no
-// audit was requested.
-func answers(round, asked int64) bool {
-	return asked > 0 && round >= asked && time.Since(time.UnixMilli(asked)) < auditsLast
+// auditSatisfies reports whether an audit of this round satisfies the requested round, which is 0
+// if no audit was requested.
+func auditSatisfies(round, asked int64) bool {
+	return asked > 0 && round >= asked && time.Since(time.UnixMilli(asked)) < auditValidity
 }
 
 // KeptFor returns the last checkpoint of a deleted volume and the clones that still need its
@@ -112,21 +112,21 @@ func (v *View) KeptFor(volumeID string) *RetiredVolume {
 }
 
 func (t *tables) keptFor(volumeID string) *RetiredVolume {
-	left := t.retired[volumeID]
-	if left == nil {
+	retired := t.retired[volumeID]
+	if retired == nil {
 		return nil
 	}
-	return &RetiredVolume{Checkpoint: left.Checkpoint, Clones: slices.DeleteFunc(slices.Clone(left.Clones), func(id string) bool {
+	return &RetiredVolume{Checkpoint: retired.Checkpoint, Clones: slices.DeleteFunc(slices.Clone(retired.Clones), func(id string) bool {
 		v := t.volumes[id]
 		return v != nil && v.rec != nil && !v.rec.DeletingSince.IsZero() && len(v.clones) == 0
 	})}
 }
 
-// differ reports whether the complete copies of an idle volume differ in size, and a copy may have
-// lost objects since the volume was last open. An audit knows only the gateway's last report, but a
-// gateway has the volume's log. So a gateway must compare the copies, and its report ends the
+// copiesDiffer reports whether the complete copies of an idle volume differ in size, and a copy may
+// have lost objects since the volume was last open. An audit knows only the gateway's last report,
+// but a gateway has the volume's log. So a gateway must compare the copies, and its report ends the
 // suspicion.
-func (t *tables) differ(volumeID string, set *schema.CopySetRecord) bool {
+func (t *tables) copiesDiffer(volumeID string, set *schema.CopySetRecord) bool {
 	report := t.volumes[volumeID].report
 	if report == nil {
 		return false
@@ -135,13 +135,13 @@ func (t *tables) differ(volumeID string, set *schema.CopySetRecord) bool {
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
-		atHand := state == CopyOK || state == CopyDraining
-		if !c.Complete || state == CopyLost || !atHand && report.LastSegment != "" { // then the audit of the other copy is enough
+		available := state == CopyOK || state == CopyDraining
+		if !c.Complete || state == CopyLost || !available && report.LastSegment != "" { // then the audit of the other copy is enough
 			continue
 		}
 		stored, since := t.reported(c), t.daemons[daemonID].rec.RegisteredAt
 		sizes[stored.Bytes] = true
-		doubted = doubted || atHand && (since.After(report.At) || stored.Audited > report.At.UnixMilli())
+		doubted = doubted || available && (since.After(report.At) || stored.Audited > report.At.UnixMilli())
 	}
 	return doubted && len(sizes) > 1
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// endDisk returns the change that deletes the records of a daemon's disk. The error is a
+// deleteDisk returns the change that deletes the records of a daemon's disk. The error is a
 // DaemonError if a volume needs the disk: if the volume has a copy there, or, for a lost daemon, if
 // the volume has no other copy that is complete, intact and available. rev is the revision at which
 // the daemon was read. giveUp is nil unless the daemon is lost.
-func (s *Store) endDisk(ctx context.Context, daemonID string, giveUp *GiveUp, rev int64) ([]clientv3.Cmp, []clientv3.Op, error) {
+func (s *Store) deleteDisk(ctx context.Context, daemonID string, giveUp *GiveUp, rev int64) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if err := s.view.WaitRevision(ctx, rev); err != nil {
 		return nil, nil, err
 	}
@@ -22,18 +22,18 @@ func (s *Store) endDisk(ctx context.Context, daemonID string, giveUp *GiveUp, re
 	switch {
 	case lost && len(on.last) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
-			"no other complete copy of %s can be read now; start this daemon again, or one with another copy, or mount the disk on another host and let an agent there have it (`graven store release`); or delete the volumes first", named(on.last))}
+			"no other complete copy of %s can be read now; start this daemon again, or one with another copy, or mount the disk on another host and let an agent there have it (`graven store release`); or delete the volumes first", listNames(on.last))}
 	case lost && !giveUp.AcceptLoss && len(on.unaudited) > 0:
 		return nil, nil, errUnaudited
 	case lost && !giveUp.AcceptLoss && len(on.damaged) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
-			"the remaining copy of %s has damaged or missing objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if the disk is permanently lost, add --accept-data-loss", named(on.damaged))}
+			"the remaining copy of %s has damaged or missing objects, which this disk may have intact; start this daemon again, or let another agent have the disk (`graven store release`); if the disk is permanently lost, add --accept-data-loss", listNames(on.damaged))}
 	case lost && len(on.unknown) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrLastCopies, Detail: fmt.Sprintf(
-			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; or delete the volumes first", named(on.unknown))}
+			"its disk may have the only complete copy of %s: since etcd was restored, it is not known which copies are complete. The other agents with copies find out: start them, wait until `graven volume show` lists a complete copy, and repeat this; or delete the volumes first", listNames(on.unknown))}
 	case !lost && len(on.all) > 0:
 		return nil, nil, &DaemonError{DaemonID: daemonID, Err: ErrDaemonBusy, Detail: fmt.Sprintf(
-			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost", named(on.all))}
+			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost", listNames(on.all))}
 	}
 	return []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixCopies).WithPrefix(), "<", on.seen+1)},
 		[]clientv3.Op{clientv3.OpDelete(schema.PrefixDisks + daemonID), clientv3.OpDelete(schema.UnneededKey(daemonID, ""), clientv3.WithPrefix())}, nil
@@ -59,15 +59,15 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 		return on
 	}
 	for id := range v.t.onDisk[row.rec.DiskID] {
-		name, set := v.t.titleOfVolume(id), v.t.sets[id].InGeneration(v.t.life)
+		name, set := v.t.titleOfVolume(id), v.t.sets[id].InGeneration(v.t.generation)
 		on.all = append(on.all, name)
-		left := v.t.copiesBeside(id, &set, row)
+		left := v.t.otherCopiesOf(id, &set, row)
 		if left.unaudited {
 			on.unaudited = append(on.unaudited, name)
 		}
 		switch {
 		case left.intact:
-		case set.CompleteCopies() == 0 && v.t.retired[id] != nil && left.atHand: // no log names its copies; the remaining copies are compared with each other
+		case set.CompleteCopies() == 0 && v.t.retired[id] != nil && left.available: // no log names its copies; the remaining copies are compared with each other
 		case set.CompleteCopies() == 0 && v.t.mayHaveObjects(id):
 			on.unknown = append(on.unknown, name)
 		case left.damaged: // even an incomplete copy on this disk has older objects
@@ -85,13 +85,13 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 // otherCopies summarizes a volume's copies other than the copy on a given disk.
 type otherCopies struct {
 	hereComplete bool // the copy on the disk is complete
-	atHand       bool // another copy is available
+	available    bool // another copy is available
 	// These fields describe complete copies. An unavailable copy may be lost too, so it never
 	// counts as intact.
 	intact, damaged, unaudited bool
 }
 
-func (t *tables) copiesBeside(volumeID string, set *schema.CopySetRecord, disk *diskRow) (o otherCopies) {
+func (t *tables) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk *diskRow) (o otherCopies) {
 	here := &set.Copies[slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.DiskID == disk.rec.DiskID })]
 	_, audited := t.auditOf(volumeID)
 	o.hereComplete = here.Complete
@@ -105,14 +105,14 @@ func (t *tables) copiesBeside(volumeID string, set *schema.CopySetRecord, disk *
 			o.damaged = o.damaged || c.Complete && !here.Complete && t.reported(c).Damaged > 0
 			continue
 		}
-		if o.atHand = o.atHand || state == CopyOK; !c.Complete {
+		if o.available = o.available || state == CopyOK; !c.Complete {
 			continue
 		}
 		stored := t.reported(c)
 		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
 		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
 		if audited && t.disks[daemonID].rec.Audits && stored.Damaged <= stored.Missing { // an audit can only clear missing objects
-			o.unaudited = o.unaudited || !answers(stored.Audited, disk.rec.AuditRound)
+			o.unaudited = o.unaudited || !auditSatisfies(stored.Audited, disk.rec.AuditRound)
 		}
 	}
 	return o
@@ -142,7 +142,7 @@ func (t *tables) mayHaveObjects(id string) bool {
 		return true // it was deleted before its clones
 	}
 	l := t.logs[v.rec.LogID]
-	return l == nil || l.rec.LastEpoch() > 0 || l.rec.Generation < t.life
+	return l == nil || l.rec.LastEpoch() > 0 || l.rec.Generation < t.generation
 }
 
 // titleOfVolume returns the name of a volume, which may have been deleted before its clones.
@@ -150,8 +150,8 @@ func (t *tables) titleOfVolume(id string) string {
 	if v := t.volumes[id]; v != nil && v.rec != nil {
 		return "volume " + v.rec.Name
 	}
-	if left := t.retired[id]; left != nil {
-		return "the deleted volume " + left.Name + ", which its clones need"
+	if retired := t.retired[id]; retired != nil {
+		return "the deleted volume " + retired.Name + ", which its clones need"
 	}
 	return "volume " + id
 }

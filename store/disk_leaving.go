@@ -7,20 +7,20 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// maxLeaving is how many copies leave a nearly full disk at a time.
-const maxLeaving = 4
+// maxEvictions is how many copies leave a nearly full disk at a time.
+const maxEvictions = 4
 
-// leaving returns the IDs of the copies that must be moved off a nearly full disk. They count as
-// draining, so gateways of any release, or agents, move them. before is the result for the previous
-// report: a copy stays selected while its replacement is rebuilt.
-func (v *View) leaving(r *ReportDiskRequest, before []string) (ids []string) {
+// copiesToEvict returns the IDs of the copies that must be moved off a nearly full disk. They count
+// as draining, so gateways of any release, or agents, move them. before is the result for the
+// previous report: a copy stays selected while its replacement is rebuilt.
+func (v *View) copiesToEvict(r *ReportDiskRequest, before []string) (ids []string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	t := v.t
 	if len(before) == 0 && !t.isNearlyFull(&r.Disk) {
 		return nil
 	}
-	lacking := t.margin(&r.Disk)*5/4 - r.FreeBytes // so that the next write does not make the disk nearly full again
+	lacking := t.fullThreshold(&r.Disk)*5/4 - r.FreeBytes // so that the next write does not make the disk nearly full again
 	var others []StoredCopy
 	for _, c := range r.Copies {
 		set := t.sets[c.VolumeID]
@@ -38,11 +38,11 @@ func (v *View) leaving(r *ReportDiskRequest, before []string) (ids []string) {
 	if !t.isNearlyFull(&r.Disk) || r.Error != "" || t.planner.Paused {
 		return ids
 	}
-	for _, c := range inOrderOfLeaving(others, lacking) {
-		if lacking <= 0 || len(ids) == maxLeaving {
+	for _, c := range sortForEviction(others, lacking) {
+		if lacking <= 0 || len(ids) == maxEvictions {
 			break
 		}
-		if t.canLeave(c) {
+		if t.canEvict(c) {
 			ids, lacking = append(ids, c.CopyID), lacking-c.Bytes
 		}
 	}
@@ -50,9 +50,9 @@ func (v *View) leaving(r *ReportDiskRequest, before []string) (ids []string) {
 	return ids
 }
 
-// inOrderOfLeaving sorts the copies that free enough space first, in ascending size, and then the
+// sortForEviction sorts the copies that free enough space first, in ascending size, and then the
 // other copies in descending size.
-func inOrderOfLeaving(all []StoredCopy, lacking int64) []StoredCopy {
+func sortForEviction(all []StoredCopy, lacking int64) []StoredCopy {
 	slices.SortStableFunc(all, func(a, b StoredCopy) int {
 		if a.Bytes >= lacking && b.Bytes >= lacking {
 			return cmp.Compare(a.Bytes, b.Bytes)
@@ -75,13 +75,13 @@ func (t *tables) isLeaving(c *schema.CopyRecord) bool {
 	return row != nil && slices.Contains(row.rec.Leaving, c.CopyID)
 }
 
-// canLeave reports whether the volume's copies are healthy, and another disk can take this copy
+// canEvict reports whether the volume's copies are healthy, and another disk can take this copy
 // without becoming nearly full.
-func (t *tables) canLeave(stored StoredCopy) bool {
+func (t *tables) canEvict(stored StoredCopy) bool {
 	if v := t.volumes[stored.VolumeID]; v != nil && v.rec != nil && (v.rec.IsMoving() || !v.rec.DeletingSince.IsZero()) {
 		return false
 	}
-	set := t.sets[stored.VolumeID].InGeneration(t.life)
+	set := t.sets[stored.VolumeID].InGeneration(t.generation)
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, _ := t.copyState(c)
@@ -89,8 +89,8 @@ func (t *tables) canLeave(stored StoredCopy) bool {
 			return false
 		}
 	}
-	r := t.roomFor(&set, 1, wishes{})
+	r := t.placementRequest(&set, 1, placementHints{})
 	r.ReplicaBytes = max(r.ReplicaBytes, stored.Bytes)
-	_, err := t.ample.Place(r, 0)
+	_, err := t.notFullIndex.Place(r, 0)
 	return len(set.Copies) == newCopies && err == nil
 }

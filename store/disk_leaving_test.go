@@ -144,7 +144,7 @@ func TestPlacementCountsCopiesOnTheirWay(t *testing.T) {
 		f.add(100 << 30)
 	}
 	set, _ := recordIn[schema.CopySetRecord](t, f.s, schema.PrefixCopies+volumes[3].VolumeID)
-	_, early, err := f.s.view.placeCopies(set, 1, wishes{})
+	_, early, err := f.s.view.placeCopies(set, 1, placementHints{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// testedDisks is how many disks of other daemons each daemon tests, and how many test each disk.
-const testedDisks = 3
+// probedDisks is how many disks of other daemons each daemon tests, and how many test each disk.
+const probedDisks = 3
 
 // maxUnreachable limits the number of unreachable disks in a report.
 const maxUnreachable = 16
@@ -34,8 +34,9 @@ func checkUnreachable(ds []UnreachableDisk) error {
 	return nil
 }
 
-// toTest returns the disks that a daemon must probe: the disks of the next daemons in ID order.
-func (t *tables) toTest(daemonID string) (out []DiskAddress) {
+// disksToProbe returns the disks that a daemon must probe: the disks of the next daemons in ID
+// order.
+func (t *tables) disksToProbe(daemonID string) (out []DiskAddress) {
 	var ids []string
 	for id := range t.disks {
 		if id != daemonID && t.offers(id) {
@@ -44,7 +45,7 @@ func (t *tables) toTest(daemonID string) (out []DiskAddress) {
 	}
 	slices.Sort(ids)
 	next, _ := slices.BinarySearch(ids, daemonID)
-	for i := range min(testedDisks, len(ids)) {
+	for i := range min(probedDisks, len(ids)) {
 		id := ids[(next+i)%len(ids)]
 		if d := t.disks[id].rec; !d.Untested && d.Error == "" { // with an error, it may not answer
 			out = append(out, DiskAddress{id, d.DiskID, d.Address})
@@ -53,8 +54,8 @@ func (t *tables) toTest(daemonID string) (out []DiskAddress) {
 	return out
 }
 
-// testedChanged marks as changed the daemons whose disks this daemon could not reach.
-func (t *tables) testedChanged(daemonID string) {
+// probedChanged marks as changed the daemons whose disks this daemon could not reach.
+func (t *tables) probedChanged(daemonID string) {
 	if row := t.disks[daemonID]; row != nil {
 		for _, u := range row.rec.Unreachable {
 			t.daemonChanged(u.DaemonID)
@@ -79,12 +80,12 @@ func (t *tables) unreachableFrom(daemonID string) (from []string, all bool) {
 		}
 	}
 	slices.Sort(from)
-	return from, len(from) > 0 && len(from) >= min(testedDisks, others)
+	return from, len(from) > 0 && len(from) >= min(probedDisks, others)
 }
 
-// cutOff returns the daemons whose disks are unreachable from every daemon that probes them. They
-// receive no new copies.
-func (t *tables) cutOff() (ids []string) {
+// unreachableDisks returns the daemons whose disks are unreachable from every daemon that probes
+// them. They receive no new copies.
+func (t *tables) unreachableDisks() (ids []string) {
 	suspects := make(map[string]bool)
 	for _, row := range t.disks {
 		for _, u := range row.rec.Unreachable {
@@ -107,5 +108,5 @@ func (t *tables) unreachableText(daemonID string) string {
 		return ""
 	}
 	address := t.disks[daemonID].rec.Address
-	return fmt.Sprintf("%s can't connect to %s: %s", named(from), address, t.disks[from[0]].rec.UnreachableDisk(daemonID, address).Error)
+	return fmt.Sprintf("%s can't connect to %s: %s", listNames(from), address, t.disks[from[0]].rec.UnreachableDisk(daemonID, address).Error)
 }

@@ -82,7 +82,7 @@ func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, 
 	}
 	gone, unsure := s.view.removedCopies(r, es[0].ModRevision)
 	next := r.record(&before)
-	next.Leaving = s.view.leaving(r, before.Leaving)
+	next.Leaving = s.view.copiesToEvict(r, before.Leaving)
 	if next.SameReport(&before) && !unsure && len(gone) == 0 {
 		return true, nil
 	}
@@ -133,7 +133,7 @@ func (v *View) diskTasks(daemonID string, o Options) *DiskTasks {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return &DiskTasks{
-		Remove: slices.Sorted(maps.Keys(v.t.unneeded[daemonID])), Tend: v.t.tend(daemonID, o.RecoverAfter), Test: v.t.toTest(daemonID), ReportEvery: o.ReportEvery,
+		Remove: slices.Sorted(maps.Keys(v.t.unneeded[daemonID])), Tend: v.t.volumesToRepair(daemonID, o.RecoverAfter), Test: v.t.disksToProbe(daemonID), ReportEvery: o.ReportEvery,
 		Audit: v.t.toAudit(daemonID),
 	}
 }

@@ -15,25 +15,25 @@ const DefaultFullPercent = 80
 // collection.
 func diskReserve(d *Disk) int64 { return headroom.Of(d.SizeBytes) }
 
-// margin is the free space below which a disk is nearly full. On a small disk, writes fail before
-// the percentage is reached.
-func (t *tables) margin(d *Disk) int64 {
+// fullThreshold is the free space below which a disk is nearly full. On a small disk, writes fail
+// before the percentage is reached.
+func (t *tables) fullThreshold(d *Disk) int64 {
 	return max((d.UsedBytes+d.FreeBytes)*int64(100-cmp.Or(t.fullPercent, DefaultFullPercent))/100, diskReserve(d)*3/2)
 }
 
-func (t *tables) isNearlyFull(d *Disk) bool { return d.FreeBytes < t.margin(d) }
+func (t *tables) isNearlyFull(d *Disk) bool { return d.FreeBytes < t.fullThreshold(d) }
 
 // placeDisk updates the placement indexes of the disks after a change of a daemon, of its disk, or
 // of the copies that are being rebuilt there.
 func (t *tables) placeDisk(daemonID string) {
 	d, row := t.daemons[daemonID], t.disks[daemonID]
 	if d == nil || d.rec == nil || row == nil {
-		t.room.Delete(daemonID)
-		t.ample.Delete(daemonID)
+		t.diskIndex.Delete(daemonID)
+		t.notFullIndex.Delete(daemonID)
 		return
 	}
 	disk := placement.Daemon{
-		ID: daemonID, Labels: d.rec.Labels, Media: mediaLasting, CapacityBytes: row.rec.SizeBytes,
+		ID: daemonID, Labels: d.rec.Labels, Media: mediaDurable, CapacityBytes: row.rec.SizeBytes,
 		Up: t.offers(daemonID) && d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining, ReadOnly: row.rec.Error != "",
 	}
 	if row.rec.Volatile {
@@ -41,17 +41,17 @@ func (t *tables) placeDisk(daemonID string) {
 	}
 	free := row.rec.FreeBytes - t.incoming(row)
 	disk.FreeBytes = max(min(1, row.rec.FreeBytes), free-diskReserve(&row.rec.Disk)) // an empty copy fits as long as anything is free
-	t.room.Put(disk)
-	disk.FreeBytes = max(0, free-t.margin(&row.rec.Disk))
-	t.ample.Put(disk)
+	t.diskIndex.Put(disk)
+	disk.FreeBytes = max(0, free-t.fullThreshold(&row.rec.Disk))
+	t.notFullIndex.Put(disk)
 }
 
-// mediaLasting is the media type, in the placement indexes, of disks that survive a reboot.
-const mediaLasting = "disk"
+// mediaDurable is the media type, in the placement indexes, of disks that survive a reboot.
+const mediaDurable = "disk"
 
 // incoming returns how many bytes rebuilds will add to a disk beyond its last report.
 func (t *tables) incoming(row *diskRow) (sum int64) {
-	arriving := t.arriving[row.rec.DiskID]
+	arriving := t.rebuilding[row.rec.DiskID]
 	for volumeID := range arriving {
 		set := t.sets[volumeID]
 		for i := range set.Copies {

@@ -61,13 +61,13 @@ func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (boo
 	if err != nil {
 		return false, err
 	}
-	told, err := s.entry(ctx, signed(ctx, JournalEntry{
+	journalOp, err := s.journalOp(ctx, signed(ctx, JournalEntry{
 		Kind: JournalVolumeCopies, DaemonID: daemonID, Detail: fmt.Sprintf("removed: %s on %s, which no volume lists; it was one of volume %s", copyID, daemonID, c.VolumeID),
 	}))
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, append(cmps, es[0].Unchanged(), es[1].Unchanged()), append(ops, told))
+	_, ok, err := s.commit(ctx, append(cmps, es[0].Unchanged(), es[1].Unchanged()), append(ops, journalOp))
 	return ok, err
 }
 
@@ -104,7 +104,7 @@ func (v *View) mayRemove(daemonID string, c *StoredCopy) (removing bool, err err
 	if rec.Find(c.CopyID) != nil {
 		return false, fmt.Errorf("copy %s is one of %s: drain the daemon to move it: %w", c.CopyID, title, ErrConflict)
 	}
-	if set := rec.InGeneration(v.t.life); set.CompleteCopies() == 0 && v.t.mayHaveObjects(c.VolumeID) {
+	if set := rec.InGeneration(v.t.generation); set.CompleteCopies() == 0 && v.t.mayHaveObjects(c.VolumeID) {
 		return false, fmt.Errorf("copy %s may have the only data of %s: since etcd was restored, it is not known which copies are complete. Start all agents with copies, and wait until `graven volume show` lists a complete one: %w", c.CopyID, title, ErrConflict)
 	}
 	return false, nil

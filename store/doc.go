@@ -274,7 +274,7 @@
 //
 // An etcd that was restored from a backup does not know the epochs that it assigned after the
 // backup. The first server that detects a rollback raises the cluster generation (a "life" in
-// code and records), and OpenLog assigns no epoch below generation·2^40. A rollback is detected
+// the API and in JSON), and OpenLog assigns no epoch below generation·2^40. A rollback is detected
 // in one of three ways:
 //
 //   - etcd's cluster ID differs from the recorded one. etcd derives the ID from its members'
@@ -312,10 +312,8 @@
 //
 // # Leases
 //
-// One keep-alive stream per store carries all heartbeats and renewals, which therefore cost etcd
-// no raft write. Leases that may have expired have a second stream, because etcd blocks a stream
-// until it has revoked such a lease. Only its holder renews a lease. If a writer has lost its
-// lease and nobody has opened the log since, its next Renew gives it a new one in the same epoch:
-// the lease only keeps other clients from opening the log without a takeover, and the replicas
-// decide who may write.
+// Only its holder renews a lease, and a renewal causes no raft write. If a writer has lost its
+// lease and no other client has opened the log since, the writer's next Renew grants a new lease
+// in the same epoch. This is safe: the lease only prevents other clients from opening the log
+// without a takeover, and the replicas decide which writer may write.
 package store

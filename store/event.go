@@ -43,8 +43,8 @@ type Event struct {
 	Operator *Operator     `json:"operator,omitempty"`
 	Journal  *JournalEntry `json:"journal,omitempty"`
 
-	on    string // the daemon of a removal task, which has no record of its own
-	turns turn   // of a daemon: what else may have changed
+	on           string             // the daemon of a removal task, which has no record of its own
+	availability availabilityChange // of a daemon: what else may have changed
 }
 
 // Subscription is a stream of events.

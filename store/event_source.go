@@ -42,7 +42,7 @@ func (s *Store) stream(ctx context.Context, sub *Subscription, after int64, c ch
 			if !ok {
 				return <-read
 			}
-			if err := s.tell(ctx, &ev, c); err != nil && ctx.Err() == nil {
+			if err := s.sendWithEffects(ctx, &ev, c); err != nil && ctx.Err() == nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -54,16 +54,16 @@ func (s *Store) stream(ctx context.Context, sub *Subscription, after int64, c ch
 // pump sends the changes after a revision. If an etcd member hangs or loses the leader, the watch
 // is restarted on another member from where it was.
 func (s *Store) pump(ctx context.Context, after int64, c chan<- Event, ended <-chan struct{}) error {
-	patience := stallAfter
+	timeout := stallAfter
 	for watch := 1; ; watch++ {
 		from := after
 		// etcd's client opens a stream of its own for each value, on the next member.
-		err := s.pumpWatch(metadata.AppendToOutgoingContext(ctx, "graven-watch", fmt.Sprint("events-", watch)), patience, &after, c, ended)
+		err := s.pumpWatch(metadata.AppendToOutgoingContext(ctx, "graven-watch", fmt.Sprint("events-", watch)), timeout, &after, c, ended)
 		switch {
 		case errors.Is(err, errStalled) && after == from:
-			patience *= 2 // etcd may only be slow
+			timeout *= 2 // etcd may only be slow
 		case errors.Is(err, errStalled):
-			patience = stallAfter
+			timeout = stallAfter
 		case !errors.Is(err, rpctypes.ErrNoLeader):
 			return err
 		case etcd.Sleep(ctx, etcd.FailoverPause(watch)) != nil:
@@ -75,12 +75,12 @@ func (s *Store) pump(ctx context.Context, after int64, c chan<- Event, ended <-c
 
 // pumpWatch runs one watch, and advances after. The watch ends when etcd is rolled back: it would
 // wait for future revisions and miss all changes before them.
-func (s *Store) pumpWatch(ctx context.Context, patience time.Duration, after *int64, c chan<- Event, ended <-chan struct{}) error {
+func (s *Store) pumpWatch(ctx context.Context, timeout time.Duration, after *int64, c chan<- Event, ended <-chan struct{}) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watch := s.client.Watch(clientv3.WithRequireLeader(ctx), schema.Prefix, clientv3.WithPrefix(),
 		clientv3.WithRev(*after+1), clientv3.WithFragment(), clientv3.WithPrevKV())
-	check := time.NewTicker(patience)
+	check := time.NewTicker(timeout)
 	defer check.Stop()
 	for behind := false; ; {
 		var resp clientv3.WatchResponse
@@ -153,7 +153,7 @@ func collect(changes []*clientv3.Event) []Event {
 			}
 			events = append(events, Event{Revision: rev, Resume: rev, Kind: sub.kind, ID: sub.id, on: sub.on, Journal: journal})
 		}
-		events[at].turns.take(ch)
+		events[at].availability.take(ch)
 	}
 	return events
 }

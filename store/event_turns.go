@@ -12,26 +12,26 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// turn says which of a daemon's replicas have become available or unavailable by a change of its
-// live record. Most changes affect none.
-type turn struct {
+// availabilityChange says which of a daemon's replicas have become available or unavailable by a
+// change of its live record. Most changes affect none.
+type availabilityChange struct {
 	all      bool     // the daemon went up or down
 	replicas []string // these replicas became missing or suspect, or recovered
 	disk     bool     // the copies on its disk became available or unavailable
 }
 
 // take adds the effect of a key's change.
-func (t *turn) take(ch *clientv3.Event) {
+func (t *availabilityChange) take(ch *clientv3.Event) {
 	switch table, _ := schema.SplitKey(string(ch.Kv.Key)); table {
 	case schema.TableLive:
 	case schema.TableDaemons, schema.TableDisks:
-		t.disk = t.disk || usableIn(ch.PrevKv) != usableIn(ch.Kv)
+		t.disk = t.disk || decodeDiskAvailability(ch.PrevKv) != decodeDiskAvailability(ch.Kv)
 		return
 	default:
 		return
 	}
-	before, was := unfitIn(ch.PrevKv)
-	now, is := unfitIn(ch.Kv)
+	before, was := decodeReplicaAvailability(ch.PrevKv)
+	now, is := decodeReplicaAvailability(ch.Kv)
 	if !was || !is || isUnreachable(before.Health) != isUnreachable(now.Health) {
 		t.all = true
 		return
@@ -39,25 +39,25 @@ func (t *turn) take(ch *clientv3.Event) {
 	t.replicas = append(without(before.Missing, now.Missing), without(now.Missing, before.Missing)...)
 }
 
-// usable has the fields of a daemon's record, or of its disk's, that determine the state of the
-// copies on the disk.
-type usable struct {
+// diskAvailability has the fields of a daemon's record, or of its disk's, that determine the state
+// of the copies on the disk.
+type diskAvailability struct {
 	Draining    bool   `json:"draining"`
 	DiskID      string `json:"disk_id"`
 	Error       string `json:"error"`
 	Incarnation uint64 `json:"incarnation"`
 }
 
-func usableIn(kv *mvccpb.KeyValue) (u usable) {
+func decodeDiskAvailability(kv *mvccpb.KeyValue) (u diskAvailability) {
 	if kv != nil {
 		_ = json.Unmarshal(kv.Value, &u) // a deleted key has no value
 	}
 	return u
 }
 
-// fitness has the fields of a live record that determine whether the daemon's replicas are
-// complete.
-type fitness struct {
+// replicaAvailability has the fields of a live record that determine whether the daemon's replicas
+// are complete.
+type replicaAvailability struct {
 	Health   Health   `json:"health"`
 	Missing  []string `json:"missing"` // and suspect ones
 	Replicas []struct {
@@ -66,9 +66,9 @@ type fitness struct {
 	} `json:"replicas"`
 }
 
-// unfitIn decodes these fields. It returns false if there is no live record, or if its previous
-// version was compacted.
-func unfitIn(kv *mvccpb.KeyValue) (f fitness, ok bool) {
+// decodeReplicaAvailability decodes these fields. It returns false if there is no live record, or
+// if its previous version was compacted.
+func decodeReplicaAvailability(kv *mvccpb.KeyValue) (f replicaAvailability, ok bool) {
 	if kv == nil || len(kv.Value) == 0 {
 		return f, false
 	}
@@ -86,9 +86,9 @@ func without(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(id string) bool { return slices.Contains(b, id) })
 }
 
-// turned returns the logs and volumes whose state may have changed with the daemon, and the
+// affectedBy returns the logs and volumes whose state may have changed with the daemon, and the
 // removals whose state depends on it. A replica that has left the daemon since has its own event.
-func (v *View) turned(daemonID string, t turn) []subject {
+func (v *View) affectedBy(daemonID string, t availabilityChange) []subject {
 	if !t.all && !t.disk && len(t.replicas) == 0 {
 		return nil
 	}
@@ -119,13 +119,13 @@ func (v *View) turned(daemonID string, t turn) []subject {
 	return out
 }
 
-// tell sends an event and then those that follow from it, each with the object's present state.
-// Only then is the revision complete.
-func (s *Store) tell(ctx context.Context, ev *Event, c chan<- Event) error {
+// sendWithEffects sends an event and then those that follow from it, each with the object's present
+// state. Only then is the revision complete.
+func (s *Store) sendWithEffects(ctx context.Context, ev *Event, c chan<- Event) error {
 	if err := s.reach(ctx, ev.Revision); err != nil {
 		return err
 	}
-	follow, done := s.view.turned(ev.ID, ev.turns), ev.Resume
+	follow, done := s.view.affectedBy(ev.ID, ev.availability), ev.Resume
 	if len(follow) > 0 {
 		ev.Resume = ev.Revision - 1
 	}

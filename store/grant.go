@@ -148,7 +148,7 @@ func (s *Store) GrantRead(ctx context.Context, log, key string) (*ReadGrant, err
 	if err := checkClientKey(key); err != nil {
 		return nil, err
 	}
-	ident, err := s.mustKnow()
+	ident, err := s.requireIdentity()
 	if err != nil {
 		return nil, err
 	}
@@ -179,11 +179,11 @@ func checkClientKey(key string) error {
 	return nil
 }
 
-// keepPeriods starts the next grant period when the present one has lasted long enough, by this
+// advancePeriods starts the next grant period when the present one has lasted long enough, by this
 // server's monotonic clock. All servers do so, and a transaction lets one succeed.
-func (s *Store) keepPeriods(ctx context.Context) error {
+func (s *Store) advancePeriods(ctx context.Context) error {
 	for {
-		wait, err := s.turnPeriod(ctx)
+		wait, err := s.advancePeriod(ctx)
 		if err != nil && ctx.Err() == nil {
 			s.log.Debug("could not start the next period of grants; retrying", "error", err)
 		}
@@ -193,8 +193,8 @@ func (s *Store) keepPeriods(ctx context.Context) error {
 	}
 }
 
-// turnPeriod starts the next period if it is due, and returns the time until the next check.
-func (s *Store) turnPeriod(ctx context.Context) (time.Duration, error) {
+// advancePeriod starts the next period if it is due, and returns the time until the next check.
+func (s *Store) advancePeriod(ctx context.Context) (time.Duration, error) {
 	length := s.opts.GrantPeriod
 	again := min(time.Second, length/4) + rand.N(min(time.Second, length/4)+1)
 	p, fresh := s.view.period()

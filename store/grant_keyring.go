@@ -52,7 +52,7 @@ func signingKey(r *schema.KeyRingRecord) (grant.Key, error) {
 
 // publishKey adds a key that will sign later. After a rollback the versions continue far above
 // those that daemons may have seen.
-func publishKey(r *schema.KeyRingRecord, life uint64) error {
+func publishKey(r *schema.KeyRingRecord, generation uint64) error {
 	if len(r.Keys) >= MaxKeys {
 		i := slices.IndexFunc(r.Keys, func(k schema.RingKey) bool { return k.State == KeyRetired })
 		if i < 0 {
@@ -60,22 +60,22 @@ func publishKey(r *schema.KeyRingRecord, life uint64) error {
 		}
 		r.Keys = slices.Delete(r.Keys, i, i+1)
 	}
-	advanceKeysVersion(r, life)
+	advanceKeysVersion(r, generation)
 	r.Keys = append(r.Keys, freshKey(KeyPublished, r.KeysVersion))
 	return nil
 }
 
 // promotePublishedKey makes the published key the signing key, and deletes the private half of the
 // previous one.
-func promotePublishedKey(r *schema.KeyRingRecord, life uint64) {
+func promotePublishedKey(r *schema.KeyRingRecord, generation uint64) {
 	old, next := r.Newest(KeySigning), r.Newest(KeyPublished)
 	old.State, old.Seed = KeyVerifying, nil
 	next.State = KeySigning
-	advanceKeysVersion(r, life)
+	advanceKeysVersion(r, generation)
 }
 
 // retireKey retires a key, and reports whether that changed anything.
-func retireKey(r *schema.KeyRingRecord, id string, life uint64) (changed bool, err error) {
+func retireKey(r *schema.KeyRingRecord, id string, generation uint64) (changed bool, err error) {
 	switch k := r.Find(id); {
 	case k == nil:
 		return false, fmt.Errorf("key %s: %w", clip(id), ErrNotFound)
@@ -86,12 +86,12 @@ func retireKey(r *schema.KeyRingRecord, id string, life uint64) (changed bool, e
 	default:
 		k.State = KeyRetired
 	}
-	advanceKeysVersion(r, life)
+	advanceKeysVersion(r, generation)
 	return true, nil
 }
 
-func advanceKeysVersion(r *schema.KeyRingRecord, life uint64) {
-	r.KeysVersion = max(r.KeysVersion+1, life<<generationShift)
+func advanceKeysVersion(r *schema.KeyRingRecord, generation uint64) {
+	r.KeysVersion = max(r.KeysVersion+1, generation<<generationShift)
 }
 
 // publicKeys returns the public keys in base64, by key ID: those whose grants are accepted, and

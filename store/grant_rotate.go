@@ -106,11 +106,11 @@ func (v *View) withoutKeys(keysVersion uint64) ([]string, int64) {
 func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, life uint64) (bool, error) {
+	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, generation uint64) (bool, error) {
 		if r.Newest(KeyPublished) != nil {
 			return false, nil
 		}
-		return true, publishKey(r, life)
+		return true, publishKey(r, generation)
 	}); err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (s *Store) RotateKeys(ctx context.Context) (*KeyRing, error) {
 func (s *Store) RetireKey(ctx context.Context, id string) (*KeyRing, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, life uint64) (bool, error) { return retireKey(r, id, life) }); err != nil {
+	if err := s.changeRing(ctx, func(r *schema.KeyRingRecord, generation uint64) (bool, error) { return retireKey(r, id, generation) }); err != nil {
 		return nil, err
 	}
 	r, err := s.readRing(ctx)
@@ -142,25 +142,25 @@ func (s *Store) RetireKey(ctx context.Context, id string) (*KeyRing, error) {
 }
 
 // changeRing applies a change to the key ring, if the cluster generation is still the same.
-func (s *Store) changeRing(ctx context.Context, change func(r *schema.KeyRingRecord, life uint64) (bool, error)) error {
+func (s *Store) changeRing(ctx context.Context, change func(r *schema.KeyRingRecord, generation uint64) (bool, error)) error {
 	return etcd.Retry(ctx, fmt.Errorf("change the grant keys: %w", ErrConflict), func() (bool, error) {
 		r, err := s.readRing(ctx)
 		if err != nil {
 			return false, err
 		}
-		ident, err := s.mustKnow() // as of that read
+		ident, err := s.requireIdentity() // as of that read
 		if err != nil {
 			return false, err
 		}
 		next := r.Clone()
-		if changed, err := change(&next, ident.life); err != nil || !changed {
+		if changed, err := change(&next, ident.generation); err != nil || !changed {
 			return err == nil, err
 		}
-		told, err := s.ringEntryOf(ctx, &r.KeyRingRecord, &next)
+		journalOp, err := s.keyRingJournalOp(ctx, &r.KeyRingRecord, &next)
 		if err != nil {
 			return false, err
 		}
-		_, ok, err := s.commit(ctx, []clientv3.Cmp{r.entry.Unchanged()}, []clientv3.Op{put(schema.KeyGrantKeys, next), told})
+		_, ok, err := s.commit(ctx, []clientv3.Cmp{r.entry.Unchanged()}, []clientv3.Op{put(schema.KeyGrantKeys, next), journalOp})
 		return ok, err
 	})
 }
@@ -185,17 +185,17 @@ func (s *Store) promoteKey(ctx context.Context) error {
 		if len(waiting) > 0 {
 			return true, nil
 		}
-		ident, err := s.mustKnow()
+		ident, err := s.requireIdentity()
 		if err != nil {
 			return false, err
 		}
 		next := r.Clone()
-		promotePublishedKey(&next, ident.life)
-		told, err := s.ringEntryOf(ctx, &r.KeyRingRecord, &next)
+		promotePublishedKey(&next, ident.generation)
+		journalOp, err := s.keyRingJournalOp(ctx, &r.KeyRingRecord, &next)
 		if err != nil {
 			return false, err
 		}
-		_, ok, err := s.commit(ctx, r.promotion(seen), []clientv3.Op{put(schema.KeyGrantKeys, next), told})
+		_, ok, err := s.commit(ctx, r.promotion(seen), []clientv3.Op{put(schema.KeyGrantKeys, next), journalOp})
 		if ok {
 			s.log.Info("grants are signed with a new key", "key", p.ID, "keys_version", next.KeysVersion)
 		}
@@ -212,9 +212,9 @@ func (r *ringEntry) promotion(seen int64) []clientv3.Cmp {
 	}
 }
 
-// keysHeard is called when a daemon has confirmed its keys. A published key may have waited for
-// this daemon.
-func (s *Store) keysHeard(ctx context.Context, keysVersion uint64) {
+// onKeysConfirmed is called when a daemon has confirmed its keys. A published key may have waited
+// for this daemon.
+func (s *Store) onKeysConfirmed(ctx context.Context, keysVersion uint64) {
 	p := s.view.publishedKey()
 	if p == nil || keysVersion < p.Since {
 		return

@@ -39,7 +39,7 @@ func (s *Store) watchHealth(ctx context.Context) error {
 	defer t.Stop()
 	older := ""
 	for {
-		s.lookAtHealth(ctx)
+		s.checkEtcdHealth(ctx)
 		older = s.warnOfOlderServers(older)
 		select {
 		case <-ctx.Done():
@@ -49,8 +49,8 @@ func (s *Store) watchHealth(ctx context.Context) error {
 	}
 }
 
-// lookAtHealth gets the status of all members concurrently. Without any answer the state stays.
-func (s *Store) lookAtHealth(ctx context.Context) {
+// checkEtcdHealth gets the status of all members concurrently. Without any answer the state stays.
+func (s *Store) checkEtcdHealth(ctx context.Context) {
 	h, ok := s.etcd.Health(ctx)
 	if !ok {
 		return

@@ -28,19 +28,20 @@ type JournalEntry = schema.JournalEntry
 // GivenUp is a replica that was unavailable when the log was opened with data loss accepted.
 type GivenUp = schema.GivenUp
 
-// note returns the write of an entry about a learner, for the transaction that changes it.
-func (s *Store) note(ctx context.Context, l *logEntries, kind JournalKind, learner schema.ReplicaRecord, detail string) (clientv3.Op, error) {
-	return s.journal(ctx, l, JournalEntry{
+// learnerJournalOp returns the write of an entry about a learner, for the transaction that changes
+// it.
+func (s *Store) learnerJournalOp(ctx context.Context, l *logEntries, kind JournalKind, learner schema.ReplicaRecord, detail string) (clientv3.Op, error) {
+	return s.logJournalOp(ctx, l, JournalEntry{
 		Kind: kind, DaemonID: learner.DaemonID, ReplicaID: learner.ReplicaID, Detail: detail,
 	})
 }
 
-// journal returns the write of an entry about a log.
-func (s *Store) journal(ctx context.Context, l *logEntries, e JournalEntry) (clientv3.Op, error) {
+// logJournalOp returns the write of an entry about a log.
+func (s *Store) logJournalOp(ctx context.Context, l *logEntries, e JournalEntry) (clientv3.Op, error) {
 	if e.Volume == "" {
 		e.Volume = s.view.volumeNameOf(l.id, l.rec.Name)
 	}
-	return s.entry(ctx, signed(ctx, l.about(e)))
+	return s.journalOp(ctx, signed(ctx, l.about(e)))
 }
 
 // about returns the entry with the log as its subject.
@@ -49,9 +50,9 @@ func (l *logEntries) about(e JournalEntry) JournalEntry {
 	return e
 }
 
-// daemonEntry returns the write of an entry about a daemon.
-func (s *Store) daemonEntry(ctx context.Context, kind JournalKind, daemonID, format string, args ...any) (clientv3.Op, error) {
-	return s.entry(ctx, signed(ctx, JournalEntry{Kind: kind, DaemonID: daemonID, Detail: clipDetail(fmt.Sprintf(format, args...))}))
+// daemonJournalOp returns the write of an entry about a daemon.
+func (s *Store) daemonJournalOp(ctx context.Context, kind JournalKind, daemonID, format string, args ...any) (clientv3.Op, error) {
+	return s.journalOp(ctx, signed(ctx, JournalEntry{Kind: kind, DaemonID: daemonID, Detail: clipDetail(fmt.Sprintf(format, args...))}))
 }
 
 // signed adds the caller, the origin and the time to an entry.
@@ -67,9 +68,9 @@ func signed(ctx context.Context, e JournalEntry) JournalEntry {
 	return e
 }
 
-// entry returns the write of an entry, for the transaction that it describes. The key is unique, so
-// no comparison is needed.
-func (s *Store) entry(ctx context.Context, e JournalEntry) (clientv3.Op, error) {
+// journalOp returns the write of an entry, for the transaction that it describes. The key is
+// unique, so no comparison is needed.
+func (s *Store) journalOp(ctx context.Context, e JournalEntry) (clientv3.Op, error) {
 	lease, err := s.journalLease.ID(ctx)
 	if err != nil {
 		return clientv3.Op{}, err
@@ -143,7 +144,7 @@ func (s *Store) tryRecord(ctx context.Context, r LogEventRequest, hash string) (
 	if err := l.checkWriter(r.Writer); err != nil {
 		return false, err
 	}
-	entry, err := s.journal(ctx, l, JournalEntry{Kind: r.Kind, Detail: r.Detail, GivenUp: r.GivenUp})
+	entry, err := s.logJournalOp(ctx, l, JournalEntry{Kind: r.Kind, Detail: r.Detail, GivenUp: r.GivenUp})
 	if err != nil {
 		return false, err
 	}

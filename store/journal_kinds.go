@@ -113,8 +113,9 @@ func describeLog(l *schema.LogRecord) string {
 	return text
 }
 
-// tell returns the entry about an open; l is the log before it, and rec the record after it.
-func (o *opening) tell(l *logEntries, rec *schema.LogRecord) JournalEntry {
+// journalEntry returns the entry about an open; l is the log before it, and rec the record after
+// it.
+func (o *opening) journalEntry(l *logEntries, rec *schema.LogRecord) JournalEntry {
 	e := JournalEntry{Kind: JournalLogOpened, Detail: fmt.Sprintf("epoch %d for %s", rec.Epoch, describeWriter(rec.Writer))}
 	if o.req.Recovering {
 		e.Kind = JournalLogRecovering
@@ -144,13 +145,13 @@ func describeWriter(w *Writer) string {
 	return fmt.Sprintf("%s (process %d on %s)", name, w.PID, w.Host)
 }
 
-// ringEntryOf returns the write of the entry about a change of the grant keys.
-func (s *Store) ringEntryOf(ctx context.Context, before, after *schema.KeyRingRecord) (clientv3.Op, error) {
+// keyRingJournalOp returns the write of the entry about a change of the grant keys.
+func (s *Store) keyRingJournalOp(ctx context.Context, before, after *schema.KeyRingRecord) (clientv3.Op, error) {
 	var texts []string
 	for _, k := range after.Keys {
 		if old := before.Find(k.ID); old == nil || old.State != k.State {
 			texts = append(texts, fmt.Sprintf("key %s is now %s", k.ID, k.State))
 		}
 	}
-	return s.entry(ctx, signed(ctx, JournalEntry{Kind: JournalGrantKeyRotated, Detail: clipDetail(strings.Join(texts, ", "))}))
+	return s.journalOp(ctx, signed(ctx, JournalEntry{Kind: JournalGrantKeyRotated, Detail: clipDetail(strings.Join(texts, ", "))}))
 }

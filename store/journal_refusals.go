@@ -131,7 +131,7 @@ func (s *Store) writeRefusals(ctx context.Context, es []JournalEntry) {
 func (s *Store) writeEntry(ctx context.Context, e JournalEntry) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	op, err := s.entry(ctx, e)
+	op, err := s.journalOp(ctx, e)
 	if err != nil {
 		return err
 	}

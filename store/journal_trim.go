@@ -12,13 +12,13 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// trimPatience is the longest time that a server waits before it trims the journal, in case another
+// trimJitter is the longest time that a server waits before it trims the journal, in case another
 // server does so first.
-const trimPatience = 200 * time.Millisecond
+const trimJitter = 200 * time.Millisecond
 
-// tendJournal trims the journal and writes the pending refusals to it, until ctx ends. All servers
-// do so, which is harmless.
-func (s *Store) tendJournal(ctx context.Context) error {
+// maintainJournal trims the journal and writes the pending refusals to it, until ctx ends. All
+// servers do so, which is harmless.
+func (s *Store) maintainJournal(ctx context.Context) error {
 	t := time.NewTicker(s.opts.RefusalWindow / 10)
 	defer t.Stop()
 	for {
@@ -26,7 +26,7 @@ func (s *Store) tendJournal(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-s.view.grown:
-			if err := etcd.Sleep(ctx, rand.N(trimPatience)); err != nil {
+			if err := etcd.Sleep(ctx, rand.N(trimJitter)); err != nil {
 				return err
 			}
 			s.trimJournal(ctx)
@@ -69,7 +69,7 @@ func (s *Store) removeEntries(ctx context.Context, ids []string) error {
 	return err
 }
 
-// noteGrowth wakes tendJournal if a class is well above its limits. The caller holds the view's
+// noteGrowth wakes maintainJournal if a class is well above its limits. The caller holds the view's
 // lock.
 func (v *View) noteGrowth() {
 	if v.bounds == nil {

@@ -67,7 +67,7 @@ func (t *tables) lacks(l *logRow) []Lack {
 			acked++
 		}
 	}
-	told, compared := l.told(), l.compared() || restored
+	byWriter, compared := l.hasWriterReport(), l.compared() || restored
 	epoch, lsn := floor(seen, l.rec.AckQuorum)
 	out := make([]Lack, len(seen))
 	for i, s := range seen {
@@ -77,16 +77,16 @@ func (t *tables) lacks(l *logRow) []Lack {
 		case s.learner, acked < l.rec.AckQuorum: // nothing can have been acknowledged
 		case !s.promised:
 			out[i] = LackAll
-		case told && l.rec.Replicas[i].Behind, compared && (s.epoch < epoch || s.lsn < lsn):
+		case byWriter && l.rec.Replicas[i].Behind, compared && (s.epoch < epoch || s.lsn < lsn):
 			out[i] = LackNewest
 		}
 	}
 	return out
 }
 
-// told says whether the record's Behind fields are current: reported by the present writer, or
-// known when it opened the log.
-func (l *logRow) told() bool { return l.writer != nil || l.rec.ReportedEpoch == l.rec.Epoch }
+// hasWriterReport says whether the record's Behind fields are current: reported by the present
+// writer, or known when it opened the log.
+func (l *logRow) hasWriterReport() bool { return l.writer != nil || l.rec.ReportedEpoch == l.rec.Epoch }
 
 // compared says whether the daemons' reports must be compared: the log has no writer, and the last
 // one ended without a final report.
@@ -193,9 +193,9 @@ func applyCopyReport(l *schema.LogRecord, w *WriterRef) bool {
 	return changed
 }
 
-// handOn copies what is known about the replicas into the record of a new epoch, where it holds
-// until the new writer reports.
-func (v *View) handOn(logID string, rec *schema.LogRecord) {
+// carryOverBehind copies what is known about the replicas into the record of a new epoch, where it
+// holds until the new writer reports.
+func (v *View) carryOverBehind(logID string, rec *schema.LogRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	l := v.t.logs[logID]
@@ -205,7 +205,7 @@ func (v *View) handOn(logID string, rec *schema.LogRecord) {
 	lacks := v.t.lacks(l)
 	for i, r := range l.rec.Replicas {
 		if now := rec.Replica(r.ReplicaID); now != nil {
-			now.Behind = lacks[i] == LackNewest || l.told() && r.Behind
+			now.Behind = lacks[i] == LackNewest || l.hasWriterReport() && r.Behind
 		}
 	}
 }

@@ -98,10 +98,10 @@ func (r CreateLogRequest) hash(ctx context.Context) string {
 
 // creation is the state of one CreateLog call across its attempts.
 type creation struct {
-	req  CreateLogRequest
-	hash string
-	id   string
-	life uint64 // the cluster generation
+	req        CreateLogRequest
+	hash       string
+	id         string
+	generation uint64 // the cluster generation
 
 	volume   *volumeCreation // the volume that is created with the log, or nil
 	replaces *logReplacement // the volume's log that the new log replaces, or nil
@@ -114,7 +114,7 @@ type creationEntries struct {
 	daemons    []etcd.Entry // for each daemon: its daemon, live and space records
 }
 
-func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at moment, err error) {
+func (s *Store) readCreation(ctx context.Context, c *creation) (read creationEntries, at readPoint, err error) {
 	keys := []string{schema.PrefixLogNames + c.req.Name, schema.PrefixIdem + c.req.IdempotencyKey}
 	for _, id := range c.req.Daemons {
 		keys = append(keys, schema.PrefixDaemons+id, schema.PrefixLive+id, schema.PrefixSpace+id)
@@ -143,7 +143,7 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.life = ident.life
+	c.generation = ident.generation
 	if answer, err := replayLog(read.idem, c.hash); answer != nil || err != nil {
 		return s.unlessDeleted(ctx, answer, err)
 	}
@@ -169,19 +169,19 @@ func (s *Store) tryCreate(ctx context.Context, c *creation) (*Log, error) {
 	}
 	if c.volume != nil {
 		c.volume.prefer = c.req.Daemons
-		ifs, then, err := c.volume.add(ctx, s, c.id, c.life, read.volumeName)
+		moreCmps, moreOps, err := c.volume.add(ctx, s, c.id, c.generation, read.volumeName)
 		if err != nil {
 			return nil, err
 		}
-		cmps, ops = append(cmps, ifs...), append(ops, then...)
+		cmps, ops = append(cmps, moreCmps...), append(ops, moreOps...)
 	}
-	told, err := s.journal(ctx, &logEntries{id: c.id, rec: rec}, c.entry(&rec))
+	journalOp, err := s.logJournalOp(ctx, &logEntries{id: c.id, rec: rec}, c.entry(&rec))
 	if err != nil {
 		return nil, err
 	}
 	cmps = append(append(cmps, read.name.Unchanged(), at.cluster.Unchanged()), rememberIf...)
 	ops = append(append(ops, put(schema.PrefixLogs+c.id, rec),
-		put(read.name.Key, schema.LogNameRecord{Header: schema.NewHeader(), LogID: c.id}), told), rememberOp...)
+		put(read.name.Key, schema.LogNameRecord{Header: schema.NewHeader(), LogID: c.id}), journalOp), rememberOp...)
 	rev, ok, err := s.commit(ctx, cmps, ops)
 	if err != nil || !ok {
 		return nil, err
@@ -208,7 +208,7 @@ func (c *creation) record(ctx context.Context) schema.LogRecord {
 	rec := schema.LogRecord{
 		Header: schema.NewHeader(), Name: c.req.Name, AckQuorum: c.req.AckQuorum,
 		CapacityBytes: c.req.CapacityBytes, ReplicaBytes: c.req.CapacityBytes + ReplicaOverheadBytes,
-		SetVersion: 1, CreatedAt: time.Now().UTC(), Placement: c.req.Placement, Generation: c.life,
+		SetVersion: 1, CreatedAt: time.Now().UTC(), Placement: c.req.Placement, Generation: c.generation,
 	}
 	rec.Owner, rec.Groups = ownerOfNew(ctx)
 	if c.volume != nil && c.volume.adopt != nil {
@@ -256,7 +256,7 @@ func fit(id string, daemon, live, space etcd.Entry, bytes int64) (schema.SpaceRe
 	if err != nil {
 		return schema.SpaceRecord{}, err
 	}
-	books, err := decodeEntry[schema.SpaceRecord](space)
+	reservation, err := decodeEntry[schema.SpaceRecord](space)
 	if err != nil {
 		return schema.SpaceRecord{}, err
 	}
@@ -269,11 +269,11 @@ func fit(id string, daemon, live, space etcd.Entry, bytes int64) (schema.SpaceRe
 	if isReadOnly(liveRec.Health) {
 		return schema.SpaceRecord{}, unfit("read-only")
 	}
-	if free := min(unreserved(&rec, books.ReservedBytes), liveRec.FreeBytes); free < bytes {
+	if free := min(unreserved(&rec, reservation.ReservedBytes), liveRec.FreeBytes); free < bytes {
 		return schema.SpaceRecord{}, &UnfitError{DaemonID: id, Rule: "space", NeedBytes: bytes, FreeBytes: max(0, free)}
 	}
-	books.ReservedBytes += bytes
-	return books, nil
+	reservation.ReservedBytes += bytes
+	return reservation, nil
 }
 
 // publicLog returns the public form of a log from its record alone.
@@ -313,7 +313,7 @@ type NewReplica struct {
 // newReplicas returns the daemon's allocated replicas that it has not reported as completely
 // created. It omits logs of an earlier cluster generation: their replicas may have held records
 // (see LogRecord.EnterGeneration), and an empty replica would count at the next open.
-func (t *tables) newReplicas(daemonID string, life uint64) []NewReplica {
+func (t *tables) newReplicas(daemonID string, generation uint64) []NewReplica {
 	d := t.daemons[daemonID]
 	if d == nil || d.live == nil {
 		return nil
@@ -321,7 +321,7 @@ func (t *tables) newReplicas(daemonID string, life uint64) []NewReplica {
 	var out []NewReplica
 	for id, logID := range d.replicas {
 		log, reported := t.logs[logID].rec, d.live.summaries[id]
-		allocated := log.Replica(id).State == ReplicaAllocated && log.Generation >= life // rule: a present replica is never created again
+		allocated := log.Replica(id).State == ReplicaAllocated && log.Generation >= generation // rule: a present replica is never created again
 		if allocated && (reported == nil || reported.Unwritten > 0) {
 			out = append(out, NewReplica{ReplicaID: id, LogID: logID, CapacityBytes: log.CapacityBytes})
 		}

@@ -33,7 +33,7 @@ func (s *Store) DeleteLog(ctx context.Context, idOrName string, ifMatch int64) e
 }
 
 // tryDeleteLog deletes a log, with the volume that it belongs to unless that is nil.
-func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *volumeEnd) (bool, error) {
+func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *volumeDeletion) (bool, error) {
 	l, err := s.readLog(ctx, id)
 	if err != nil {
 		return false, err
@@ -56,7 +56,7 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 	case l.writerRec != nil:
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
-	end, err := s.end(ctx, l)
+	end, err := s.deleteLogChange(ctx, l)
 	if end == nil || err != nil {
 		return false, err
 	}
@@ -65,21 +65,21 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 		end.cmps, end.ops = append(end.cmps, v.cmps...), append(end.ops, v.ops...)
 		entry = JournalEntry{Kind: JournalVolumeDeleted, Volume: v.rec.Name, Detail: describeVolume(&v.rec) + v.detail + "; its log: " + describeLog(&l.rec)}
 	}
-	told, err := s.journal(ctx, l, entry)
+	journalOp, err := s.logJournalOp(ctx, l, entry)
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, end.cmps, append(end.ops, told, clientv3.OpDelete(schema.PrefixLogNames+l.rec.Name)))
+	_, ok, err := s.commit(ctx, end.cmps, append(end.ops, journalOp, clientv3.OpDelete(schema.PrefixLogNames+l.rec.Name)))
 	return ok, err
 }
 
-// end returns the change that deletes a log's record and condemns its replicas, or nil if the log
-// has to be read again.
-func (s *Store) end(ctx context.Context, l *logEntries) (*setChange, error) {
+// deleteLogChange returns the change that deletes a log's record and condemns its replicas, or nil
+// if the log has to be read again.
+func (s *Store) deleteLogChange(ctx context.Context, l *logEntries) (*setChange, error) {
 	// All replicas are condemned, including those of a newer set. Replicas that can't be found stay
 	// in their pools, where an operator can remove them.
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil && !errors.Is(err, ErrSetBehind) {
-		return nil, again(err)
+		return nil, unlessConflict(err)
 	}
 	cmps, ops, err := s.condemn(ctx, l, l.rec.Replicas...)
 	if err != nil {

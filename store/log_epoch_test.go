@@ -15,7 +15,7 @@ func TestMinEpochIsBounded(t *testing.T) {
 	t.Parallel()
 	s := shared.store
 	l := makeLog(t, s)
-	for _, least := range []uint64{MaxEpoch, MaxEpoch - 1, 1 << 52, (forgottenLives + 1) << generationShift} {
+	for _, least := range []uint64{MaxEpoch, MaxEpoch - 1, 1 << 52, (forgottenGenerations + 1) << generationShift} {
 		_, err := s.OpenLog(t.Context(), OpenLogRequest{Log: l.Name, MinEpoch: least})
 		var e *InvalidError
 		if !errors.As(err, &e) || e.Field != "min_epoch" {
@@ -26,7 +26,7 @@ func TestMinEpochIsBounded(t *testing.T) {
 		t.Errorf("epoch %d after refusals", a.Epoch)
 	}
 	// What a restored etcd may have forgotten is believed.
-	highest := uint64(forgottenLives<<generationShift) + MaxEpochJump
+	highest := uint64(forgottenGenerations<<generationShift) + MaxEpochJump
 	for _, least := range []uint64{1 + MaxEpochJump, 3<<generationShift + 5, highest} {
 		if a := open(t, s, l.Name, func(r *OpenLogRequest) { r.Takeover, r.MinEpoch = true, least }); a.Epoch != least {
 			t.Errorf("min_epoch %d: epoch %d", least, a.Epoch)

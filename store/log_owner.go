@@ -60,7 +60,7 @@ func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, 
 		if err != nil {
 			return false, err
 		}
-		if err := l.mayGiveAway(ctx); err != nil {
+		if err := l.mayChangeOwner(ctx); err != nil {
 			return false, err
 		}
 		if ifMatch != 0 && ifMatch != l.log.ModRevision {
@@ -84,11 +84,11 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 	if l.writerRec != nil && !next.KeepsRightsOf(&l.rec) { // the writer would continue, but could not renew its lease
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
-	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
+	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalLogOwnerChanged, Detail: clipDetail(fmt.Sprintf("to %s; before: %s", describeOwnership(&next), describeOwnership(&l.rec)))})
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged()}, []clientv3.Op{put(l.log.Key, next), told})
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged()}, []clientv3.Op{put(l.log.Key, next), journalOp})
 	return ok, err
 }
 
@@ -97,9 +97,9 @@ func describeOwnership(l *schema.LogRecord) string {
 	return fmt.Sprintf("owner %q, groups %q", l.Owner, l.Groups)
 }
 
-// mayGiveAway returns an error unless the caller is the log's owner or an admin. Members of its
+// mayChangeOwner returns an error unless the caller is the log's owner or an admin. Members of its
 // groups could otherwise lock the owner out.
-func (l *logEntries) mayGiveAway(ctx context.Context) error {
+func (l *logEntries) mayChangeOwner(ctx context.Context) error {
 	p, ok := caller.In(ctx)
 	if !ok || p.Is(caller.RoleAdmin) || p.Is(caller.RoleClient) && l.rec.Owner != "" && l.rec.Owner == p.Name {
 		return nil

@@ -84,7 +84,7 @@ func (s *Store) renewed(w WriterRef, ttl time.Duration, read *logEntries) (*Rene
 	if rec == nil || rec.Epoch != w.Epoch || rec.Writer == nil || rec.Writer.WriterID != w.WriterID || w.Nonce != "" && w.Nonce != rec.Nonce {
 		return a, nil
 	}
-	ident, err := s.mustKnow()
+	ident, err := s.requireIdentity()
 	if err != nil {
 		return nil, err
 	}

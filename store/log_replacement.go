@@ -90,7 +90,7 @@ func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
 		return answer, err
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
-		return nil, again(err)
+		return nil, unlessConflict(err)
 	}
 	old := l.rec.Member(st.req.Replica)
 	if old == nil {
@@ -99,7 +99,7 @@ func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
 	}
 	if learner := l.rec.Learner(); learner != nil {
 		if learner.Replaces == old.ReplicaID && (st.req.To == "" || st.req.To == learner.DaemonID) {
-			return s.shown(ctx, l, l.log.ModRevision), nil
+			return s.logAtRevision(ctx, l, l.log.ModRevision), nil
 		}
 		return nil, l.replacing(learner)
 	}
@@ -115,7 +115,7 @@ func (s *Store) tryStart(ctx context.Context, st *starting) (*Log, error) {
 	if err != nil || !ok {
 		return nil, err
 	}
-	return s.shown(ctx, l, rev), nil
+	return s.logAtRevision(ctx, l, rev), nil
 }
 
 func (l *logEntries) replacing(learner *schema.ReplicaRecord) error {
@@ -170,7 +170,7 @@ func (s *Store) addLearner(ctx context.Context, l *logEntries, st *starting, old
 		return nil, err
 	}
 	l.rec.Replicas = append(l.rec.Replicas, learner)
-	entry, err := s.note(ctx, l, JournalReplacementStarted, learner,
+	entry, err := s.learnerJournalOp(ctx, l, JournalReplacementStarted, learner,
 		fmt.Sprintf("a replica on %s is to take the place of the one on %s", to, old.DaemonID))
 	if err != nil {
 		return nil, err
@@ -279,7 +279,7 @@ func (s *Store) promote(ctx context.Context, l *logEntries, learner *schema.Repl
 // retire returns the writes for a log that has lost a replica: its record, the condemned replica,
 // and the journal entry about the learner.
 func (s *Store) retire(ctx context.Context, l *logEntries, gone schema.ReplicaRecord, kind JournalKind, learner schema.ReplicaRecord, how outcome, detail string) (*setChange, error) {
-	entry, err := s.note(ctx, l, kind, learner, detail)
+	entry, err := s.learnerJournalOp(ctx, l, kind, learner, detail)
 	if err != nil {
 		return nil, err
 	}

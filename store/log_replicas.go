@@ -73,7 +73,7 @@ func (s *Store) trySetReplicas(ctx context.Context, r SetReplicasRequest) (*Log,
 			return nil, err
 		}
 	}
-	return s.shown(ctx, l, rev), nil
+	return s.logAtRevision(ctx, l, rev), nil
 }
 
 // decide returns the change for the request, or nil if nothing has to change, and updates l.rec.
@@ -152,10 +152,10 @@ func (l *logEntries) makePresent(ids []string) (*setChange, error) {
 	}, nil
 }
 
-// shown returns the log from the view, or from its record alone if the view does not reach the
-// revision in time.
-func (s *Store) shown(ctx context.Context, l *logEntries, rev int64) *Log {
-	ctx, cancel := context.WithTimeout(ctx, viewPatience)
+// logAtRevision returns the log from the view, or from its record alone if the view does not reach
+// the revision in time.
+func (s *Store) logAtRevision(ctx context.Context, l *logEntries, rev int64) *Log {
+	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
 	if s.view.WaitRevision(ctx, rev) == nil {
 		if seen, ok := s.view.Log(l.id); ok {

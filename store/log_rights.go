@@ -143,8 +143,8 @@ func checkDaemonCaller(ctx context.Context, d *schema.DaemonRecord, id string) e
 	return err
 }
 
-// mayHear is checkDaemonCaller by the view. If it returns false, etcd must be read.
-func (v *View) mayHear(ctx context.Context, id string) bool {
+// isDaemonCaller is checkDaemonCaller by the view. If it returns false, etcd must be read.
+func (v *View) isDaemonCaller(ctx context.Context, id string) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	d := v.t.daemons[id]

@@ -24,7 +24,7 @@ type logEntries struct {
 	extra       []etcd.Entry
 	rec         schema.LogRecord
 	writerRec   *schema.WriterRecord // nil if no writer has a valid lease
-	asOf        moment
+	asOf        readPoint
 }
 
 // readLog reads a log by ID or name, with more keys at the same revision.
@@ -143,8 +143,8 @@ type opening struct {
 	promised   promises
 	host       *hostOpen // nil unless a gateway opens the log
 
-	keepsClones bool           // see spareClones
-	clonesIf    []clientv3.Cmp // the same
+	keepsClones bool           // see protectWaitingClones
+	clonesIf    []clientv3.Cmp // see protectWaitingClones
 }
 
 func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
@@ -174,19 +174,19 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if w := l.writerRec; w != nil && !o.mayFence(w) {
 		return nil, &InUseError{LogID: l.id, Writer: w.Writer}
 	}
-	if err := s.spareClones(ctx, o, l, owner); err != nil {
+	if err := s.protectWaitingClones(ctx, o, l, owner); err != nil {
 		return nil, err
 	}
-	if err := s.spareTarget(ctx, o, owner); err != nil {
+	if err := s.protectMigration(ctx, o, owner); err != nil {
 		return nil, err
 	}
-	if err := s.spareImport(ctx, o, l, owner); err != nil {
+	if err := s.protectImport(ctx, o, l, owner); err != nil {
 		return nil, err
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
-		return nil, again(err)
+		return nil, unlessConflict(err)
 	}
-	o.promised = s.view.promises(&l.rec, o.ident.life)
+	o.promised = s.view.promises(&l.rec, o.ident.generation)
 	if o.lease == 0 {
 		if o.lease, o.ttl, err = s.etcd.GrantLease(ctx, o.req.LeaseTTL); err != nil {
 			return nil, err
@@ -206,7 +206,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 	if err != nil {
 		return nil, err
 	}
-	s.view.handOn(l.id, &rec)
+	s.view.carryOverBehind(l.id, &rec)
 	g, err := grantsOf(l.extra[1], l.extra[2])
 	if err != nil {
 		return nil, err
@@ -221,17 +221,17 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 		return nil, err
 	}
 	opened := &logEntries{id: l.id, rec: rec}
-	told, err := s.journal(ctx, opened, o.tell(l, &rec))
+	journalOp, err := s.logJournalOp(ctx, opened, o.journalEntry(l, &rec))
 	if err != nil {
 		return nil, err
 	}
-	hostsIf, hostsOps, err := o.host.change(ctx, s, owner, opened, o.ident.life)
+	hostsIf, hostsOps, err := o.host.change(ctx, s, owner, opened, o.ident.generation)
 	if err != nil {
 		return nil, err
 	}
 	_, ok, err := s.commit(ctx,
 		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, rememberIf),
-		slices.Concat([]clientv3.Op{told, put(l.log.Key, rec), put(l.writer.Key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
+		slices.Concat([]clientv3.Op{journalOp, put(l.log.Key, rec), put(l.writer.Key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		s.etcd.RevokeLease(ctx, o.lease) // it may be the lost one
 		o.lease = 0
@@ -255,9 +255,9 @@ func (*opening) unchanged(l *logEntries) []clientv3.Cmp {
 // assigned after the backup.
 func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, error) {
 	rec := l.rec
-	rec.EnterGeneration(o.ident.life)
+	rec.EnterGeneration(o.ident.generation)
 	var err error
-	if rec.Epoch, err = nextEpoch(&rec, o.ident.life, o.req.MinEpoch, &o.promised); err != nil {
+	if rec.Epoch, err = nextEpoch(&rec, o.ident.generation, o.req.MinEpoch, &o.promised); err != nil {
 		return rec, schema.WriterRecord{}, err
 	}
 	nonce := make([]byte, grant.NonceDigits/2)
@@ -269,7 +269,7 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten = o.req.ClientKey, nil, false
 	if o.host == nil {
-		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.RewrittenIn(o.ident.life)
+		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.RewrittenIn(o.ident.generation)
 	}
 	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
 	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil

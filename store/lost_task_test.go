@@ -208,7 +208,7 @@ func lostOfKeys() []lostAnswer {
 		}},
 		// The period has always lasted long enough for the first server alone.
 		{action: "next period", servers: rotatingPair(Options{GrantPeriod: 1}), stage: func(t *testing.T, s *Store) (lostCall, func() error) {
-			return func(ctx context.Context, s *Store) (any, error) { return s.turnPeriod(ctx) },
+			return func(ctx context.Context, s *Store) (any, error) { return s.advancePeriod(ctx) },
 				func() error { return equal("writes", versionOf(t, s, schema.KeyPeriod), 2) }
 		}},
 	}

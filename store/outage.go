@@ -18,37 +18,37 @@ const (
 	observeEvery = 400 * time.Millisecond
 	// These limits keep a transaction within etcd's size limits. The next transaction writes the
 	// rest.
-	recordSubjects = 250
-	mostRecords    = 40
+	recordSubjects   = 250
+	maxOutageRecords = 40
 )
 
-// chronicle is the leader's state for the outages whose end is not yet in the journal.
-type chronicle struct {
+// outageTracker is the leader's state for the outages whose end is not yet in the journal.
+type outageTracker struct {
 	unavailable map[string]struct{} // the IDs of logs
-	absences    map[absentee]*absence
-	looked      time.Time
+	outages     map[resource]*outage
+	scanned     time.Time
 }
 
-// absence is a period in which a resource is unavailable.
-type absence struct {
-	absentee
-	about
-	after   about // the description after the recovery
-	since   time.Time
-	noticed time.Time // when this leader first saw the outage
-	seen    time.Time // when this leader last saw the outage
-	until   time.Time // zero while the outage lasts
-	told    bool      // the start is in the journal
+// outage is a period in which a resource is unavailable.
+type outage struct {
+	resource
+	resourceState
+	after    resourceState // the description after the recovery
+	since    time.Time
+	noticed  time.Time // when this leader first saw the outage
+	seen     time.Time // when this leader last saw the outage
+	until    time.Time // zero while the outage lasts
+	recorded bool      // the start is in the journal
 }
 
-// tellOutages writes the journal entries about outages that have started or ended. It waits a few
+// recordOutages writes the journal entries about outages that have started or ended. It waits a few
 // seconds for related outages, so that a failed rack gets one entry.
-func (l *leader) tellOutages(ctx context.Context) {
-	c, now := &l.chronicle, time.Now()
-	if now.Sub(c.looked) < observeEvery {
+func (l *leader) recordOutages(ctx context.Context) {
+	c, now := &l.outages, time.Now()
+	if now.Sub(c.scanned) < observeEvery {
 		return
 	}
-	c.looked = now
+	c.scanned = now
 	v := l.s.view
 	v.mu.RLock()
 	c.observe(v.t, l.s.outages, now)
@@ -57,9 +57,9 @@ func (l *leader) tellOutages(ctx context.Context) {
 	var err error
 	switch gone, back := c.due(now.Add(-l.s.opts.GatherOutages)); {
 	case len(gone) > 0:
-		err = l.tellGone(ctx, gone[:min(len(gone), mostRecords*recordSubjects)], rev)
+		err = l.recordOutageStarts(ctx, gone[:min(len(gone), maxOutageRecords*recordSubjects)], rev)
 	case len(back) > 0:
-		err = l.tellBack(ctx, back, rows)
+		err = l.recordOutageEnds(ctx, back, rows)
 	}
 	if err != nil && ctx.Err() == nil {
 		l.s.log.Debug("an outage was not written to the journal; retrying", "error", err)
@@ -68,41 +68,41 @@ func (l *leader) tellOutages(ctx context.Context) {
 
 // observe reconciles the tracked outages with the resources that are unavailable now, and with the
 // outage records.
-func (c *chronicle) observe(t *tables, changes *Changes, now time.Time) {
-	if c.absences == nil {
-		c.absences = make(map[absentee]*absence)
+func (c *outageTracker) observe(t *tables, changes *Changes, now time.Time) {
+	if c.outages == nil {
+		c.outages = make(map[resource]*outage)
 	}
 	for s, since := range t.outages.since {
-		if c.absences[s] == nil {
-			c.absences[s] = &absence{absentee: s, about: t.about(s), since: since}
+		if c.outages[s] == nil {
+			c.outages[s] = &outage{resource: s, resourceState: t.stateOfResource(s), since: since}
 		}
 	}
-	c.away(t, changes, func(s absentee, since time.Time) {
-		a := c.absences[s]
+	c.eachUnavailable(t, changes, func(s resource, since time.Time) {
+		a := c.outages[s]
 		if a == nil {
 			if since.IsZero() || since.After(now) {
 				since = now
 			}
-			a = &absence{absentee: s, about: t.about(s), since: since, noticed: now}
-			c.absences[s] = a
+			a = &outage{resource: s, resourceState: t.stateOfResource(s), since: since, noticed: now}
+			c.outages[s] = a
 		}
 		a.seen, a.until = now, time.Time{}
 	})
-	for s, a := range c.absences {
+	for s, a := range c.outages {
 		_, recorded := t.outages.since[s]
 		if !a.seen.Equal(now) && a.until.IsZero() {
-			a.until, a.after = now, t.about(s)
+			a.until, a.after = now, t.stateOfResource(s)
 		}
-		if !recorded && !a.until.IsZero() && (a.told || a.seen.Equal(a.noticed)) {
-			delete(c.absences, s)
+		if !recorded && !a.until.IsZero() && (a.recorded || a.seen.Equal(a.noticed)) {
+			delete(c.outages, s)
 		}
-		a.told = recorded
+		a.recorded = recorded
 	}
 }
 
-// away calls found for each unavailable resource, with the start of the outage if the view knows
-// it.
-func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, since time.Time)) {
+// eachUnavailable calls found for each unavailable resource, with the start of the outage if the
+// view knows it.
+func (c *outageTracker) eachUnavailable(t *tables, changes *Changes, found func(s resource, since time.Time)) {
 	anew, _, logs := changes.take(t)
 	if anew {
 		c.unavailable = make(map[string]struct{})
@@ -114,11 +114,11 @@ func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, sin
 		}
 	}
 	for id := range c.unavailable {
-		found(absentee{schema.OutageQuorum, id}, time.Time{})
+		found(resource{schema.OutageQuorum, id}, time.Time{})
 	}
 	for id, d := range t.daemons {
 		if d.known() && d.live == nil {
-			found(absentee{schema.OutageDaemon, id}, latest(d.rec.DownSince, d.downAt))
+			found(resource{schema.OutageDaemon, id}, latest(d.rec.DownSince, d.downAt))
 		}
 	}
 	for id, v := range t.volumes {
@@ -126,12 +126,12 @@ func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, sin
 			continue
 		}
 		if lost := t.lostGateway(id, v); lost != nil {
-			found(absentee{schema.OutageGateway, id}, lost.Since)
+			found(resource{schema.OutageGateway, id}, lost.Since)
 		}
-		switch s := (absentee{schema.OutageStore, id}); {
+		switch s := (resource{schema.OutageStore, id}); {
 		case v.report != nil && v.report.StoreError != "":
 			found(s, v.report.At)
-		case t.storeTrouble(id, c.absences[s] != nil && c.absences[s].until.IsZero()) != "":
+		case t.storeFailure(id, c.outages[s] != nil && c.outages[s].until.IsZero()) != "":
 			found(s, time.Time{})
 		}
 	}
@@ -139,29 +139,29 @@ func (c *chronicle) away(t *tables, changes *Changes, found func(s absentee, sin
 
 // due returns all outages whose start must be journaled, if any of them was noticed before this
 // time, and likewise all outages whose end must be journaled.
-func (c *chronicle) due(before time.Time) (gone, back []*absence) {
-	for _, a := range c.absences {
+func (c *outageTracker) due(before time.Time) (gone, back []*outage) {
+	for _, a := range c.outages {
 		switch {
-		case !a.told:
+		case !a.recorded:
 			gone = append(gone, a)
 		case !a.until.IsZero():
 			back = append(back, a)
 		}
 	}
-	if !slices.ContainsFunc(gone, func(a *absence) bool { return a.noticed.Before(before) }) {
+	if !slices.ContainsFunc(gone, func(a *outage) bool { return a.noticed.Before(before) }) {
 		gone = nil
 	}
-	if !slices.ContainsFunc(back, func(a *absence) bool { return a.until.Before(before) }) {
+	if !slices.ContainsFunc(back, func(a *outage) bool { return a.until.Before(before) }) {
 		back = nil
 	}
-	slices.SortFunc(gone, compareAbsences)
-	slices.SortFunc(back, compareAbsences)
+	slices.SortFunc(gone, compareOutages)
+	slices.SortFunc(back, compareOutages)
 	return gone, back
 }
 
-// tellGone records the start of outages and writes their journal entries, unless an outage record
-// is newer than the view.
-func (l *leader) tellGone(ctx context.Context, gone []*absence, rev int64) error {
+// recordOutageStarts records the start of outages and writes their journal entries, unless an
+// outage record is newer than the view.
+func (l *leader) recordOutageStarts(ctx context.Context, gone []*outage, rev int64) error {
 	var ops []clientv3.Op
 	for _, same := range byKind(gone) {
 		for some := range slices.Chunk(same, recordSubjects) {
@@ -172,26 +172,26 @@ func (l *leader) tellGone(ctx context.Context, gone []*absence, rev int64) error
 			ops = append(ops, put(schema.PrefixOutages+uuid.NewString(), rec))
 		}
 	}
-	return l.tell(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixOutages), "<", rev+1).WithPrefix()}, ops, gone, goneEntry)
+	return l.commitOutages(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixOutages), "<", rev+1).WithPrefix()}, ops, gone, outageStartEntry)
 }
 
-// tellBack removes ended outages from their records and writes their journal entries. Deleted
-// resources get no entry.
-func (l *leader) tellBack(ctx context.Context, back []*absence, rows map[string]outageRow) error {
-	ended := make(map[absentee]*absence, len(back))
+// recordOutageEnds removes ended outages from their records and writes their journal entries.
+// Deleted resources get no entry.
+func (l *leader) recordOutageEnds(ctx context.Context, back []*outage, rows map[string]outageRow) error {
+	ended := make(map[resource]*outage, len(back))
 	for _, a := range back {
-		ended[a.absentee] = a
+		ended[a.resource] = a
 	}
 	var cmps []clientv3.Cmp
 	var ops []clientv3.Op
-	var told []*absence
+	var journaled []*outage
 	for key, row := range rows {
 		rec := schema.OutageRecord{Header: schema.NewHeader(), Kind: row.rec.Kind, Since: make(map[string]int64)}
 		for id, since := range row.rec.Since {
-			if a := ended[absentee{rec.Kind, id}]; a == nil {
+			if a := ended[resource{rec.Kind, id}]; a == nil {
 				rec.Since[id] = since
 			} else if a.after.name != "" {
-				told = append(told, a)
+				journaled = append(journaled, a)
 			}
 		}
 		switch len(rec.Since) {
@@ -202,20 +202,21 @@ func (l *leader) tellBack(ctx context.Context, back []*absence, rows map[string]
 		default:
 			ops = append(ops, put(key, rec))
 		}
-		if cmps = append(cmps, clientv3.Compare(clientv3.ModRevision(key), "=", row.mod)); len(cmps) == mostRecords {
+		if cmps = append(cmps, clientv3.Compare(clientv3.ModRevision(key), "=", row.mod)); len(cmps) == maxOutageRecords {
 			break
 		}
 	}
-	slices.SortFunc(told, compareAbsences)
-	return l.tell(ctx, cmps, ops, told, backEntry)
+	slices.SortFunc(journaled, compareOutages)
+	return l.commitOutages(ctx, cmps, ops, journaled, outageEndEntry)
 }
 
-// tell commits changes of the outage records, with one journal entry for each kind of outage.
-func (l *leader) tell(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op, absences []*absence, entry func([]*absence) JournalEntry) error {
+// commitOutages commits changes of the outage records, with one journal entry for each kind of
+// outage.
+func (l *leader) commitOutages(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op, outages []*outage, entry func([]*outage) JournalEntry) error {
 	ctx, cancel := l.s.call(ctx)
 	defer cancel()
-	for _, same := range byKind(absences) {
-		op, err := l.s.entry(ctx, entry(same))
+	for _, same := range byKind(outages) {
+		op, err := l.s.journalOp(ctx, entry(same))
 		if err != nil {
 			return err
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// absentee identifies a resource that can become unavailable.
-type absentee struct {
+// resource identifies a resource that can become unavailable.
+type resource struct {
 	kind schema.OutageKind
 	id   string
 }
@@ -15,7 +15,7 @@ type absentee struct {
 // outageTable holds the outage records in the view.
 type outageTable struct {
 	rows  map[string]outageRow // by key
-	since map[absentee]time.Time
+	since map[resource]time.Time
 }
 
 type outageRow struct {
@@ -24,21 +24,21 @@ type outageRow struct {
 }
 
 func newOutageTable() outageTable {
-	return outageTable{rows: make(map[string]outageRow), since: make(map[absentee]time.Time)}
+	return outageTable{rows: make(map[string]outageRow), since: make(map[resource]time.Time)}
 }
 
 func (t *outageTable) set(key string, rec *schema.OutageRecord, mod int64) {
 	t.remove(key)
 	t.rows[key] = outageRow{rec, mod}
 	for id, ms := range rec.Since {
-		t.since[absentee{rec.Kind, id}] = time.UnixMilli(ms).UTC()
+		t.since[resource{rec.Kind, id}] = time.UnixMilli(ms).UTC()
 	}
 }
 
 func (t *outageTable) remove(key string) {
 	if row, ok := t.rows[key]; ok {
 		for id := range row.rec.Since {
-			delete(t.since, absentee{row.rec.Kind, id})
+			delete(t.since, resource{row.rec.Kind, id})
 		}
 		delete(t.rows, key)
 	}
@@ -46,16 +46,16 @@ func (t *outageTable) remove(key string) {
 
 // UnavailableSince returns when a log became unavailable; zero if the outage is not recorded yet.
 func (v *View) UnavailableSince(logID string) time.Time {
-	return v.awaySince(absentee{schema.OutageQuorum, logID})
+	return v.unavailableSince(resource{schema.OutageQuorum, logID})
 }
 
 // StoreFailingSince returns when the requests to a volume's object store began to fail; zero if the
 // outage is not recorded yet.
 func (v *View) StoreFailingSince(volumeID string) time.Time {
-	return v.awaySince(absentee{schema.OutageStore, volumeID})
+	return v.unavailableSince(resource{schema.OutageStore, volumeID})
 }
 
-func (v *View) awaySince(s absentee) time.Time {
+func (v *View) unavailableSince(s resource) time.Time {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.t.outages.since[s]

@@ -126,7 +126,7 @@ func TestOutageAcrossLeaders(t *testing.T) {
 
 // toldOutage is a daemon that is on record as away, and is back.
 type toldOutage struct {
-	back []*absence
+	back []*outage
 	rows map[string]outageRow
 }
 
@@ -137,8 +137,8 @@ func newToldOutage(t *testing.T) *toldOutage {
 		t.Fatal(err)
 	}
 	rec, e := recordOf[schema.OutageRecord](t, key)
-	is := about{name: id}
-	return &toldOutage{[]*absence{{absentee: absentee{schema.OutageDaemon, id}, about: is, after: is}}, map[string]outageRow{key: {rec, e.ModRevision}}}
+	is := resourceState{name: id}
+	return &toldOutage{[]*outage{{resource: resource{schema.OutageDaemon, id}, resourceState: is, after: is}}, map[string]outageRow{key: {rec, e.ModRevision}}}
 }
 
 // entries checks how many the journal has about it.
@@ -157,17 +157,17 @@ func outageRaces() []race {
 		{"tell outages", "told meanwhile", schema.TableOutages, func(t *testing.T, p *plan) error {
 			rev := etcdRevision(t, shared.store)
 			o := newToldOutage(t)
-			return errors.Join(answered((&leader{s: shared.edges}).tellGone(p.in(t.Context()), o.back, rev), nil), o.entries(t, 0))
+			return errors.Join(answered((&leader{s: shared.edges}).recordOutageStarts(p.in(t.Context()), o.back, rev), nil), o.entries(t, 0))
 		}},
 		{"tell outages", "ended meanwhile", schema.TableOutages, func(t *testing.T, p *plan) error {
 			o := newToldOutage(t)
-			p.before = func() error { return (&leader{s: shared.store}).tellBack(t.Context(), o.back, o.rows) }
-			return errors.Join(answered((&leader{s: shared.edges}).tellBack(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 1))
+			p.before = func() error { return (&leader{s: shared.store}).recordOutageEnds(t.Context(), o.back, o.rows) }
+			return errors.Join(answered((&leader{s: shared.edges}).recordOutageEnds(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 1))
 		}},
 		{"tell outages", "another leader", schema.TableElection, func(t *testing.T, p *plan) error {
 			o, lead := newToldOutage(t), elected(t)
 			p.before = lead.deposed(t)
-			return errors.Join(answered(lead.tellBack(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 0))
+			return errors.Join(answered(lead.recordOutageEnds(p.in(t.Context()), o.back, o.rows), nil), o.entries(t, 0))
 		}},
 	}
 }
@@ -175,7 +175,7 @@ func outageRaces() []race {
 func lostOfOutages() []lostAnswer {
 	return []lostAnswer{{action: "tell outages", stage: func(t *testing.T, _ *Store) (lostCall, func() error) {
 		o := newToldOutage(t)
-		return led(elected(t), func(ctx context.Context, l *leader) error { return l.tellBack(ctx, o.back, o.rows) }), func() error { return o.entries(t, 1) }
+		return led(elected(t), func(ctx context.Context, l *leader) error { return l.recordOutageEnds(ctx, o.back, o.rows) }), func() error { return o.entries(t, 1) }
 	}}}
 }
 

@@ -13,8 +13,8 @@ import (
 // maxSubjects is how many daemons, volumes and logs an entry lists, each.
 const maxSubjects = 64
 
-// about describes a resource at one point in time.
-type about struct {
+// resourceState describes a resource at one point in time.
+type resourceState struct {
 	name    string // "" if it was deleted
 	volume  bool   // it is a volume, or a volume's log
 	logID   string
@@ -22,10 +22,10 @@ type about struct {
 	why     string // why it is unavailable, or how it has recovered
 }
 
-// about describes a resource's current state.
-func (t *tables) about(s absentee) about {
+// stateOfResource describes a resource's current state.
+func (t *tables) stateOfResource(s resource) resourceState {
 	if s.kind == schema.OutageDaemon {
-		return t.aboutDaemon(s.id)
+		return t.stateOfDaemon(s.id)
 	}
 	logID := s.id
 	v := t.volumes[s.id]
@@ -34,31 +34,31 @@ func (t *tables) about(s absentee) about {
 	}
 	l := t.logs[logID]
 	if l == nil {
-		return about{}
+		return resourceState{}
 	}
 	volume := t.volumeNameOf(logID, l.rec.Name)
-	a := about{name: cmp.Or(volume, l.rec.Name), volume: volume != "", logID: logID, logName: l.rec.Name}
+	a := resourceState{name: cmp.Or(volume, l.rec.Name), volume: volume != "", logID: logID, logName: l.rec.Name}
 	switch s.kind {
 	case schema.OutageQuorum:
 		a.why = fmt.Sprintf("%d of %d replicas are complete", t.copies(l, ""), l.rec.Members())
 	case schema.OutageGateway:
 		a.why = gatewayText(t.lostGateway(s.id, v), l)
 	default:
-		a.why = t.storeTrouble(s.id, false)
+		a.why = t.storeFailure(s.id, false)
 	}
 	return a
 }
 
-func (t *tables) aboutDaemon(id string) about {
+func (t *tables) stateOfDaemon(id string) resourceState {
 	switch d := t.daemons[id]; {
 	case d == nil || !d.known():
-		return about{}
+		return resourceState{}
 	case d.live != nil:
-		return about{name: id}
+		return resourceState{name: id}
 	case t.wasStopped(id, d.rec):
-		return about{name: id, why: "stopped"}
+		return resourceState{name: id, why: "stopped"}
 	}
-	return about{name: id, why: "no heartbeat"}
+	return resourceState{name: id, why: "no heartbeat"}
 }
 
 func gatewayText(lost *LostGateway, l *logRow) string {
@@ -92,35 +92,35 @@ func outageRank(k schema.OutageKind) int {
 	return slices.IndexFunc(outageTexts, func(t outageText) bool { return t.kind == k })
 }
 
-func compareAbsences(a, b *absence) int {
+func compareOutages(a, b *outage) int {
 	return cmp.Or(cmp.Compare(outageRank(a.kind), outageRank(b.kind)), cmp.Compare(a.name, b.name))
 }
 
 // byKind groups sorted outages by kind. It omits the kinds that only a later release knows.
-func byKind(all []*absence) (groups [][]*absence) {
+func byKind(all []*outage) (groups [][]*outage) {
 	for _, t := range outageTexts {
-		if same := slices.DeleteFunc(slices.Clone(all), func(a *absence) bool { return a.kind != t.kind }); len(same) > 0 {
+		if same := slices.DeleteFunc(slices.Clone(all), func(a *outage) bool { return a.kind != t.kind }); len(same) > 0 {
 			groups = append(groups, same)
 		}
 	}
 	return groups
 }
 
-// goneEntry returns the journal entry for the start of outages of one kind.
-func goneEntry(same []*absence) JournalEntry {
+// outageStartEntry returns the journal entry for the start of outages of one kind.
+func outageStartEntry(same []*outage) JournalEntry {
 	text := outageTexts[outageRank(same[0].kind)]
-	e, who := entryAbout(text.gone, same, func(a *absence) about { return a.about })
+	e, who := entryAbout(text.gone, same, func(a *outage) resourceState { return a.resourceState })
 	for _, a := range same {
 		e.At = latest(e.At, a.since.UTC())
 	}
-	e.Detail = clipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *absence) string { return a.why }))
+	e.Detail = clipDetail(who + " " + text.goneText[min(len(same), 2)-1] + reasons(same, func(a *outage) string { return a.why }))
 	return e
 }
 
-// backEntry returns the journal entry for the end of outages of one kind.
-func backEntry(same []*absence) JournalEntry {
+// outageEndEntry returns the journal entry for the end of outages of one kind.
+func outageEndEntry(same []*outage) JournalEntry {
 	text := outageTexts[outageRank(same[0].kind)]
-	e, who := entryAbout(text.back, same, func(a *absence) about { return a.after })
+	e, who := entryAbout(text.back, same, func(a *outage) resourceState { return a.after })
 	var took []time.Duration
 	for _, a := range same {
 		e.At, took = latest(e.At, a.until.UTC()), append(took, max(time.Second, a.until.Sub(a.since).Round(time.Second)))
@@ -129,12 +129,12 @@ func backEntry(same []*absence) JournalEntry {
 	if longest := slices.Max(took).String(); longest != after {
 		after += " to " + longest
 	}
-	e.Detail = clipDetail(who + " " + text.backText[min(len(same), 2)-1] + " after " + after + reasons(same, func(a *absence) string { return a.after.why }))
+	e.Detail = clipDetail(who + " " + text.backText[min(len(same), 2)-1] + " after " + after + reasons(same, func(a *outage) string { return a.after.why }))
 	return e
 }
 
 // entryAbout returns an entry with its subjects, and their names as the subject of a sentence.
-func entryAbout(kind JournalKind, same []*absence, of func(*absence) about) (e JournalEntry, who string) {
+func entryAbout(kind JournalKind, same []*outage, of func(*outage) resourceState) (e JournalEntry, who string) {
 	var daemons, volumes, logs []string
 	for _, a := range same {
 		switch is := of(a); {
@@ -165,11 +165,11 @@ func counted(noun string, names []string) []string {
 	case 1:
 		return []string{noun + " " + names[0]}
 	}
-	return []string{fmt.Sprintf("%d %ss (%s)", len(names), noun, named(names))}
+	return []string{fmt.Sprintf("%d %ss (%s)", len(names), noun, listNames(names))}
 }
 
 // reasons returns the first different reasons, for the end of a sentence.
-func reasons(same []*absence, of func(*absence) string) string {
+func reasons(same []*outage, of func(*outage) string) string {
 	const most = 2
 	var all []string
 	for _, a := range same {

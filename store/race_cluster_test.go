@@ -20,7 +20,7 @@ func edgeOf(t *testing.T, s *Store, o Options) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	edge.view, edge.identity = s.view, s.known()
+	edge.view, edge.identity = s.view, s.knownIdentity()
 	return edge
 }
 
@@ -89,13 +89,13 @@ func keyRaces() []race {
 			other := edgeOf(t, s, Options{GrantPeriod: 1}) // it has always lasted long enough
 			p.before = func() error {
 				for range 2 {
-					if _, err := other.turnPeriod(t.Context()); err != nil {
+					if _, err := other.advancePeriod(t.Context()); err != nil {
 						return err
 					}
 				}
 				return nil
 			}
-			if _, err := edgeOf(t, s, Options{GrantPeriod: 1}).turnPeriod(p.in(t.Context())); err != nil {
+			if _, err := edgeOf(t, s, Options{GrantPeriod: 1}).advancePeriod(p.in(t.Context())); err != nil {
 				return err
 			}
 			es, _, err := s.read(t.Context(), schema.KeyPeriod)

@@ -64,9 +64,9 @@ type witness struct {
 }
 
 // sightings calls see for each daemon that has registered in this cluster generation.
-func (t *tables) sightings(life uint64, see func(daemonID string, live *liveRow)) {
+func (t *tables) sightings(generation uint64, see func(daemonID string, live *liveRow)) {
 	for id, d := range t.daemons {
-		if d.rec != nil && d.live != nil && d.live.rec.Generation == life {
+		if d.rec != nil && d.live != nil && d.live.rec.Generation == generation {
 			see(id, d.live)
 		}
 	}
@@ -76,9 +76,9 @@ func (t *tables) sightings(life uint64, see func(daemonID string, live *liveRow)
 // seal is accepted from the daemon that the record names for the replica. As all replicas may have
 // been replaced, it is also accepted if an ack quorum of the members that it names report it, each
 // on another daemon.
-func (t *tables) newerSet(logID string, rec *schema.LogRecord, life uint64) (*newerSet, error) {
+func (t *tables) newerSet(logID string, rec *schema.LogRecord, generation uint64) (*newerSet, error) {
 	claims := make(map[string]*witness)
-	t.sightings(life, func(daemonID string, live *liveRow) {
+	t.sightings(generation, func(daemonID string, live *liveRow) {
 		for _, s := range live.rec.Seals {
 			r := live.summaries[s.ReplicaID]
 			if r == nil || r.LogID != logID || !namesNewerSet(&s, rec) || len(s.Set) != rec.Members() {
@@ -98,7 +98,7 @@ func (t *tables) newerSet(logID string, rec *schema.LogRecord, life uint64) (*ne
 		return nil, err
 	}
 	n := &newerSet{version: best.SetVersion, members: best.Set}
-	return n, t.locate(n, logID, rec, life)
+	return n, t.locate(n, logID, rec, generation)
 }
 
 func (w *witness) hear(rec *schema.LogRecord, daemonID, replicaID string) {
@@ -134,7 +134,7 @@ func newest(claims map[string]*witness, rec *schema.LogRecord) (*SealReport, err
 
 // locate finds the members that are not in the record in the daemons' inventories. It returns an
 // error if a member is missing or found more than once.
-func (t *tables) locate(n *newerSet, logID string, rec *schema.LogRecord, life uint64) error {
+func (t *tables) locate(n *newerSet, logID string, rec *schema.LogRecord, generation uint64) error {
 	n.at = make(map[string]string)
 	taken := make(map[string]string)
 	for _, id := range n.members {
@@ -142,7 +142,7 @@ func (t *tables) locate(n *newerSet, logID string, rec *schema.LogRecord, life u
 		if r := rec.Replica(id); r != nil {
 			daemonID = r.DaemonID
 		} else {
-			found := t.holders(logID, id, rec.ReplicaBytes, life)
+			found := t.holders(logID, id, rec.ReplicaBytes, generation)
 			if len(found) != 1 {
 				return n.lacks(rec, id, found)
 			}
@@ -168,9 +168,9 @@ func (n *newerSet) lacks(rec *schema.LogRecord, id string, found []string) error
 }
 
 // holders returns the daemons that report the replica for this log and with this size.
-func (t *tables) holders(logID, replicaID string, bytes int64, life uint64) []string {
+func (t *tables) holders(logID, replicaID string, bytes int64, generation uint64) []string {
 	var out []string
-	t.sightings(life, func(daemonID string, live *liveRow) {
+	t.sightings(generation, func(daemonID string, live *liveRow) {
 		if r := live.summaries[replicaID]; r != nil && r.LogID == logID && r.Bytes == bytes {
 			out = append(out, daemonID)
 		}
@@ -190,13 +190,13 @@ func (s *Store) adopt(ctx context.Context, l *logEntries) (bool, error) {
 		return false, err
 	}
 	s.view.mu.RLock()
-	n, err := s.view.t.newerSet(l.id, &l.rec, ident.life)
+	n, err := s.view.t.newerSet(l.id, &l.rec, ident.generation)
 	s.view.mu.RUnlock()
 	if n == nil || err != nil {
 		return false, err
 	}
 	c := &adoption{logEntries: l, newerSet: n, had: l.rec.SetVersion}
-	for _, f := range []func(context.Context, *Store) error{c.take, c.leave, c.tell} {
+	for _, f := range []func(context.Context, *Store) error{c.take, c.leave, c.addJournalEntry} {
 		if err := f(ctx, s); err != nil {
 			return false, err
 		}
@@ -269,12 +269,12 @@ func (c *adoption) reserve(ctx context.Context, s *Store, replicaID, daemonID st
 	if condemned.Exists() {
 		c.ops = append(c.ops, clientv3.OpDelete(condemned.Key))
 	} else {
-		books, err := decodeEntry[schema.SpaceRecord](space)
+		reservation, err := decodeEntry[schema.SpaceRecord](space)
 		if err != nil {
 			return err
 		}
-		books.ReservedBytes += c.rec.ReplicaBytes
-		c.ops = append(c.ops, put(space.Key, books))
+		reservation.ReservedBytes += c.rec.ReplicaBytes
+		c.ops = append(c.ops, put(space.Key, reservation))
 	}
 	return c.release(daemon, live, replicaID)
 }
@@ -322,8 +322,8 @@ func (c *adoption) leave(ctx context.Context, s *Store) error {
 	return nil
 }
 
-// tell adds the journal entry.
-func (c *adoption) tell(ctx context.Context, s *Store) error {
+// addJournalEntry adds the journal entry.
+func (c *adoption) addJournalEntry(ctx context.Context, s *Store) error {
 	var came, went []string
 	for _, id := range slices.Sorted(slices.Values(c.members)) {
 		if d := c.at[id]; d != "" {
@@ -333,15 +333,15 @@ func (c *adoption) tell(ctx context.Context, s *Store) error {
 	for _, r := range c.gone {
 		went = append(went, r.ReplicaID+" on "+r.DaemonID)
 	}
-	entry, err := s.journal(ctx, c.logEntries, JournalEntry{Kind: JournalSetAdopted, Detail: clipDetail(fmt.Sprintf(
+	entry, err := s.logJournalOp(ctx, c.logEntries, JournalEntry{Kind: JournalSetAdopted, Detail: clipDetail(fmt.Sprintf(
 		"the record had set version %d, but the replicas' seals name version %d; added: %s; removed: %s",
-		c.had, c.version, named(came), named(went)))})
+		c.had, c.version, listNames(came), listNames(went)))})
 	c.ops = append(c.ops, entry)
 	return err
 }
 
-// again returns the error after an adoption: nil makes the caller retry with new reads.
-func again(err error) error {
+// unlessConflict returns the error after an adoption: nil makes the caller retry with new reads.
+func unlessConflict(err error) error {
 	if errors.Is(err, ErrConflict) {
 		return nil
 	}

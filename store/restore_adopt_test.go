@@ -86,7 +86,7 @@ func (b *behind) adopts(ctx context.Context, s *Store) error {
 			return false, err
 		}
 		_, err = s.adopt(ctx, l)
-		return err == nil, again(err)
+		return err == nil, unlessConflict(err)
 	})
 }
 

@@ -27,9 +27,9 @@ type priorState struct {
 // priorState must be called before each linearizable request, and the answer be passed to
 // checkRevision.
 func (s *Store) priorState() priorState {
-	p := priorState{ident: s.known()}
+	p := priorState{ident: s.knownIdentity()}
 	if p.ident != nil {
-		p.revision = p.ident.heard.Load()
+		p.revision = p.ident.highestRevision.Load()
 	}
 	return p
 }
@@ -52,7 +52,7 @@ func (s *Store) checkRevision(ctx context.Context, before priorState, h *pb.Resp
 	}
 	s.log.Error("etcd was rolled back or replaced; starting a new cluster generation",
 		"etcd", etcdName(h.ClusterId), "revision", h.Revision, "etcd_before", etcdName(id.etcdID), "revision_before", before.revision)
-	if _, err := s.reloadIdentity(ctx, newGeneration{least: id.life + 1}); err != nil {
+	if _, err := s.reloadIdentity(ctx, newGeneration{least: id.generation + 1}); err != nil {
 		return err
 	}
 	return errRolledBack
@@ -71,8 +71,8 @@ func (s *Store) checkClusterRecord(ctx context.Context, before priorState, recor
 		return err
 	}
 	due := newGeneration{least: rec.Generation}
-	if rec.Generation < id.life || record.ModRevision < id.mod {
-		due.least = id.life + 1
+	if rec.Generation < id.generation || record.ModRevision < id.mod {
+		due.least = id.generation + 1
 	}
 	_, err = s.reloadIdentity(ctx, due)
 	return err
@@ -81,8 +81,8 @@ func (s *Store) checkClusterRecord(ctx context.Context, before priorState, recor
 // noteRevision records that etcd has reached this revision.
 func (i *identity) noteRevision(rev int64) {
 	for {
-		old := i.heard.Load()
-		if rev <= old || i.heard.CompareAndSwap(old, rev) {
+		old := i.highestRevision.Load()
+		if rev <= old || i.highestRevision.CompareAndSwap(old, rev) {
 			return
 		}
 	}

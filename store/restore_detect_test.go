@@ -138,7 +138,7 @@ func TestACopiedFolderBeginsALife(t *testing.T) {
 	for i, s := range []*Store{first, second} {
 		eventually(t, "the server notices and shows what there is", func() bool {
 			_, shown := s.View().Log(lost.Name)
-			return !shown && s.known().life == 1 && s.Ready() == nil
+			return !shown && s.knownIdentity().generation == 1 && s.Ready() == nil
 		})
 		a := open(t, s, old.Name, func(o *OpenLogRequest) { o.Takeover = true })
 		if want := uint64(1<<generationShift + i); a.Epoch != want {

@@ -19,7 +19,7 @@ func (s *Store) establish(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
 		id, err := s.loadIdentity(ctx, newGeneration{})
 		if err == nil {
-			s.keep(id)
+			s.setIdentity(id)
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -61,7 +61,7 @@ func (s *Store) loadIdentity(ctx context.Context, due newGeneration) (*identity,
 	if err != nil {
 		return nil, err
 	}
-	id.clusterID, id.life, id.marks, id.heard = cluster.ClusterID, cluster.Generation, marks.Secret, new(atomic.Int64)
+	id.clusterID, id.generation, id.watermarkKey, id.highestRevision = cluster.ClusterID, cluster.Generation, marks.Secret, new(atomic.Int64)
 	return id, nil
 }
 
@@ -84,11 +84,11 @@ func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec schema.
 		}
 		var ops []clientv3.Op
 		if rec.EtcdID != "" {
-			told, err := s.startGeneration(ctx, &rec, id.etcdID, due)
+			journalOp, err := s.startGeneration(ctx, &rec, id.etcdID, due)
 			if err != nil {
 				return false, err
 			}
-			ops = append(ops, told)
+			ops = append(ops, journalOp)
 		}
 		rec.EtcdID = etcdName(id.etcdID)
 		_, made, err := s.etcd.WriteOnce(ctx, []clientv3.Cmp{e.Unchanged()}, append(ops, put(schema.KeyCluster, rec)))
@@ -118,19 +118,19 @@ func (s *Store) startGeneration(ctx context.Context, rec *schema.ClusterRecord, 
 	if due.daemonID != "" {
 		e = signed(ctx, e)
 	} // otherwise the caller whose request revealed it is not the cause
-	return s.entry(ctx, e)
+	return s.journalOp(ctx, e)
 }
 
 func etcdName(id uint64) string { return fmt.Sprintf("%016x", id) }
 
 // identityIn returns the identity for a decision that is based on a read of etcd. It reloads the
 // identity if etcd was replaced.
-func (s *Store) identityIn(ctx context.Context, at moment) (*identity, error) {
-	known, err := s.mustKnow()
+func (s *Store) identityIn(ctx context.Context, at readPoint) (*identity, error) {
+	known, err := s.requireIdentity()
 	if err != nil || known.etcdID == at.etcdID {
 		return known, err
 	}
-	return s.reloadIdentity(ctx, newGeneration{least: known.life + 1})
+	return s.reloadIdentity(ctx, newGeneration{least: known.generation + 1})
 }
 
 // reloadIdentity reloads the identity. It starts a new generation first if one is due.
@@ -140,24 +140,24 @@ func (s *Store) reloadIdentity(ctx context.Context, due newGeneration) (*identit
 		return nil, err
 	}
 	s.etcd.DropSharedLeases() // they may belong to another generation
-	return s.keep(now), nil
+	return s.setIdentity(now), nil
 }
 
-// keep stores an identity unless the present one is the same or newer, and returns the present one.
-// With another etcd or generation the view is rebuilt, even if another server detected the change:
-// this one may have followed the old etcd.
-func (s *Store) keep(id *identity) *identity {
+// setIdentity stores an identity unless the present one is the same or newer, and returns the
+// present one. With another etcd or generation the view is rebuilt, even if another server detected
+// the change: this one may have followed the old etcd.
+func (s *Store) setIdentity(id *identity) *identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := s.identity
 	switch {
 	case old == nil:
-	case old.etcdID != id.etcdID || old.life < id.life:
+	case old.etcdID != id.etcdID || old.generation < id.generation:
 		s.view.outdate()
-	case old.life > id.life || old.mod >= id.mod:
+	case old.generation > id.generation || old.mod >= id.mod:
 		return old
 	default: // the record was rewritten in the same generation
-		id.heard = old.heard
+		id.highestRevision = old.highestRevision
 	}
 	s.identity = id
 	return id

@@ -36,7 +36,7 @@ func setBack(t *testing.T, name string, through ...*Store) {
 	t.Helper()
 	before := make([]identity, len(through))
 	for i, s := range through {
-		before[i] = *s.known()
+		before[i] = *s.knownIdentity()
 		before[i].etcdID++
 	}
 	rewriteCluster(t, through[0], func(r *schema.ClusterRecord) { r.EtcdID = name })
@@ -58,7 +58,7 @@ func TestARestoredEtcdBeginsALife(t *testing.T) {
 		t.Fatalf("epoch %d in the first life", a.Epoch)
 	}
 	before := recordedCluster(t, s)
-	if before.Generation != 0 || before.EtcdID != etcdName(s.known().etcdID) || s.known().etcdID == 0 {
+	if before.Generation != 0 || before.EtcdID != etcdName(s.knownIdentity().etcdID) || s.knownIdentity().etcdID == 0 {
 		t.Fatalf("the record of the first life: %+v", before)
 	}
 
@@ -114,7 +114,7 @@ func TestAnOldIdentityTakesTheID(t *testing.T) {
 
 func TestNoLivesAreLeft(t *testing.T) {
 	t.Parallel()
-	o := opening{ident: &identity{life: 1 << 13}}
+	o := opening{ident: &identity{generation: 1 << 13}}
 	if _, _, err := o.next(&logEntries{}); err == nil {
 		t.Error("an epoch beyond what JSON readers agree on was handed out")
 	}

@@ -60,15 +60,15 @@ func (m *EtcdMark) check() error {
 	return nil
 }
 
-// mark returns the watermark for answers to daemons, or none if no answer of etcd is known in this
-// generation. A server that does not know of a new generation yet returns a watermark of the old
-// one, which proves nothing any more.
-func (s *Store) mark() EtcdMark {
-	id := s.known()
+// watermark returns the watermark for answers to daemons, or none if no answer of etcd is known in
+// this generation. A server that does not know of a new generation yet returns a watermark of the
+// old one, which proves nothing any more.
+func (s *Store) watermark() EtcdMark {
+	id := s.knownIdentity()
 	if id == nil {
 		return EtcdMark{}
 	}
-	m := EtcdMark{Life: id.life, Revision: id.heard.Load()}
+	m := EtcdMark{Life: id.generation, Revision: id.highestRevision.Load()}
 	if m.Revision < 1 {
 		return EtcdMark{}
 	}
@@ -78,7 +78,7 @@ func (s *Store) mark() EtcdMark {
 
 // proof returns the signature of a watermark.
 func (i *identity) proof(m *EtcdMark) []byte {
-	h := hmac.New(sha256.New, i.marks)
+	h := hmac.New(sha256.New, i.watermarkKey)
 	fmt.Fprintf(h, "graven etcd mark\n%s\n%d\n%d\n", i.clusterID, m.Life, m.Revision)
 	return h.Sum(nil)
 }
@@ -86,11 +86,11 @@ func (i *identity) proof(m *EtcdMark) []byte {
 // beyond says whether the watermark is above etcd's generation and revision. The revision must have
 // been read after the watermark was received.
 func (m *EtcdMark) beyond(id *identity, revision int64) bool {
-	return m.Life > id.life || m.Life == id.life && m.Revision > revision
+	return m.Life > id.generation || m.Life == id.generation && m.Revision > revision
 }
 
-// believes says whether the watermark's signature is valid.
-func (i *identity) believes(m *EtcdMark) bool {
+// verifies says whether the watermark's signature is valid.
+func (i *identity) verifies(m *EtcdMark) bool {
 	proof, err := hex.DecodeString(m.Proof)
 	return err == nil && hmac.Equal(proof, i.proof(m))
 }
@@ -102,13 +102,13 @@ func (s *Store) detectRollback(ctx context.Context, daemonID string, m EtcdMark,
 	switch {
 	case !m.beyond(id, revision):
 		return false, nil
-	case !id.believes(&m):
+	case !id.verifies(&m):
 		s.log.Warn("ignoring a revision watermark with an invalid signature",
 			"daemon", daemonID, "generation", m.Life, "revision", m.Revision)
 		return false, nil
 	}
 	how := fmt.Sprintf("daemon %s has a watermark of etcd %s at revision %d in generation %d, but etcd is at %d in generation %d: it was rolled back",
-		daemonID, etcdName(id.etcdID), m.Revision, m.Life, revision, id.life)
+		daemonID, etcdName(id.etcdID), m.Revision, m.Life, revision, id.generation)
 	_, err := s.reloadIdentity(ctx, newGeneration{least: m.Life + 1, daemonID: daemonID, proof: how})
 	return err == nil, err
 }
@@ -117,15 +117,15 @@ func (s *Store) detectRollback(ctx context.Context, daemonID string, m EtcdMark,
 // what this server knows. When a new generation starts, the daemon has to register again, like all
 // others.
 func (s *Store) checkWatermark(ctx context.Context, daemonID string, incarnation uint64, m EtcdMark) error {
-	id := s.known()
-	if id == nil || m == (EtcdMark{}) || !m.beyond(id, id.heard.Load()) || !id.believes(&m) {
+	id := s.knownIdentity()
+	if id == nil || m == (EtcdMark{}) || !m.beyond(id, id.highestRevision.Load()) || !id.verifies(&m) {
 		return nil
 	}
 	_, at, err := s.readAt(ctx) // another server may have been ahead, rather than etcd
 	if err != nil {
 		return err
 	}
-	if id, err = s.mustKnow(); err != nil {
+	if id, err = s.requireIdentity(); err != nil {
 		return err
 	}
 	proved, err := s.detectRollback(ctx, daemonID, m, id, at.revision)

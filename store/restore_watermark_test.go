@@ -14,7 +14,7 @@ import (
 // marked is a mark that a server of this store's cluster has made.
 func marked(s *Store, life uint64, revision int64) EtcdMark {
 	m := EtcdMark{Life: life, Revision: revision}
-	m.Proof = fmt.Sprintf("%x", s.known().proof(&m))
+	m.Proof = fmt.Sprintf("%x", s.knownIdentity().proof(&m))
 	return m
 }
 
@@ -75,8 +75,8 @@ func TestADaemonKnowsThatEtcdWasSetBack(t *testing.T) {
 			r.putBack(yesterday)
 
 			first, second := r.through(), r.through()
-			if first.known().life != 0 || second.known().life != 0 || etcdRevision(t, first) >= d.Mark.Revision {
-				t.Fatalf("this was to be noticed by nobody: %+v, %+v, mark %+v", first.known(), second.known(), d.Mark)
+			if first.knownIdentity().generation != 0 || second.knownIdentity().generation != 0 || etcdRevision(t, first) >= d.Mark.Revision {
+				t.Fatalf("this was to be noticed by nobody: %+v, %+v, mark %+v", first.knownIdentity(), second.knownIdentity(), d.Mark)
 			}
 			if err := comes(t, first, d); err != nil {
 				t.Fatal(err)
@@ -121,8 +121,8 @@ func TestMarksThatProveNothing(t *testing.T) {
 	}
 	eventually(t, "the life has begun", func() bool { return s.Ready() == nil })
 	d := daemon(t, s)
-	ahead := s.known().heard.Load() + 1000
-	other := *s.known()
+	ahead := s.knownIdentity().highestRevision.Load() + 1000
+	other := *s.knownIdentity()
 	other.clusterID = "5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11"
 	for name, m := range map[string]func() EtcdMark{
 		"none":                      func() EtcdMark { return EtcdMark{} },
@@ -141,11 +141,11 @@ func TestMarksThatProveNothing(t *testing.T) {
 	} {
 		d.Mark = m()
 		a, err := s.Register(t.Context(), d)
-		if err != nil || a.Mark.Life != 1 || a.Mark.Revision < a.Revision || !s.known().believes(&a.Mark) {
+		if err != nil || a.Mark.Life != 1 || a.Mark.Revision < a.Revision || !s.knownIdentity().verifies(&a.Mark) {
 			t.Errorf("registering with a mark %s: %+v, %v", name, a, err)
 		}
 		h, err := s.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: d.DaemonID, Incarnation: d.Incarnation, Free: d.Free, Mark: m()})
-		if err != nil || !s.known().believes(&h.Mark) {
+		if err != nil || !s.knownIdentity().verifies(&h.Mark) {
 			t.Errorf("a heartbeat with a mark %s: %+v, %v", name, h, err)
 		}
 		if rec := recordedCluster(t, s); rec.Generation != 1 {
@@ -170,7 +170,7 @@ func TestAMarkOfALifeThatWasForgotten(t *testing.T) {
 	if err != nil || a.Mark.Life != 3 {
 		t.Errorf("registered: %+v, %v", a, err)
 	}
-	eventually(t, "the other server hears of it without being asked", func() bool { return other.known().life == 3 })
+	eventually(t, "the other server hears of it without being asked", func() bool { return other.knownIdentity().generation == 3 })
 	if a := open(t, other, l.Name); a.Epoch != 3<<generationShift {
 		t.Errorf("epoch %d", a.Epoch)
 	}
@@ -188,7 +188,7 @@ func TestAMarkOfAServerThatIsAhead(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 10 {
-		behind.known().heard.Store(1)
+		behind.knownIdentity().highestRevision.Store(1)
 		h, err := behind.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: d.DaemonID, Incarnation: 1, Free: d.Free, Mark: a.Mark})
 		if err != nil || h.Mark.Life != 0 {
 			t.Errorf("its heartbeat: %+v, %v", h, err)
@@ -208,7 +208,7 @@ func TestAMarkFromSomebodyElse(t *testing.T) {
 	if _, err := s.Register(bound, d); err != nil {
 		t.Fatal(err)
 	}
-	d.Mark = marked(s, 0, s.known().heard.Load()+1000)
+	d.Mark = marked(s, 0, s.knownIdentity().highestRevision.Load()+1000)
 	if _, err := s.Register(thief, d); !errors.Is(err, ErrForeignDaemon) {
 		t.Errorf("a registration by another one: %v", err)
 	}
@@ -278,23 +278,23 @@ func TestNoMarkOfWhatWasNotHeard(t *testing.T) {
 	t.Parallel()
 	s := &Store{view: newView(0)}
 	none := EtcdMark{}
-	if m := s.mark(); m != none {
+	if m := s.watermark(); m != none {
 		t.Errorf("before the cluster is known: %+v", m)
 	}
-	s.keep(&identity{heard: new(atomic.Int64), mod: 1})
-	if m := s.mark(); m != none {
+	s.setIdentity(&identity{highestRevision: new(atomic.Int64), mod: 1})
+	if m := s.watermark(); m != none {
 		t.Errorf("before anything was heard: %+v", m)
 	}
-	s.known().noteRevision(7)
-	if m := s.mark(); m.Life != 0 || m.Revision != 7 {
+	s.knownIdentity().noteRevision(7)
+	if m := s.watermark(); m.Life != 0 || m.Revision != 7 {
 		t.Errorf("at revision 7: %+v", m)
 	}
-	s.keep(&identity{heard: new(atomic.Int64), mod: 2}) // the record was written for another reason
-	if m := s.mark(); m.Revision != 7 {
+	s.setIdentity(&identity{highestRevision: new(atomic.Int64), mod: 2}) // the record was written for another reason
+	if m := s.watermark(); m.Revision != 7 {
 		t.Errorf("at revision 7 of the same life: %+v", m)
 	}
-	s.keep(&identity{heard: new(atomic.Int64), mod: 3, life: 1})
-	if m := s.mark(); m != none {
+	s.setIdentity(&identity{highestRevision: new(atomic.Int64), mod: 3, generation: 1})
+	if m := s.watermark(); m != none {
 		t.Errorf("what was heard in the life before is told of the new one: %+v", m)
 	}
 }

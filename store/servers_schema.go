@@ -113,13 +113,13 @@ func (s *Store) keepSchema(ctx context.Context) error {
 func (s *Store) changeSchema(ctx context.Context) error {
 	s.view.mu.RLock()
 	due, row, seen := s.view.dueSchema(), s.view.t.schema, s.view.revision
-	unsettled := s.view.t.unsettledSnapshots()
+	unsettled := s.view.t.unmergedSnapshots()
 	s.view.mu.RUnlock()
 	if due == 0 {
 		return nil
 	}
 	for _, id := range unsettled {
-		if err := s.settleSnapshots(ctx, id); err != nil {
+		if err := s.mergeSnapshotChanges(ctx, id); err != nil {
 			return err
 		}
 	}

@@ -91,9 +91,9 @@ func (s *Store) Run(ctx context.Context) error {
 	g.Go(func() error { return s.feedView(ctx) })
 	g.Go(func() error { return s.probeView(ctx) })
 	g.Go(func() error { return s.lead(ctx) })
-	g.Go(func() error { return s.tendJournal(ctx) })
+	g.Go(func() error { return s.maintainJournal(ctx) })
 	g.Go(func() error { return s.watchHealth(ctx) })
-	g.Go(func() error { return s.keepPeriods(ctx) })
+	g.Go(func() error { return s.advancePeriods(ctx) })
 	g.Go(func() error { return s.shareActivity(ctx) })
 	g.Go(func() error { return s.keepSchema(ctx) })
 	err := g.Wait()
@@ -109,7 +109,7 @@ func (s *Store) View() *View { return s.view }
 // Ready returns nil if the cluster's identity is known and the view is not older than
 // Options.MaxLag. Otherwise the error says what is missing, and is ErrUnavailable.
 func (s *Store) Ready() error {
-	if s.known() == nil {
+	if s.knownIdentity() == nil {
 		return fmt.Errorf("%w: the cluster's identity has not been read yet", ErrUnavailable)
 	}
 	if err := s.view.fresh(); err != nil {
@@ -138,7 +138,7 @@ func (s *Store) WaitReady(ctx context.Context) error {
 
 // ClusterID returns the cluster's UUID, or "" while it is not known.
 func (s *Store) ClusterID() string {
-	if id := s.known(); id != nil {
+	if id := s.knownIdentity(); id != nil {
 		return id.clusterID
 	}
 	return ""
@@ -157,22 +157,22 @@ func (s *Store) GrantKeys() map[string]string {
 
 // identity is the identity of the cluster, which all servers share.
 type identity struct {
-	clusterID string
-	etcdID    uint64        // etcd's own cluster ID
-	life      uint64        // the cluster generation
-	mod       int64         // ModRevision of the cluster's record
-	marks     []byte        // HMAC key of revision watermarks
-	heard     *atomic.Int64 // the highest revision seen in this generation
+	clusterID       string
+	etcdID          uint64        // etcd's own cluster ID
+	generation      uint64        // the cluster generation
+	mod             int64         // ModRevision of the cluster's record
+	watermarkKey    []byte        // HMAC key of revision watermarks
+	highestRevision *atomic.Int64 // the highest revision seen in this generation
 }
 
-func (s *Store) known() *identity {
+func (s *Store) knownIdentity() *identity {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.identity
 }
 
-func (s *Store) mustKnow() (*identity, error) {
-	if id := s.known(); id != nil {
+func (s *Store) requireIdentity() (*identity, error) {
+	if id := s.knownIdentity(); id != nil {
 		return id, nil
 	}
 	return nil, fmt.Errorf("%w: the cluster's identity has not been read yet", ErrUnavailable)

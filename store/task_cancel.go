@@ -57,7 +57,7 @@ func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	entry, err := s.entry(ctx, signed(ctx, JournalEntry{
+	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
 		Kind: JournalOperatorCancelled, LogID: rec.LogID, LogName: rec.LogName, DaemonID: rec.DaemonID, ReplicaID: rec.ReplicaID,
 		Detail: fmt.Sprintf("task %s was cancelled", id),
 	}))

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// lookEvery is how often the leader checks whether the view has changed.
-	lookEvery = 100 * time.Millisecond
+	// checkViewEvery is how often the leader checks whether the view has changed.
+	checkViewEvery = 100 * time.Millisecond
 	// planEvery is how often it plans without a change, because some conditions depend on time.
 	planEvery = time.Second
 )
@@ -85,43 +85,43 @@ func (s *Store) clientUntil(ctx context.Context) *clientv3.Client {
 	return c
 }
 
-// restAfter returns the pause before the next plan, given how long making one took. While many
+// planBackoff returns the pause before the next plan, given how long making one took. While many
 // daemons register, one plan covers many changes.
-func restAfter(took time.Duration) time.Duration { return min(40*took, 2*time.Second) }
+func planBackoff(took time.Duration) time.Duration { return min(40*took, 2*time.Second) }
 
 // leader runs the background tasks of one term.
 type leader struct {
-	s         *Store
-	term      *term
-	begun     time.Time // when the term began
-	planner   *planner.Planner
-	chronicle chronicle
+	s       *Store
+	term    *term
+	begun   time.Time // when the term began
+	planner *planner.Planner
+	outages outageTracker
 
 	seen    int64            // the view's revision in the last plan
 	mods    map[string]int64 // the ModRevisions of the tasks in that plan
 	planned time.Time
-	rest    time.Duration // the least time from planned to the next plan
+	backoff time.Duration // the least time from planned to the next plan
 }
 
 func (l *leader) run(ctx context.Context) error {
-	t := time.NewTicker(lookEvery)
+	t := time.NewTicker(checkViewEvery)
 	defer t.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-t.C:
-			l.look(ctx)
+			l.planIfDue(ctx)
 		}
 	}
 }
 
-// look plans if it is time to. It does nothing while the view lags, because decisions need current
-// state.
-func (l *leader) look(ctx context.Context) {
+// planIfDue plans if it is time to. It does nothing while the view lags, because decisions need
+// current state.
+func (l *leader) planIfDue(ctx context.Context) {
 	v := l.s.view
 	rev, lag := v.Revision(), v.Lag()
-	if lag > l.s.opts.MaxLag || time.Since(l.planned) < l.rest || rev == l.seen && time.Since(l.planned) < planEvery {
+	if lag > l.s.opts.MaxLag || time.Since(l.planned) < l.backoff || rev == l.seen && time.Since(l.planned) < planEvery {
 		return
 	}
 	l.seen, l.planned = rev, time.Now()
@@ -129,14 +129,14 @@ func (l *leader) look(ctx context.Context) {
 	if l.s.markOnly {
 		return
 	}
-	l.tellOutages(ctx)
+	l.recordOutages(ctx)
 	begun := time.Now()
 	v.mu.RLock()
 	view, set := l.s.plans.update(v.t), *v.t.planner
 	l.mods = v.t.taskMods()
 	v.mu.RUnlock()
 	plan := l.planner.Plan(view, plannerLimits(&set.Limits, l.s.opts.RecoverAfter), set.Paused, planner.Duration(time.Since(l.begun)))
-	l.rest = restAfter(time.Since(begun)) // without the wait for etcd, which costs no CPU
+	l.backoff = planBackoff(time.Since(begun)) // without the wait for etcd, which costs no CPU
 	if l.s.planned != nil {
 		l.s.planned(&plan)
 	}

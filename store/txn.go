@@ -12,8 +12,8 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// viewPatience is how long a call waits for the view to show its change.
-const viewPatience = time.Second
+// viewTimeout is how long a call waits for the view to show its change.
+const viewTimeout = time.Second
 
 // call returns the context for one call of the store's API.
 func (s *Store) call(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -26,8 +26,8 @@ func (s *Store) read(ctx context.Context, keys ...string) ([]etcd.Entry, int64, 
 	return entries, at.revision, err
 }
 
-// moment says at which revision, and from which etcd, something was read.
-type moment struct {
+// readPoint says at which revision, and from which etcd, something was read.
+type readPoint struct {
 	etcdID   uint64
 	revision int64
 	cluster  etcd.Entry // the cluster's record, with the generation
@@ -35,19 +35,19 @@ type moment struct {
 
 // readAt is read, and also returns the moment. Afterwards the known identity is at least as new as
 // that.
-func (s *Store) readAt(ctx context.Context, keys ...string) ([]etcd.Entry, moment, error) {
-	entries, at, err := s.ask(ctx, keys)
+func (s *Store) readAt(ctx context.Context, keys ...string) ([]etcd.Entry, readPoint, error) {
+	entries, at, err := s.readOnce(ctx, keys)
 	if errors.Is(err, errRolledBack) {
-		entries, at, err = s.ask(ctx, keys)
+		entries, at, err = s.readOnce(ctx, keys)
 	}
 	if err != nil {
-		return nil, moment{}, err
+		return nil, readPoint{}, err
 	}
 	return entries, at, nil
 }
 
-// ask makes one linearizable read, and checks whether etcd was rolled back.
-func (s *Store) ask(ctx context.Context, keys []string) ([]etcd.Entry, moment, error) {
+// readOnce makes one linearizable read, and checks whether etcd was rolled back.
+func (s *Store) readOnce(ctx context.Context, keys []string) ([]etcd.Entry, readPoint, error) {
 	keys = append(slices.Clone(keys), schema.KeyCluster)
 	ops := make([]clientv3.Op, len(keys))
 	for i, k := range keys {
@@ -58,7 +58,7 @@ func (s *Store) ask(ctx context.Context, keys []string) ([]etcd.Entry, moment, e
 		return s.client.Txn(ctx).Then(ops...).Commit()
 	})
 	if err != nil {
-		return nil, moment{}, etcd.WrapError(ctx, "read etcd", err)
+		return nil, readPoint{}, etcd.WrapError(ctx, "read etcd", err)
 	}
 	entries := make([]etcd.Entry, len(keys))
 	for i, k := range keys {
@@ -68,9 +68,9 @@ func (s *Store) ask(ctx context.Context, keys []string) ([]etcd.Entry, moment, e
 		}
 	}
 	last := len(keys) - 1
-	at := moment{etcdID: resp.Header.ClusterId, revision: resp.Header.Revision, cluster: entries[last]}
+	at := readPoint{etcdID: resp.Header.ClusterId, revision: resp.Header.Revision, cluster: entries[last]}
 	if err := s.checkRevision(ctx, before, resp.Header); err != nil {
-		return nil, moment{}, err
+		return nil, readPoint{}, err
 	}
 	return entries[:last], at, s.checkClusterRecord(ctx, before, at.cluster)
 }
@@ -89,7 +89,7 @@ func (s *Store) commit(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.
 		return resp.Header.Revision, false, nil
 	}
 	// The change was made even if the view does not show it in time.
-	ctx, cancel := context.WithTimeout(ctx, viewPatience)
+	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
 	_ = s.view.WaitRevision(ctx, made)
 	return made, true, nil

@@ -14,38 +14,38 @@ import (
 // from a watch. Its methods return copies. While etcd is unreachable, the view keeps its last
 // state, and Lag grows.
 type View struct {
-	maxLag  time.Duration
-	nudge   chan struct{} // a caller waits for a revision; capacity 1
-	grown   chan struct{} // the journal exceeds its limits; capacity 1
-	stalled chan struct{} // the watch lags behind etcd; capacity 1
-	bounds  func(journalClass) (entries, bytes int)
+	maxLag         time.Duration
+	progressWanted chan struct{} // a caller waits for a revision; capacity 1
+	grown          chan struct{} // the journal exceeds its limits; capacity 1
+	stalled        chan struct{} // the watch lags behind etcd; capacity 1
+	bounds         func(journalClass) (entries, bytes int)
 
 	schemaDue chan struct{} // the cluster's record needs another schema version; capacity 1
 	downgrade bool          // Options.AllowDowngrade
 
-	mu       sync.RWMutex
-	t        *tables
-	revision int64
-	changed  int64 // revision of the last change that a watch brought; 0 after a rebuild
-	filled   bool
-	caughtUp time.Time     // when the view last had etcd's newest revision
-	advanced chan struct{} // closed and replaced whenever revision grows
-	trouble  error         // why the view can't be updated, for display
-	wanted   int64         // the highest revision that a caller has waited for
-	past     bool          // the view is of an earlier cluster generation
-	ended    chan struct{} // closed and replaced when the cluster generation ends
+	mu        sync.RWMutex
+	t         *tables
+	revision  int64
+	changed   int64 // revision of the last change that a watch brought; 0 after a rebuild
+	filled    bool
+	caughtUp  time.Time     // when the view last had etcd's newest revision
+	advanced  chan struct{} // closed and replaced whenever revision grows
+	lastError error         // why the view can't be updated, for display
+	wanted    int64         // the highest revision that a caller has waited for
+	past      bool          // the view is of an earlier cluster generation
+	ended     chan struct{} // closed and replaced when the cluster generation ends
 }
 
 func newView(maxLag time.Duration) *View {
 	return &View{
-		maxLag:    maxLag,
-		nudge:     make(chan struct{}, 1),
-		grown:     make(chan struct{}, 1),
-		stalled:   make(chan struct{}, 1),
-		schemaDue: make(chan struct{}, 1),
-		t:         newTables(),
-		advanced:  make(chan struct{}),
-		ended:     make(chan struct{}),
+		maxLag:         maxLag,
+		progressWanted: make(chan struct{}, 1),
+		grown:          make(chan struct{}, 1),
+		stalled:        make(chan struct{}, 1),
+		schemaDue:      make(chan struct{}, 1),
+		t:              newTables(),
+		advanced:       make(chan struct{}),
+		ended:          make(chan struct{}),
 	}
 }
 
@@ -61,7 +61,7 @@ func (v *View) Revision() int64 {
 func (v *View) Life() uint64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return v.t.life
+	return v.t.generation
 }
 
 // Lag returns the time since the view was last known to have etcd's newest revision. This is
@@ -91,8 +91,8 @@ func (v *View) Filled() error {
 }
 
 func (v *View) unfilled() error {
-	if v.trouble != nil {
-		return fmt.Errorf("%w: the view has not been filled yet: %w", ErrUnavailable, v.trouble)
+	if v.lastError != nil {
+		return fmt.Errorf("%w: the view has not been filled yet: %w", ErrUnavailable, v.lastError)
 	}
 	return fmt.Errorf("%w: the view has not been filled yet", ErrUnavailable)
 }
@@ -103,8 +103,8 @@ func (v *View) fresh() error {
 	switch lag := v.lag(); {
 	case !v.filled:
 		return v.unfilled()
-	case lag > v.maxLag && v.trouble != nil:
-		return fmt.Errorf("%w: the view is %v old: %w", ErrUnavailable, lag.Round(time.Millisecond), v.trouble)
+	case lag > v.maxLag && v.lastError != nil:
+		return fmt.Errorf("%w: the view is %v old: %w", ErrUnavailable, lag.Round(time.Millisecond), v.lastError)
 	case lag > v.maxLag:
 		return fmt.Errorf("%w: the view is %v old", ErrUnavailable, lag.Round(time.Millisecond))
 	}
@@ -120,7 +120,7 @@ func (v *View) WaitRevision(ctx context.Context, rev int64) error {
 			return nil
 		}
 		select {
-		case v.nudge <- struct{}{}:
+		case v.progressWanted <- struct{}{}:
 		default:
 		}
 		select {
@@ -274,11 +274,11 @@ func (v *View) advance(rev int64) {
 	v.advanced = make(chan struct{})
 }
 
-// noteTrouble records why the view can't be updated; nil clears it.
-func (v *View) noteTrouble(err error) {
+// setLastError records why the view can't be updated; nil clears it.
+func (v *View) setLastError(err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble = err
+	v.lastError = err
 }
 
 // noteCurrent records that rev was etcd's newest revision at that time. It returns false if the
@@ -295,11 +295,11 @@ func (v *View) noteCurrent(rev int64, then time.Time) bool {
 	return true
 }
 
-// heard records that a daemon has renewed its lease with this server.
-func (v *View) heard(daemonID string) {
+// recordHeartbeat records that a daemon has renewed its lease with this server.
+func (v *View) recordHeartbeat(daemonID string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if d := v.t.daemons[daemonID]; d != nil {
-		d.heard = time.Now()
+		d.lastHeartbeat = time.Now()
 	}
 }

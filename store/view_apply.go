@@ -103,21 +103,21 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		})
 	case schema.TableCluster:
 		return load(e, func(rec *schema.ClusterRecord) {
-			t.life, t.schema.cluster, t.schema.mod = rec.Generation, rec, e.ModRevision
+			t.generation, t.schema.cluster, t.schema.mod = rec.Generation, rec, e.ModRevision
 		})
 	case schema.TableJournal:
 		t.journal.set(id, e)
 	case schema.TableKeys:
 		return t.setGranting(e, now)
 	default:
-		t.setShown(table, id, e, now)
+		t.setInformational(table, id, e, now)
 	}
 	return nil
 }
 
-// setShown updates the records that are only for display. It skips a value that can't be decoded,
-// so that the view keeps working.
-func (t *tables) setShown(table, id string, e etcd.Entry, now time.Time) {
+// setInformational updates the records that are only for display. It skips a value that can't be
+// decoded, so that the view keeps working.
+func (t *tables) setInformational(table, id string, e etcd.Entry, now time.Time) {
 	switch table {
 	case schema.TableStopped:
 		_ = load(e, func(rec *schema.StoppedRecord) { t.stopped[id] = rec.Incarnation })
@@ -163,7 +163,7 @@ func (t *tables) remove(key string, now time.Time) {
 	case schema.TableLive:
 		d := t.row(id)
 		if d.live != nil {
-			d.heard = latest(d.heard, d.live.lastRenewal(now))
+			d.lastHeartbeat = latest(d.lastHeartbeat, d.live.lastRenewal(now))
 		}
 		d.live, d.downAt = nil, now
 		t.logsChanged(id)
@@ -250,7 +250,7 @@ func (t *tables) row(id string) *daemonRow {
 // refresh updates the indexes after a change of a daemon's row, and deletes the row if it is empty.
 func (t *tables) refresh(id string) {
 	t.daemonChanged(id)
-	t.testedChanged(id)
+	t.probedChanged(id)
 	t.placeDisk(id)
 	d := t.daemons[id]
 	if d == nil {
@@ -348,7 +348,7 @@ func (t *tables) inherit(old *tables) {
 	}
 	for id, d := range t.daemons {
 		if o := old.daemons[id]; o != nil {
-			d.heard = o.heard
+			d.lastHeartbeat = o.lastHeartbeat
 			if d.live == nil {
 				d.downAt, d.session = o.downAt, o.session
 			}

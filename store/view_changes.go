@@ -41,7 +41,7 @@ func (c *Changes) Next() Changed {
 	t := c.view.t
 	anew, daemons, logs := c.take(t)
 	out := Changed{
-		Revision: c.view.revision, Life: t.life, Anew: anew,
+		Revision: c.view.revision, Life: t.generation, Anew: anew,
 		Daemons: make(map[string]*Daemon, len(daemons)), Logs: make(map[string]*Log, len(logs)),
 	}
 	for id := range daemons {

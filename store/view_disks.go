@@ -10,15 +10,15 @@ import (
 
 // diskTables holds the view's store disks and the copies of volumes on them.
 type diskTables struct {
-	disks      map[string]*diskRow              // by daemon ID
-	diskOwners map[string]string                // the daemon that offers each disk, by disk ID
-	sets       map[string]*schema.CopySetRecord // by volume ID
-	onDisk     map[string]map[string]bool       // the IDs of the volumes whose sets have a copy on a disk, by disk ID
-	unneeded   map[string]map[string]int64      // by daemon ID and copy ID, since which revision
-	auditRound int64                            // the highest round that any record has had
-	arriving   map[string]map[string]bool       // like onDisk, for the copies that the disk has not yet reported as complete
-	room       *placement.Index                 // the daemons, with the space that is available for copies
-	ample      *placement.Index                 // the same, with the space up to the nearly-full threshold
+	disks        map[string]*diskRow              // by daemon ID
+	diskOwners   map[string]string                // the daemon that offers each disk, by disk ID
+	sets         map[string]*schema.CopySetRecord // by volume ID
+	onDisk       map[string]map[string]bool       // the IDs of the volumes whose sets have a copy on a disk, by disk ID
+	unneeded     map[string]map[string]int64      // by daemon ID and copy ID, since which revision
+	auditRound   int64                            // the highest round that any record has had
+	rebuilding   map[string]map[string]bool       // like onDisk, for the copies that the disk has not yet reported as complete
+	diskIndex    *placement.Index                 // the daemons, with the space that is available for copies
+	notFullIndex *placement.Index                 // the same, with the space up to the nearly-full threshold
 
 	fullPercent int // see Options
 }
@@ -32,8 +32,8 @@ type diskRow struct {
 func newDiskTables() diskTables {
 	return diskTables{
 		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*schema.CopySetRecord),
-		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]int64), room: placement.NewIndex(),
-		arriving: make(map[string]map[string]bool), ample: placement.NewIndex(),
+		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]int64), diskIndex: placement.NewIndex(),
+		rebuilding: make(map[string]map[string]bool), notFullIndex: placement.NewIndex(),
 	}
 }
 
@@ -41,7 +41,7 @@ func (t *tables) setDisk(daemonID string, rec *schema.DiskRecord, mod int64) {
 	if old := t.disks[daemonID]; old != nil && old.rec.DiskID != rec.DiskID {
 		t.removeDisk(daemonID)
 	}
-	t.testedChanged(daemonID)
+	t.probedChanged(daemonID)
 	row := &diskRow{rec: rec, mod: mod, copies: make(map[string]*StoredCopy, len(rec.Copies))}
 	for i := range rec.Copies {
 		row.copies[rec.Copies[i].CopyID] = &rec.Copies[i]
@@ -77,9 +77,9 @@ func (t *tables) setCopies(volumeID string, rec *schema.CopySetRecord, mod int64
 		c := &rec.Copies[i]
 		c.SetRevision = mod
 		if t.onDisk[c.DiskID] == nil {
-			t.onDisk[c.DiskID], t.arriving[c.DiskID] = make(map[string]bool), make(map[string]bool)
+			t.onDisk[c.DiskID], t.rebuilding[c.DiskID] = make(map[string]bool), make(map[string]bool)
 		}
-		t.onDisk[c.DiskID][volumeID], t.arriving[c.DiskID][volumeID] = true, true
+		t.onDisk[c.DiskID][volumeID], t.rebuilding[c.DiskID][volumeID] = true, true
 		t.daemonChanged(t.diskOwners[c.DiskID])
 	}
 	for _, c := range rec.Copies {
@@ -91,7 +91,7 @@ func (t *tables) removeCopies(volumeID string) {
 	if rec := t.sets[volumeID]; rec != nil {
 		for _, c := range rec.Copies {
 			delete(t.onDisk[c.DiskID], volumeID)
-			delete(t.arriving[c.DiskID], volumeID)
+			delete(t.rebuilding[c.DiskID], volumeID)
 			t.placeDisk(t.diskOwners[c.DiskID])
 			t.daemonChanged(t.diskOwners[c.DiskID])
 		}

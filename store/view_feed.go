@@ -39,7 +39,7 @@ func (s *Store) feedView(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		s.view.noteTrouble(err)
+		s.view.setLastError(err)
 		s.log.Warn("the view lost its connection to etcd and will be rebuilt", "error", err)
 		if err := etcd.Sleep(ctx, etcd.Backoff(attempt)); err != nil {
 			return err
@@ -91,7 +91,7 @@ func (v *View) replace(t *tables, rev int64, ended <-chan struct{}) bool {
 	}
 	v.past = false
 	t.inherit(v.t)
-	v.t, v.filled, v.trouble = t, true, nil
+	v.t, v.filled, v.lastError = t, true, nil
 	v.noteGrowth()
 	v.noteSchema()
 	// After a rollback the revision is lower than before. All waiters are woken and check again.
@@ -197,7 +197,7 @@ func (s *Store) requestProgress(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.view.nudge:
+		case <-s.view.progressWanted:
 		}
 		// Usually an event arrives first, so wait a moment.
 		if etcd.Sleep(ctx, 5*time.Millisecond) != nil {

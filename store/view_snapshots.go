@@ -49,7 +49,7 @@ func (t *tables) snapshotsChanged(volumeID string) {
 // first. Each volume has its own channel, so a change wakes only that volume's waiters.
 func (v *View) awaitSnapshots(ctx context.Context, volumeID string, look func(*tables, *volumeRow) bool) bool {
 	for {
-		changed := v.lookAtSnapshots(volumeID, look)
+		changed := v.checkOrSubscribe(volumeID, look)
 		if changed == nil {
 			return true
 		}
@@ -61,9 +61,9 @@ func (v *View) awaitSnapshots(ctx context.Context, volumeID string, look func(*t
 	}
 }
 
-// lookAtSnapshots returns nil if look is satisfied, and otherwise a channel that is closed at the
+// checkOrSubscribe returns nil if look is satisfied, and otherwise a channel that is closed at the
 // next change.
-func (v *View) lookAtSnapshots(volumeID string, look func(*tables, *volumeRow) bool) <-chan struct{} {
+func (v *View) checkOrSubscribe(volumeID string, look func(*tables, *volumeRow) bool) <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if look(v.t, v.t.volumes[volumeID]) {

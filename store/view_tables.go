@@ -43,9 +43,9 @@ type tables struct {
 
 	diskTables
 
-	changes []*Changes
-	made    time.Time // leases that expired earlier are not known
-	life    uint64    // the cluster generation
+	changes    []*Changes
+	made       time.Time // leases that expired earlier are not known
+	generation uint64    // the cluster generation
 
 	tasks map[string]*taskRow
 	// taskIDs has the IDs of all tasks, including removals of condemned replicas, sorted.
@@ -61,21 +61,21 @@ type tables struct {
 }
 
 type daemonRow struct {
-	rec       *schema.DaemonRecord // nil if there are only other records about the daemon
-	recMod    int64
-	live      *liveRow
-	reserved  int64
-	spaceMod  int64
-	replicas  map[string]string             // replica ID to log ID, from the logs' records
-	learners  map[string]string             // the same, for learners only
-	work      map[string]*schema.TaskRecord // tasks that the daemon carries out
-	counted   planner.Liveness              // its part of the tables' liveness
-	session   int64                         // changes whenever the daemon comes up; 0 if it has not since the view was filled
-	condemned map[string]schema.CondemnedRecord
-	heard     time.Time    // when this server last renewed its lease
-	downAt    time.Time    // when this server saw the lease expire
-	tried     atomic.Int64 // when this server last had another daemon dial it, in Unix nanoseconds
-	tries     atomic.Int32 // how often, since it was reachable
+	rec           *schema.DaemonRecord // nil if there are only other records about the daemon
+	recMod        int64
+	live          *liveRow
+	reserved      int64
+	spaceMod      int64
+	replicas      map[string]string             // replica ID to log ID, from the logs' records
+	learners      map[string]string             // the same, for learners only
+	work          map[string]*schema.TaskRecord // tasks that the daemon carries out
+	counted       planner.Liveness              // its part of the tables' liveness
+	session       int64                         // changes whenever the daemon comes up; 0 if it has not since the view was filled
+	condemned     map[string]schema.CondemnedRecord
+	lastHeartbeat time.Time    // when this server last renewed its lease
+	downAt        time.Time    // when this server saw the lease expire
+	tried         atomic.Int64 // when this server last had another daemon dial it, in Unix nanoseconds
+	tries         atomic.Int32 // how often, since it was reachable
 }
 
 // liveRow is a daemon's live record. lease is the lease that a heartbeat renews.
@@ -209,14 +209,14 @@ func (t *tables) daemon(id string, d *daemonRow) Daemon {
 		out.Health, out.LeaseTTLSeconds = l.rec.Health, l.rec.TTLSeconds
 		out.Replicas, out.Missing = slices.Clone(l.rec.Replicas), slices.Clone(l.rec.Missing)
 		out.ReportedAt = l.rec.ReportedAt
-		out.LastSeen = latest(out.LastSeen, l.rec.ReportedAt, d.heard.UTC())
+		out.LastSeen = latest(out.LastSeen, l.rec.ReportedAt, d.lastHeartbeat.UTC())
 		out.ModRevision = max(out.ModRevision, l.mod)
 		return out
 	}
 	out.DownSince, out.Stopped = d.rec.DownSince, t.wasStopped(id, d.rec)
 	if out.DownSince.IsZero() {
 		out.DownSince = d.downAt.UTC()
-		out.LastSeen = latest(out.LastSeen, d.heard.UTC())
+		out.LastSeen = latest(out.LastSeen, d.lastHeartbeat.UTC())
 	}
 	return out
 }

@@ -80,7 +80,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out := publicVolume(id, v.rec, t.log(v.rec.LogID, l))
 	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
-	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.InGeneration(t.life).Entries
+	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.InGeneration(t.generation).Entries
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
 	out.Origins = t.origins(id)

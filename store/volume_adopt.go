@@ -120,19 +120,19 @@ func (s *Store) readUnknown(ctx context.Context, id string) ([]clientv3.Cmp, err
 	case err != nil:
 		return nil, err
 	case es[0].Exists() || es[1].Exists():
-		return nil, &worded{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
+		return nil, &messageError{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
 	}
 	return []clientv3.Cmp{es[0].Unchanged(), es[1].Unchanged()}, nil
 }
 
 // addAdopted returns the comparisons and writes for the copies of an adopted volume, and for its
 // origins.
-func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) ([]clientv3.Cmp, []clientv3.Op, error) {
+func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, generation uint64) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, nil, err
 	}
 	var c setChange
-	if err := s.adoptObjects(ctx, &c, v, v.id, v.copies.InGeneration(life)); err != nil {
+	if err := s.adoptObjects(ctx, &c, v, v.id, v.copies.InGeneration(generation)); err != nil {
 		return nil, nil, err
 	}
 	clone, name := v.id, v.rec.Name
@@ -142,18 +142,18 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, life uint64) 
 			return c.cmps, c.ops, err
 		}
 		if o.Checkpoint == "" || len(o.Checkpoint) > maxCheckpoint {
-			return nil, nil, &worded{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)}
+			return nil, nil, &messageError{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)}
 		}
-		left := schema.RetiredRecord{Header: schema.NewHeader(), RetiredVolume: RetiredVolume{Checkpoint: o.Checkpoint, Clones: []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
+		retired := schema.RetiredRecord{Header: schema.NewHeader(), RetiredVolume: RetiredVolume{Checkpoint: o.Checkpoint, Clones: []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
 		if i+1 < len(v.adopt.Origins) {
-			left.Origin = &v.adopt.Origins[i+1].VolumeOrigin
+			retired.Origin = &v.adopt.Origins[i+1].VolumeOrigin
 		}
-		set := v.copies.InGeneration(life)
+		set := v.copies.InGeneration(generation)
 		set.Owner, set.Groups = o.Owner, o.Groups
 		if err := s.adoptObjects(ctx, &c, v, o.VolumeID, set); err != nil {
 			return nil, nil, err
 		}
-		c.ops = append(c.ops, put(schema.PrefixRetired+o.VolumeID, left))
+		c.ops = append(c.ops, put(schema.PrefixRetired+o.VolumeID, retired))
 		clone, name = o.VolumeID, o.Volume
 	}
 	return c.cmps, c.ops, nil
@@ -174,7 +174,7 @@ func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreatio
 	case len(found) == 0:
 		return fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
 	case len(found) > maxCopies:
-		return &worded{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
+		return &messageError{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
 			id, len(found), describeCopies(found), maxCopies)}
 	}
 	for _, d := range daemons { // origins share daemons, and etcd limits the comparisons of a transaction
@@ -199,11 +199,11 @@ func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation,
 	case err != nil:
 		return false, err
 	case es[1].Exists():
-		left, err := decodeEntry[schema.RetiredRecord](es[1])
-		if !slices.Contains(left.Clones, clone) {
-			left.Clones = append(left.Clones, clone)
+		retired, err := decodeEntry[schema.RetiredRecord](es[1])
+		if !slices.Contains(retired.Clones, clone) {
+			retired.Clones = append(retired.Clones, clone)
 		}
-		c.cmps, c.ops = append(c.cmps, es[1].Unchanged()), append(c.ops, put(es[1].Key, left))
+		c.cmps, c.ops = append(c.cmps, es[1].Unchanged()), append(c.ops, put(es[1].Key, retired))
 		return true, err
 	case !es[0].Exists():
 		return false, nil
@@ -213,9 +213,9 @@ func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation,
 	case err != nil:
 		return true, err
 	case !origin.DeletingSince.IsZero() || origin.IsMoving():
-		return true, &worded{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)}
+		return true, &messageError{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is being deleted or moved", origin.Name, name)}
 	case origin.UsesStoreDisks() != v.rec.UsesStoreDisks() || !origin.UsesStoreDisks() && origin.Stores[0].StoreID != v.rec.Stores[0].StoreID:
-		return true, &worded{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)}
+		return true, &messageError{ErrConflict, fmt.Sprintf("volume %s, from which %s was cloned, is in another store: %s", origin.Name, name, origin.Stores[0].URL)}
 	}
 	c.cmps, c.ops = append(c.cmps, es[0].Unchanged()), append(c.ops, put(schema.CloneKey(o.VolumeID, clone), newCloneRecord(o, name, schema.CloneWanted)))
 	return true, nil

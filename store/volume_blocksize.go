@@ -107,15 +107,15 @@ func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) er
 }
 
 func (s *Store) trySetBlockSize(ctx context.Context, v *volumeEntries, l *logEntries, bytes int) (bool, error) {
-	if err := s.noTarget(ctx, v); err != nil {
+	if err := s.checkNoMigration(ctx, v); err != nil {
 		return false, err
 	}
-	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)})
+	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeResized, Detail: fmt.Sprintf("to logical blocks of %d bytes", bytes)})
 	if err != nil {
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
 		[]clientv3.Cmp{v.volume.Unchanged(), l.writer.Unchanged()},
-		[]clientv3.Op{put(v.volume.Key, v.rec), putBlockSize(v.id, bytes), told})
+		[]clientv3.Op{put(v.volume.Key, v.rec), putBlockSize(v.id, bytes), journalOp})
 	return ok, err
 }

@@ -67,9 +67,9 @@ func (s *Store) addClone(ctx context.Context, v *volumeCreation) ([]clientv3.Cmp
 	return append(cmps, parent.volume.Unchanged()), []clientv3.Op{put(schema.CloneKey(parent.id, v.id), newCloneRecord(v.rec.Origin, v.rec.Name, schema.CloneWanted))}, nil
 }
 
-// mayEnd returns an error if the volume has clones, and otherwise the comparison that no clone is
-// created concurrently. l is the volume's log.
-func (s *Store) mayEnd(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
+// checkNoClones returns an error if the volume has clones, and otherwise the comparison that no
+// clone is created concurrently. l is the volume's log.
+func (s *Store) checkNoClones(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
 	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // otherwise the view may show deleted clones
 		return clientv3.Cmp{}, err
 	}

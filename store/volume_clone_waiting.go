@@ -49,20 +49,20 @@ func (s *Store) mayClone(ctx context.Context, v *snapshotVolume, from *Snapshot)
 	s.view.mu.RUnlock()
 	switch w := v.log.writerRec; {
 	case deleting:
-		return nil, &worded{ErrConflict, fmt.Sprintf("snapshot %s of volume %s is being deleted; if its deletion was interrupted, repeat it", from.Name, v.rec.Name)}
+		return nil, &messageError{ErrConflict, fmt.Sprintf("snapshot %s of volume %s is being deleted; if its deletion was interrupted, repeat it", from.Name, v.rec.Name)}
 	case w != nil && w.Name == commandName && !w.KeepsClones && w.Epoch != v.takesTasks:
-		return nil, &worded{ErrConflict, fmt.Sprintf("a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
+		return nil, &messageError{ErrConflict, fmt.Sprintf("a command older than 0.7.0 on host %s has volume %s open, and could delete the snapshot: "+
 			"repeat the request when that command has ended", w.Host, v.rec.Name)}
 	}
 	noNewerTask := clientv3.Compare(clientv3.CreateRevision(schema.SnapshotTaskKey(v.id, "")), "<", seen+1).WithPrefix()
 	return append(v.list.unchanged(), v.log.writer.Unchanged(), noNewerTask), nil
 }
 
-// spareClones refuses a command older than 0.7.0 while a clone of the volume awaits its hold,
-// because such a command deletes snapshots regardless of waiting clones and does not say why it
-// opens the volume. The exception is a process that has a clone of the volume open: it opens the
+// protectWaitingClones refuses a command older than 0.7.0 while a clone of the volume awaits its
+// hold, because such a command deletes snapshots regardless of waiting clones and does not say why
+// it opens the volume. The exception is a process that has a clone of the volume open: it opens the
 // origin to hold the snapshot for that clone.
-func (s *Store) spareClones(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
+func (s *Store) protectWaitingClones(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
 	o.keepsClones, o.clonesIf = o.req.KeepsClones, nil
 	if v == nil || o.req.Name != commandName || o.keepsClones {
 		return nil
@@ -77,7 +77,7 @@ func (s *Store) spareClones(ctx context.Context, o *opening, l *logEntries, v *v
 		return nil
 	}
 	if waiting != "" {
-		return &worded{ErrConflict, fmt.Sprintf("volume %s does not keep the snapshot for its clone %s yet, and this command is older than 0.7.0, which could delete it: "+
+		return &messageError{ErrConflict, fmt.Sprintf("volume %s does not keep the snapshot for its clone %s yet, and this command is older than 0.7.0, which could delete it: "+
 			"upgrade the command, or run `graven volume serve %[2]s` once", v.rec.Name, waiting)}
 	}
 	o.clonesIf = []clientv3.Cmp{noNewerClone(v.id, s.view.revision)}

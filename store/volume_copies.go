@@ -89,8 +89,8 @@ func (t *tables) isRepairable(set *schema.CopySetRecord, c *schema.CopyRecord) b
 	})
 }
 
-// shownCopies returns the public form of a volume's copies. set may be newer than the view's.
-func (t *tables) shownCopies(volumeID string, set *schema.CopySetRecord) []VolumeCopy {
+// publicCopies returns the public form of a volume's copies. set may be newer than the view's.
+func (t *tables) publicCopies(volumeID string, set *schema.CopySetRecord) []VolumeCopy {
 	out := make([]VolumeCopy, len(set.Copies))
 	for i := range set.Copies {
 		c := &set.Copies[i]
@@ -115,8 +115,8 @@ func (t *tables) volumeCopies(volumeID string) []VolumeCopy {
 	if set == nil {
 		return nil
 	}
-	now := set.InGeneration(t.life)
-	return t.shownCopies(volumeID, &now)
+	now := set.InGeneration(t.generation)
+	return t.publicCopies(volumeID, &now)
 }
 
 func (v *View) volumeCopies(volumeID string) []VolumeCopy {

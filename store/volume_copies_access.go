@@ -70,7 +70,7 @@ type copyUse struct {
 
 // ownersAt returns the owners that a record names, as a grant has them.
 func (u *copyUse) ownersAt(record etcd.Entry, owner string, groups []string) grant.Owners {
-	return grant.Owners{Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.life, Revision: record.ModRevision}
+	return grant.Owners{Digest: grant.OwnersDigest(owner, groups), Generation: u.ident.generation, Revision: record.ModRevision}
 }
 
 // copiesFor checks the client's rights, and changes the copies of a volume if the request has a
@@ -104,7 +104,7 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	if err != nil {
 		return nil, err
 	}
-	set := rec.InGeneration(use.ident.life)
+	set := rec.InGeneration(use.ident.generation)
 	if !r.changes() {
 		return &copyChange{set: &set}, nil
 	}
@@ -152,7 +152,7 @@ func idsOfCopies(cs []VolumeCopy) []string {
 func (v *View) copiesWithOrigins(id string, set *schema.CopySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	own, snapshots = v.t.shownCopies(id, set), map[string]string{}
+	own, snapshots = v.t.publicCopies(id, set), map[string]string{}
 	var sets [][]VolumeCopy
 	for seen := map[string]bool{id: true}; o != nil && !seen[o.VolumeID]; o = v.t.originOf(o.VolumeID) {
 		seen[o.VolumeID], snapshots[o.VolumeID] = true, o.SnapshotID
@@ -208,8 +208,8 @@ func (t *tables) originOf(volumeID string) *VolumeOrigin {
 	if v := t.volumes[volumeID]; v != nil && v.rec != nil {
 		return v.rec.Origin
 	}
-	if left := t.retired[volumeID]; left != nil {
-		return left.Origin
+	if retired := t.retired[volumeID]; retired != nil {
+		return retired.Origin
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (r *ChangeCopiesRequest) check() error {
 type copyChange struct {
 	set            *schema.CopySetRecord
 	removed, added []schema.CopyRecord
-	told           []string // for the journal entry
+	details        []string // for the journal entry
 	noDisk         string
 	guard          placeGuard
 }
@@ -62,7 +62,7 @@ type copyChange struct {
 // apply makes all changes except for the new copy. adopted has the copies that were found.
 func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []schema.CopyRecord) error {
 	before := c.set.CompleteCopies()
-	tell := func(what string, cs ...schema.CopyRecord) { c.told = append(c.told, what+" "+describeCopies(cs)) }
+	tell := func(what string, cs ...schema.CopyRecord) { c.details = append(c.details, what+" "+describeCopies(cs)) }
 	for _, a := range adopted {
 		c.set.Copies = append(c.set.Copies, a)
 		tell("found again:", a)
@@ -117,7 +117,7 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 	switch err := c.add(s.view, r, l); {
 	case err != nil:
 		return nil, err
-	case len(c.told) == 0 && len(r.Incomplete) == 0:
+	case len(c.details) == 0 && len(r.Incomplete) == 0:
 		return c, nil
 	}
 	next.Number++
@@ -126,18 +126,18 @@ func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEnt
 	if err != nil || len(exist) < len(fresh) { // the view still shows a daemon that was deleted
 		return nil, err
 	}
-	ifs, ops, err := s.discard(ctx, v.id, c.removed)
+	moreCmps, ops, err := s.discard(ctx, v.id, c.removed)
 	if err != nil {
 		return nil, err
 	}
-	cmps, ops = append(append(cmps, ifs...), l.log.Unchanged(), l.extra[0].Unchanged()), append(ops, put(schema.PrefixCopies+v.id, next))
+	cmps, ops = append(append(cmps, moreCmps...), l.log.Unchanged(), l.extra[0].Unchanged()), append(ops, put(schema.PrefixCopies+v.id, next))
 	cmps, ops = c.guard.add(cmps, ops)
-	if len(c.told) > 0 {
-		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: clipDetail(strings.Join(c.told, "; "))})
+	if len(c.details) > 0 {
+		journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: clipDetail(strings.Join(c.details, "; "))})
 		if err != nil {
 			return nil, err
 		}
-		ops = append(ops, told)
+		ops = append(ops, journalOp)
 	}
 	if _, ok, err := s.commit(ctx, cmps, ops); err != nil || !ok {
 		return nil, err
@@ -159,7 +159,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	for i := range replicas {
 		replicas[i] = l.rec.Replicas[i].DaemonID
 	}
-	added, guard, err := v.placeCopies(c.set, 1, wishes{prefer: replicas})
+	added, guard, err := v.placeCopies(c.set, 1, placementHints{prefer: replicas})
 	if e, ok := errors.AsType[*NoDiskError](err); ok {
 		c.noDisk = e.Error()
 		return nil
@@ -167,7 +167,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	if err != nil {
 		return err
 	}
-	c.added, c.guard, c.told = added, guard, append(c.told, "added: "+describeCopies(added))
+	c.added, c.guard, c.details = added, guard, append(c.details, "added: "+describeCopies(added))
 	return nil
 }
 

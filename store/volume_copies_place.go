@@ -31,7 +31,7 @@ func (e *NoDiskError) Error() string {
 	case e.Err.Rule == placement.RuleDaemons:
 		return fmt.Sprintf("%s, and only the agent %s offers a disk: start one on another host with --store-dir", wanted, e.Disks[0])
 	case e.Err.Rule == placement.RuleFailureDomain:
-		return fmt.Sprintf("%s, and all disks with room are in the failure domains that have one (agents %s): start an agent on another host with --store-dir", wanted, named(e.Disks))
+		return fmt.Sprintf("%s, and all disks with room are in the failure domains that have one (agents %s): start an agent on another host with --store-dir", wanted, listNames(e.Disks))
 	}
 	var why []string
 	for _, rule := range slices.Sorted(maps.Keys(e.Err.Removed)) {
@@ -40,9 +40,9 @@ func (e *NoDiskError) Error() string {
 	if space := e.Err.Space(); space != "" {
 		why[len(why)-1] += " (" + space + ")"
 	}
-	text := fmt.Sprintf("%s, and too few of the agents with a disk (%s) can take one: %s; see `graven daemon ls`", wanted, named(e.Disks), strings.Join(why, ", "))
+	text := fmt.Sprintf("%s, and too few of the agents with a disk (%s) can take one: %s; see `graven daemon ls`", wanted, listNames(e.Disks), strings.Join(why, ", "))
 	if len(e.CutOff) > 0 {
-		text += fmt.Sprintf("; others can't connect to the disk of %s, see `graven daemon show %s`", named(e.CutOff), e.CutOff[0])
+		text += fmt.Sprintf("; others can't connect to the disk of %s, see `graven daemon show %s`", listNames(e.CutOff), e.CutOff[0])
 	}
 	return text
 }
@@ -50,8 +50,8 @@ func (e *NoDiskError) Error() string {
 // Unwrap makes the placement's details available.
 func (e *NoDiskError) Unwrap() error { return e.Err }
 
-// wishes influence the choice of disks.
-type wishes struct {
+// placementHints influence the choice of disks.
+type placementHints struct {
 	prefer  []string // daemons with a replica of the log, to which the gateway need not send the data again
 	exclude []string // daemons that get no copy now
 }
@@ -59,7 +59,7 @@ type wishes struct {
 // placeCopies adds n incomplete copies to a set, on disks in failure domains that the set does not
 // use yet. The error is a NoDiskError if too few disks are eligible. guard is for the transaction
 // that records the set.
-func (v *View) placeCopies(set *schema.CopySetRecord, n int, w wishes) (added []schema.CopyRecord, guard placeGuard, err error) {
+func (v *View) placeCopies(set *schema.CopySetRecord, n int, w placementHints) (added []schema.CopyRecord, guard placeGuard, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	ids, err := v.t.place(set, n, w)
@@ -96,24 +96,24 @@ func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp,
 
 // place returns daemons whose disks can take n more copies, if possible without becoming nearly
 // full. The error is a NoDiskError if there are too few.
-func (t *tables) place(set *schema.CopySetRecord, n int, w wishes) ([]string, error) {
-	r := t.roomFor(set, n, w)
-	ids, err := t.ample.Place(r, rand.Uint64())
+func (t *tables) place(set *schema.CopySetRecord, n int, w placementHints) ([]string, error) {
+	r := t.placementRequest(set, n, w)
+	ids, err := t.notFullIndex.Place(r, rand.Uint64())
 	if err != nil {
-		ids, err = t.room.Place(r, rand.Uint64())
+		ids, err = t.diskIndex.Place(r, rand.Uint64())
 	}
 	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
-		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disks)), CutOff: t.cutOff(), Err: e}
+		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disks)), CutOff: t.unreachableDisks(), Err: e}
 	}
 	return ids, err
 }
 
-// roomFor returns the placement request for n more copies. Each needs as much space as the largest
-// existing copy.
-func (t *tables) roomFor(set *schema.CopySetRecord, n int, w wishes) placement.Request {
+// placementRequest returns the placement request for n more copies. Each needs as much space as the
+// largest existing copy.
+func (t *tables) placementRequest(set *schema.CopySetRecord, n int, w placementHints) placement.Request {
 	r := placement.Request{
 		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
-		Exclude: slices.Concat(w.exclude, t.cutOff()), Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],
+		Exclude: slices.Concat(w.exclude, t.unreachableDisks()), Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],
 	}
 	for i := range set.Copies {
 		if state, daemonID := t.copyState(&set.Copies[i]); state != CopyLost {
@@ -128,7 +128,7 @@ func (t *tables) roomFor(set *schema.CopySetRecord, n int, w wishes) placement.R
 func (v *View) HasDisks() bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	_, err := v.t.room.Place(placement.Request{Replicas: newCopies, Media: mediaLasting}, 0)
+	_, err := v.t.diskIndex.Place(placement.Request{Replicas: newCopies, Media: mediaDurable}, 0)
 	return err == nil
 }
 
@@ -152,18 +152,18 @@ func (s *Store) remaining(ctx context.Context, copies []schema.CopyRecord) (cmps
 }
 
 // firstCopies returns the change that gives a new volume copies of its own.
-func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, life uint64) ([]clientv3.Cmp, clientv3.Op, error) {
+func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, generation uint64) ([]clientv3.Cmp, clientv3.Op, error) {
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, clientv3.Op{}, err
 	}
 	if err := s.view.checkOrigins(v.rec.Origin); err != nil {
 		return nil, clientv3.Op{}, err
 	}
-	set := v.copies.InGeneration(life)
+	set := v.copies.InGeneration(generation)
 	if v.rec.Origin != nil && v.copies.MinCopies == 0 {
 		set.MinCopies = s.view.minCopies(v.rec.Origin.VolumeID)
 	}
-	added, _, err := s.view.placeCopies(&set, newCopies, v.wishes) // they are empty
+	added, _, err := s.view.placeCopies(&set, newCopies, v.placementHints) // they are empty
 	if err != nil {
 		return nil, clientv3.Op{}, err
 	}

@@ -18,7 +18,7 @@ func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *log
 		next.AuditRound = 0
 		return true, nil
 	}
-	if !answers(set.AuditRound, set.AuditRound) {
+	if !auditSatisfies(set.AuditRound, set.AuditRound) {
 		asked := *set
 		asked.AuditRound = s.view.nextAuditRound()
 		if _, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.extra[0].Unchanged()}, []clientv3.Op{put(schema.PrefixCopies+v.id, asked)}); err != nil || !ok {
@@ -47,7 +47,7 @@ func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bo
 			continue
 		}
 		stored := v.t.reported(c)
-		if v.t.disks[daemonID].rec.Audits && !answers(stored.Audited, remaining.AuditRound) {
+		if v.t.disks[daemonID].rec.Audits && !auditSatisfies(stored.Audited, remaining.AuditRound) {
 			return true
 		}
 		intact, lacking = intact || stored.Missing == 0, lacking || stored.Missing > 0

@@ -11,8 +11,8 @@ import (
 )
 
 // retiredCopiesFor is copiesFor for a volume that was deleted before its clones. Such a volume has
-// no gateway, so its copies are changed without a writer, or by the writer of a clone. mayKeep
-// checks the caller's rights.
+// no gateway, so its copies are changed without a writer, or by the writer of a clone.
+// mayRepairRetired checks the caller's rights.
 func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopiesRequest, use *copyUse) (*copyChange, error) {
 	es, at, err := s.readAt(ctx, schema.PrefixRetired+id, schema.PrefixCopies+id)
 	if err != nil {
@@ -21,7 +21,7 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	if !es[0].Exists() || !es[1].Exists() {
 		return nil, fmt.Errorf("volume %s: %w", id, ErrNotFound)
 	}
-	left, err := decodeEntry[schema.RetiredRecord](es[0])
+	retired, err := decodeEntry[schema.RetiredRecord](es[0])
 	if err != nil {
 		return nil, err
 	}
@@ -32,15 +32,15 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	if use.ident, err = s.identityIn(ctx, at); err != nil {
 		return nil, err
 	}
-	use.volumeID, use.origin, use.write = id, left.Origin, true
+	use.volumeID, use.origin, use.write = id, retired.Origin, true
 	use.owners = use.ownersAt(es[0], rec.Owner, rec.Groups)
-	set := rec.InGeneration(use.ident.life)
+	set := rec.InGeneration(use.ident.generation)
 	// Without a clone's log, the transaction compares the retired record instead of a log record.
 	l := &logEntries{log: es[0]}
 	if r.Writer.WriterID == "" {
-		err = s.mayKeep(ctx, id, &left, &set, false)
-	} else if l, err = s.cloneLogOf(ctx, id, &left, r.Writer); err == nil {
-		err = s.mayKeep(ctx, id, &left, &set, l.rec.IsRecovering())
+		err = s.mayRepairRetired(ctx, id, &retired, &set, false)
+	} else if l, err = s.cloneLogOf(ctx, id, &retired, r.Writer); err == nil {
+		err = s.mayRepairRetired(ctx, id, &retired, &set, l.rec.IsRecovering())
 	}
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: found}
 	}
 	l.extra = es[1:]
-	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: left.Name}}, l, &set, r)
+	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: retired.Name}}, l, &set, r)
 }
 
 // movedCopies returns the reported copies of a deleted volume that are not in its copy set, if no
@@ -83,11 +83,11 @@ func (v *View) cloneServedBy(retiredID, writerID string) string {
 	defer v.mu.RUnlock()
 	seen := map[string]bool{retiredID: true}
 	for next := []string{retiredID}; len(next) > 0; next = next[1:] {
-		left := v.t.retired[next[0]]
-		if left == nil {
+		retired := v.t.retired[next[0]]
+		if retired == nil {
 			continue
 		}
-		for _, id := range left.Clones {
+		for _, id := range retired.Clones {
 			if vol := v.t.volumes[id]; vol != nil && vol.rec != nil {
 				if l := v.t.logs[vol.rec.LogID]; l != nil && l.rec.Writer != nil && l.rec.Writer.WriterID == writerID {
 					return vol.rec.LogID
@@ -103,10 +103,10 @@ func (v *View) cloneServedBy(retiredID, writerID string) string {
 
 // cloneLogOf returns the log of the clone of a deleted volume that the caller serves as this
 // writer.
-func (s *Store) cloneLogOf(ctx context.Context, id string, left *schema.RetiredRecord, w WriterRef) (*logEntries, error) {
+func (s *Store) cloneLogOf(ctx context.Context, id string, retired *schema.RetiredRecord, w WriterRef) (*logEntries, error) {
 	clone := s.view.cloneServedBy(id, w.WriterID)
 	if clone == "" {
-		return nil, fmt.Errorf("volume %s was deleted, and this gateway serves none of its clones: %w", left.Name, ErrNotFound)
+		return nil, fmt.Errorf("volume %s was deleted, and this gateway serves none of its clones: %w", retired.Name, ErrNotFound)
 	}
 	l, err := s.readLog(ctx, clone)
 	if err != nil {
@@ -115,16 +115,16 @@ func (s *Store) cloneLogOf(ctx context.Context, id string, left *schema.RetiredR
 	return l, errors.Join(s.mayWrite(ctx, l, l.rec.IsRecovering()), l.checkWriter(w))
 }
 
-// mayKeep returns an error unless the caller may read and change all copies of a deleted volume.
-// Its last owners may, and so may a daemon that holds a copy or has opened a clone for repair.
-// Owning a clone gives no such right, because other clients' clones need the same objects.
-func (s *Store) mayKeep(ctx context.Context, id string, left *schema.RetiredRecord, set *schema.CopySetRecord, repairsClone bool) error {
+// mayRepairRetired returns an error unless the caller may read and change all copies of a deleted
+// volume. Its last owners may, and so may a daemon that holds a copy or has opened a clone for
+// repair. Owning a clone gives no such right, because other clients' clones need the same objects.
+func (s *Store) mayRepairRetired(ctx context.Context, id string, retired *schema.RetiredRecord, set *schema.CopySetRecord, repairsClone bool) error {
 	p, ok := caller.In(ctx)
 	former := schema.LogRecord{Owner: set.Owner, Groups: set.Groups}
 	if !ok || isOwnedBy(&former, p) || p.Is(caller.RoleDaemon) && (repairsClone || s.view.isHolder(id, set, p.Name)) {
 		return nil
 	}
-	return fmt.Errorf("%w: volume %s was deleted; %s is not one of its last owners, nor a daemon with one of its copies", ErrForeignLog, left.Name, p)
+	return fmt.Errorf("%w: volume %s was deleted; %s is not one of its last owners, nor a daemon with one of its copies", ErrForeignLog, retired.Name, p)
 }
 
 // isHolder reports whether a daemon whose ID is bound to this name has a copy of a deleted volume.
@@ -143,17 +143,17 @@ func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool 
 	return false
 }
 
-// retiredToTend returns the deleted volumes whose copies the daemon must repair or move. Their
+// retiredToRepair returns the deleted volumes whose copies the daemon must repair or move. Their
 // repair must not depend on their clones: a clone's gateway may lack the rights, and its owner can
 // prevent agents from opening it.
-func (t *tables) retiredToTend(daemonID, diskID string) (ids []string) {
+func (t *tables) retiredToRepair(daemonID, diskID string) (ids []string) {
 	for id := range t.onDisk[diskID] {
-		if set := t.retiredSet(id); set != nil && t.tender(set) == daemonID && t.needsGateway(set, false) {
+		if set := t.retiredSet(id); set != nil && t.repairDaemon(set) == daemonID && t.needsGateway(set, false) {
 			ids = append(ids, id)
 		}
 	}
 	for _, c := range t.unlisted(daemonID) { // see movedCopies
-		if set := t.retiredSet(c.VolumeID); set != nil && set.CompleteCopies() == 0 && t.tender(set) == "" {
+		if set := t.retiredSet(c.VolumeID); set != nil && set.CompleteCopies() == 0 && t.repairDaemon(set) == "" {
 			ids = append(ids, c.VolumeID)
 		}
 	}
@@ -166,5 +166,5 @@ func (t *tables) retiredSet(id string) *schema.CopySetRecord {
 	if t.retired[id] == nil || t.sets[id] == nil {
 		return nil
 	}
-	return new(t.sets[id].InGeneration(t.life))
+	return new(t.sets[id].InGeneration(t.generation))
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// tend returns the idle volumes that the daemon must serve to repair their copies. repairDaemon
-// chooses one daemon for each volume.
-func (t *tables) tend(daemonID string, after time.Duration) []string {
+// volumesToRepair returns the idle volumes that the daemon must serve to repair their copies.
+// repairDaemon chooses one daemon for each volume.
+func (t *tables) volumesToRepair(daemonID string, after time.Duration) []string {
 	row := t.disks[daemonID]
 	if row == nil || !t.offers(daemonID) {
 		return nil
 	}
-	ids := t.retiredToTend(daemonID, row.rec.DiskID)
+	ids := t.retiredToRepair(daemonID, row.rec.DiskID)
 	for id := range t.onDisk[row.rec.DiskID] {
 		v := t.volumes[id]
 		if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() {
@@ -24,11 +24,11 @@ func (t *tables) tend(daemonID string, after time.Duration) []string {
 		if l == nil || !t.recoverable(l, after) {
 			continue
 		}
-		set := t.sets[id].InGeneration(t.life)
+		set := t.sets[id].InGeneration(t.generation)
 		if v.rec.Stores[0].URL != ClusterStore && set.CompleteCopies() == 0 { // a move to the store disks has not begun; only the log knows whether a move has finished
 			continue
 		}
-		if t.tender(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.differ(id, &set) || t.originNeedsGateway(id)) {
+		if t.repairDaemon(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0) || t.copiesDiffer(id, &set) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}
@@ -45,9 +45,9 @@ func (t *tables) originNeedsGateway(id string) bool {
 			return false
 		}
 		seen[o.VolumeID] = true
-		left, rec := t.retired[o.VolumeID], t.sets[o.VolumeID]
-		if left != nil && rec != nil && len(left.Clones) > 0 && slices.Min(left.Clones) == id {
-			if set := rec.InGeneration(t.life); t.needsGateway(&set, false) {
+		retired, rec := t.retired[o.VolumeID], t.sets[o.VolumeID]
+		if retired != nil && rec != nil && len(retired.Clones) > 0 && slices.Min(retired.Clones) == id {
+			if set := rec.InGeneration(t.generation); t.needsGateway(&set, false) {
 				return true
 			}
 		}
@@ -55,9 +55,10 @@ func (t *tables) originNeedsGateway(id string) bool {
 	}
 }
 
-// tender returns the daemon that repairs a copy set: the first by ID that has an available complete
-// copy, or any available copy if no copy is known to be complete. Draining daemons come last.
-func (t *tables) tender(set *schema.CopySetRecord) string {
+// repairDaemon returns the daemon that repairs a copy set: the first by ID that has an available
+// complete copy, or any available copy if no copy is known to be complete. Draining daemons come
+// last.
+func (t *tables) repairDaemon(set *schema.CopySetRecord) string {
 	complete, best, draining := set.CompleteCopies(), "", true
 	for i := range set.Copies {
 		c := &set.Copies[i]
@@ -97,7 +98,7 @@ func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool 
 	if !wanted && len(set.Copies) >= newCopies {
 		return false
 	}
-	_, err := t.place(set, 1, wishes{})
+	_, err := t.place(set, 1, placementHints{})
 	return err == nil
 }
 

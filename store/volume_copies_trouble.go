@@ -37,8 +37,8 @@ func (v *View) WeakCopies() []WeakCopies {
 	defer v.mu.RUnlock()
 	var out []WeakCopies
 	for id, rec := range v.t.sets {
-		set := rec.InGeneration(v.t.life)
-		if v.t.completeAtHand(&set) >= newCopies {
+		set := rec.InGeneration(v.t.generation)
+		if v.t.completeAndAvailable(&set) >= newCopies {
 			continue
 		}
 		weak := WeakCopies{VolumeID: id, Title: v.t.titleOfVolume(id), Known: set.CompleteCopies() > 0}
@@ -50,9 +50,9 @@ func (v *View) WeakCopies() []WeakCopies {
 			}
 			weak.Name, weak.Served = vol.rec.Name, l.writer != nil && !l.writer.rec.Recovering
 		}
-		weak.Copies = v.t.shownCopies(id, &set)
+		weak.Copies = v.t.publicCopies(id, &set)
 		if !slices.ContainsFunc(weak.Copies, func(c VolumeCopy) bool { return c.AtHand() && !c.Complete }) {
-			if _, err := v.t.place(&set, 1, wishes{}); err != nil {
+			if _, err := v.t.place(&set, 1, placementHints{}); err != nil {
 				weak.NoDisk = err.Error()
 			}
 		}
@@ -65,7 +65,7 @@ func (v *View) WeakCopies() []WeakCopies {
 	return out
 }
 
-func (t *tables) completeAtHand(set *schema.CopySetRecord) (n int) {
+func (t *tables) completeAndAvailable(set *schema.CopySetRecord) (n int) {
 	for i := range set.Copies {
 		if state, _ := t.copyState(&set.Copies[i]); set.Copies[i].Complete && (state == CopyOK || state == CopyDraining) && t.reported(&set.Copies[i]).Missing == 0 {
 			n++
@@ -101,7 +101,7 @@ func (v *View) CountDisks() DiskCounts {
 		}
 	}
 	for _, rec := range v.t.sets {
-		set := rec.InGeneration(v.t.life)
+		set := rec.InGeneration(v.t.generation)
 		for i := range set.Copies {
 			state, _ := v.t.copyState(&set.Copies[i])
 			out.Copies[CopySort{state, set.Copies[i].Complete}]++

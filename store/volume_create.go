@@ -51,7 +51,7 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	v := volumeCreation{id: uuid.NewString(), from: r.From, blockSize: r.BlockSize, rec: schema.VolumeRecord{
 		Header: schema.NewHeader(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
-	}, copies: schema.CopySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, wishes: wishes{exclude: r.Exclude}}
+	}, copies: schema.CopySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, placementHints: placementHints{exclude: r.Exclude}}
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err
@@ -109,19 +109,19 @@ func checkVolumeSize(bytes int64) error {
 
 // volumeCreation is the volume's part of the transaction that creates its log.
 type volumeCreation struct {
-	id     string
-	from   *SnapshotOf
-	adopt  *Adoption
-	rec    schema.VolumeRecord
-	copies schema.CopySetRecord // without copies
-	wishes                      // for the copies
+	id             string
+	from           *SnapshotOf
+	adopt          *Adoption
+	rec            schema.VolumeRecord
+	copies         schema.CopySetRecord // without copies
+	placementHints                      // for the copies
 
 	blockSize int // 0 for the default
 }
 
 // add returns the comparisons and writes for the log's transaction. name is the entry of the
 // volume's name.
-func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life uint64, name etcd.Entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
+func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, generation uint64, name etcd.Entry) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
 	if name.Exists() {
 		return nil, nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNameTaken)
 	}
@@ -131,15 +131,15 @@ func (v *volumeCreation) add(ctx context.Context, s *Store, logID string, life u
 		}
 	}
 	if v.adopt != nil {
-		if cmps, ops, err = s.addAdopted(ctx, v, life); err != nil {
+		if cmps, ops, err = s.addAdopted(ctx, v, generation); err != nil {
 			return nil, nil, err
 		}
 	} else if v.rec.UsesStoreDisks() {
-		ifs, then, err := s.firstCopies(ctx, v, life)
+		moreCmps, moreOps, err := s.firstCopies(ctx, v, generation)
 		if err != nil {
 			return nil, nil, err
 		}
-		cmps, ops = append(cmps, ifs...), append(ops, then)
+		cmps, ops = append(cmps, moreCmps...), append(ops, moreOps)
 	}
 	blockSize, err := s.firstBlockSize(ctx, v)
 	if err != nil {

@@ -56,22 +56,22 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 	case !v.rec.DeletingSince.IsZero():
 		return true, nil
 	}
-	if err := s.noTarget(ctx, v); err != nil {
+	if err := s.checkNoMigration(ctx, v); err != nil {
 		return false, err
 	}
-	noClones, err := s.mayEnd(ctx, v, l)
+	noClones, err := s.checkNoClones(ctx, v, l)
 	if err != nil {
 		return false, err
 	}
 	next := v.rec
 	next.DeletingSince = time.Now().UTC()
-	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: describeVolume(&v.rec)})
+	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeDeleting, Volume: v.rec.Name, Detail: describeVolume(&v.rec)})
 	if err != nil {
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
 		[]clientv3.Cmp{v.volume.Unchanged(), l.writer.Unchanged(), noClones},
-		[]clientv3.Op{put(v.volume.Key, next), told})
+		[]clientv3.Op{put(v.volume.Key, next), journalOp})
 	return ok, err
 }
 
@@ -79,19 +79,19 @@ func (s *Store) tryDeleteVolume(ctx context.Context, v *volumeEntries) (bool, er
 	if v.rec.DeletingSince.IsZero() {
 		return false, fmt.Errorf("volume %s is not being deleted: begin the deletion before you remove its objects: %w", v.rec.Name, ErrConflict)
 	}
-	cmps, ops, err := s.letGo(ctx, v.volume, v.rec.Origin, v.id, v.rec.Name)
+	cmps, ops, err := s.releaseOrigin(ctx, v.volume, v.rec.Origin, v.id, v.rec.Name)
 	if err != nil {
-		return false, notAgain(err)
+		return false, unlessReadAgain(err)
 	}
-	ifs, discarded, err := s.discardAll(ctx, v.id)
+	moreCmps, discarded, err := s.discardAll(ctx, v.id)
 	if err != nil {
 		return false, err
 	}
-	return s.tryDeleteLog(ctx, v.rec.LogID, 0, &volumeEnd{v, append(cmps, ifs...), slices.Concat(ops, discarded, v.records()), ""})
+	return s.tryDeleteLog(ctx, v.rec.LogID, 0, &volumeDeletion{v, append(cmps, moreCmps...), slices.Concat(ops, discarded, v.records()), ""})
 }
 
-// volumeEnd is the change that deletes a volume, except for its log.
-type volumeEnd struct {
+// volumeDeletion is the change that deletes a volume, except for its log.
+type volumeDeletion struct {
 	*volumeEntries
 	cmps   []clientv3.Cmp
 	ops    []clientv3.Op

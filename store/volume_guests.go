@@ -8,10 +8,10 @@ import (
 // Commands check for guests before they change or delete a volume's disk; see hostlist.List.User.
 // The checks in this file cover older commands, and guests that a command can't detect.
 
-// noTarget returns an error while the gateway on the target of a live migration is running. Its
-// guest may be connected although no process has the log open. A migration begins only while a
+// checkNoMigration returns an error while the gateway on the target of a live migration is running.
+// Its guest may be connected although no process has the log open. A migration begins only while a
 // gateway has the log open, so the caller's comparison of the writer guards the result.
-func (s *Store) noTarget(ctx context.Context, v *volumeEntries) error {
+func (s *Store) checkNoMigration(ctx context.Context, v *volumeEntries) error {
 	h, err := s.readHosts(ctx, v.id)
 	if err != nil {
 		return err
@@ -19,15 +19,15 @@ func (s *Store) noTarget(ctx context.Context, v *volumeEntries) error {
 	if now := h.now(); !now.Second || now.Gateway {
 		return nil
 	}
-	return &worded{ErrConflict, fmt.Sprintf("volume %s is being migrated from host %s to %s, so a guest may be connected to it: "+
+	return &messageError{ErrConflict, fmt.Sprintf("volume %s is being migrated from host %s to %s, so a guest may be connected to it: "+
 		"stop the guest and its gateways, then run `graven volume release %[1]s --hostname %[3]s`", v.rec.Name, h.list.Entries[0].Host, h.list.Entries[1].Host)}
 }
 
-// spareTarget refuses an older command during a live migration, because such a command does not say
-// whether it changes the disk.
-func (s *Store) spareTarget(ctx context.Context, o *opening, v *volumeEntries) error {
+// protectMigration refuses an older command during a live migration, because such a command does
+// not say whether it changes the disk.
+func (s *Store) protectMigration(ctx context.Context, o *opening, v *volumeEntries) error {
 	if v == nil || o.req.Name != commandName || o.keepsClones {
 		return nil
 	}
-	return s.noTarget(ctx, v)
+	return s.checkNoMigration(ctx, v)
 }

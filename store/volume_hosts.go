@@ -49,12 +49,12 @@ type ListHostRequest struct {
 // hostEntries holds a volume with its log and its hosts, as read from etcd.
 type hostEntries struct {
 	*volumeEntries
-	log      *logEntries
-	hosts    etcd.Entry
-	life     uint64
-	list     hostlist.List
-	former   hostlist.List // the list of an earlier generation, if the current generation has no list
-	gateways []etcd.Entry  // of the listed hosts, while there are two
+	log        *logEntries
+	hosts      etcd.Entry
+	generation uint64
+	list       hostlist.List
+	former     hostlist.List // the list of an earlier generation, if the current generation has no list
+	gateways   []etcd.Entry  // of the listed hosts, while there are two
 }
 
 func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, error) {
@@ -71,8 +71,8 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 		return nil, err
 	}
 	rec, err := decodeIf[schema.HostsRecord](l.extra[0])
-	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], life: ident.life, list: rec.InGeneration(ident.life)}
-	if rec.Generation < ident.life {
+	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], generation: ident.generation, list: rec.InGeneration(ident.generation)}
+	if rec.Generation < ident.generation {
 		h.former = rec.List
 	}
 	if err == nil && len(h.list.Entries) > 1 {
@@ -175,12 +175,12 @@ func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*h
 }
 
 func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.List) (bool, error) {
-	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, schema.HostsRecord{Header: schema.NewHeader(), Generation: h.life, List: next})
+	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, schema.HostsRecord{Header: schema.NewHeader(), Generation: h.generation, List: next})
 	if err != nil {
 		return false, err
 	}
 	if len(next.Entries) > 1 && h.list.IndexOfID(next.Entries[1].ID) < 0 { // its gateway has yet to start
-		heard, err := s.heard(ctx, h.id, next.Entries[1].ID, HostGateway{})
+		heard, err := s.announceOp(ctx, h.id, next.Entries[1].ID, HostGateway{})
 		if err != nil {
 			return false, err
 		}
@@ -193,17 +193,17 @@ func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.L
 // hostsOps returns the write of a list, and of a journal entry if hosts were added or removed.
 func (s *Store) hostsOps(ctx context.Context, v *volumeEntries, l *logEntries, before hostlist.List, next schema.HostsRecord) ([]clientv3.Op, error) {
 	ops := []clientv3.Op{put(schema.PrefixHosts+v.id, next)}
-	e, ok := tellHosts(before, next.List)
+	e, ok := hostsJournalEntry(before, next.List)
 	if !ok {
 		return ops, nil
 	}
 	e.Volume, e.Detail = v.rec.Name, clipDetail(e.Detail)
-	told, err := s.journal(ctx, l, e)
-	return append(ops, told), err
+	journalOp, err := s.logJournalOp(ctx, l, e)
+	return append(ops, journalOp), err
 }
 
-// tellHosts returns the journal entry for a change of a list of hosts.
-func tellHosts(before, after hostlist.List) (JournalEntry, bool) {
+// hostsJournalEntry returns the journal entry for a change of a list of hosts.
+func hostsJournalEntry(before, after hostlist.List) (JournalEntry, bool) {
 	var came, gone []string
 	for _, e := range after.Entries {
 		if before.IndexOfID(e.ID) < 0 {
@@ -238,18 +238,18 @@ func tellHosts(before, after hostlist.List) (JournalEntry, bool) {
 func hostsError(volume string, err error) error {
 	switch {
 	case errors.Is(err, hostlist.ErrOtherHost):
-		return &worded{ErrOtherHost, fmt.Sprintf("volume %s: %v", volume, err)}
+		return &messageError{ErrOtherHost, fmt.Sprintf("volume %s: %v", volume, err)}
 	case errors.Is(err, hostlist.ErrNoSource):
-		return &worded{ErrNotServed, fmt.Sprintf("volume %s can't be joined: %v", volume, err)}
+		return &messageError{ErrNotServed, fmt.Sprintf("volume %s can't be joined: %v", volume, err)}
 	}
 	return fmt.Errorf("volume %s: %w", volume, err)
 }
 
-// worded is an error that matches a sentinel but has its own message.
-type worded struct {
+// messageError is an error that matches a sentinel but has its own message.
+type messageError struct {
 	kind error
 	text string
 }
 
-func (e *worded) Error() string { return e.text }
-func (e *worded) Unwrap() error { return e.kind }
+func (e *messageError) Error() string { return e.text }
+func (e *messageError) Unwrap() error { return e.kind }

@@ -31,7 +31,7 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 	if err != nil {
 		return nil, err
 	}
-	h := &hostOpen{hosts: es[0], before: rec.InGeneration(o.ident.life)}
+	h := &hostOpen{hosts: es[0], before: rec.InGeneration(o.ident.generation)}
 	if r.HostEntry == "" {
 		h.next, err = h.before.OpenUnlisted(r.Host, r.Takeover)
 	} else {
@@ -47,12 +47,12 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 }
 
 // change returns the comparisons and writes for the open's transaction. l is the log after it.
-func (h *hostOpen) change(ctx context.Context, s *Store, v *volumeEntries, l *logEntries, life uint64) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
+func (h *hostOpen) change(ctx context.Context, s *Store, v *volumeEntries, l *logEntries, generation uint64) (cmps []clientv3.Cmp, ops []clientv3.Op, err error) {
 	if h == nil {
 		return nil, nil, nil
 	}
 	if !h.next.Equal(h.before) {
-		ops, err = s.hostsOps(ctx, v, l, h.before, schema.HostsRecord{Header: schema.NewHeader(), Generation: life, List: h.next})
+		ops, err = s.hostsOps(ctx, v, l, h.before, schema.HostsRecord{Header: schema.NewHeader(), Generation: generation, List: h.next})
 	}
 	return []clientv3.Cmp{h.hosts.Unchanged()}, ops, err
 }

@@ -33,7 +33,7 @@ type VolumeHosts struct {
 }
 
 func (h *hostEntries) public() *VolumeHosts {
-	out := &VolumeHosts{Generation: h.life, List: h.list, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.life), Gateways: map[string]HostGateway{}}
+	out := &VolumeHosts{Generation: h.generation, List: h.list, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.generation), Gateways: map[string]HostGateway{}}
 	for i, e := range h.gateways {
 		if rec, err := decodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // the gateway rewrites a damaged record
 			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway
@@ -64,7 +64,7 @@ func (h *VolumeHosts) digest() string {
 // Errors: ErrInvalid; ErrNotFound; ErrUnavailable.
 func (s *Store) VolumeHosts(ctx context.Context, idOrName, known string, wait <-chan struct{}) (*VolumeHosts, error) {
 	for {
-		changed := s.view.lookAtSnapshots(idOrName, func(_ *tables, row *volumeRow) bool { return row == nil }) // before the read, so that no change is missed
+		changed := s.view.checkOrSubscribe(idOrName, func(_ *tables, row *volumeRow) bool { return row == nil }) // before the read, so that no change is missed
 		call, cancel := s.call(ctx)
 		h, err := s.readHosts(call, idOrName)
 		cancel()
@@ -115,15 +115,15 @@ func (s *Store) AnnounceGateway(ctx context.Context, idOrName, entryID string, g
 	if err != nil || ending {
 		return err
 	}
-	heard, err := s.heard(ctx, volumeID, entryID, g)
+	heard, err := s.announceOp(ctx, volumeID, entryID, g)
 	if err == nil {
 		_, _, err = s.commit(ctx, nil, []clientv3.Op{heard}) // if the entry was removed meanwhile, the record is ignored and expires
 	}
 	return err
 }
 
-// heard returns the write that announces an entry's gateway for joinedTTL.
-func (s *Store) heard(ctx context.Context, volumeID, entryID string, g HostGateway) (clientv3.Op, error) {
+// announceOp returns the write that announces an entry's gateway for joinedTTL.
+func (s *Store) announceOp(ctx context.Context, volumeID, entryID string, g HostGateway) (clientv3.Op, error) {
 	lease, _, err := s.etcd.GrantLease(ctx, joinedTTL)
 	return put(schema.GatewayKey(volumeID, entryID), schema.GatewayRecord{Header: schema.NewHeader(), HostGateway: g}, clientv3.WithLease(lease)), err
 }

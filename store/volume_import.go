@@ -41,10 +41,10 @@ func snapshotID(s *Snapshot) imported.ID {
 	return id
 }
 
-// spareImport refuses an older gateway, which would serve a partial import. Newer gateways, which
+// protectImport refuses an older gateway, which would serve a partial import. Newer gateways, which
 // send their socket path, look for the import marker in the volume itself, because the registered
 // list may be out of date.
-func (s *Store) spareImport(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
+func (s *Store) protectImport(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) error {
 	if v == nil || o.req.Name != gatewayName || o.req.Recovering || o.req.Socket != "" {
 		return nil
 	}
@@ -59,5 +59,5 @@ func (s *Store) spareImport(ctx context.Context, o *opening, l *logEntries, v *v
 	if to := now.Import.RollbackTo; to != "" {
 		remedy = fmt.Sprintf("repeat it, or run `graven volume snapshot rollback %s@%s`", now.Name, to)
 	}
-	return &worded{ErrConflict, fmt.Sprintf("volume %s has an unfinished import: with graven 0.7.0 or later, %s", now.Name, remedy)}
+	return &messageError{ErrConflict, fmt.Sprintf("volume %s has an unfinished import: with graven 0.7.0 or later, %s", now.Name, remedy)}
 }

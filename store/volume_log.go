@@ -67,7 +67,7 @@ func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *s
 	}
 	r.volume, r.old = v, l
 	rec.Owner, rec.Groups, rec.EpochsFrom = l.rec.Owner, l.rec.Groups, l.rec.LastEpoch()
-	change, err := s.end(ctx, l)
+	change, err := s.deleteLogChange(ctx, l)
 	if change == nil || err != nil {
 		return nil, err
 	}

@@ -62,16 +62,16 @@ func (s *Store) tryMoveVolumeStore(ctx context.Context, v *volumeEntries, l *log
 	change := &storeChange{former: v.rec.Former}
 	if from.StoreID != to.StoreID {
 		var err error
-		if change, err = s.findStore(ctx, v, l, to); err != nil {
+		if change, err = s.correctStore(ctx, v, l, to); err != nil {
 			return false, err
 		}
 	}
 	next.Former = change.former
-	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("from %s to %s", from.URL, to.URL))})
+	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("from %s to %s", from.URL, to.URL))})
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next), told))
+	_, ok, err := s.commit(ctx, append(change.cmps, v.volume.Unchanged()), append(change.ops, put(v.volume.Key, next), journalOp))
 	return ok, err
 }
 

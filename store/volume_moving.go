@@ -50,7 +50,7 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 	if !v.served {
 		return nil
 	}
-	_, err = s.carryOut(ctx, v, SnapshotTask{TaskID: uuid.NewString(), Kind: VolumeMove}, JournalEntry{})
+	_, err = s.runGatewayTask(ctx, v, SnapshotTask{TaskID: uuid.NewString(), Kind: VolumeMove}, JournalEntry{})
 	switch {
 	case err == nil, errors.Is(err, ErrNotServed):
 		return nil
@@ -61,7 +61,7 @@ func (s *Store) MoveVolume(ctx context.Context, idOrName string, to VolumeStore)
 		if !slices.Equal(v.rec.Stores, made) {
 			return nil, nil
 		}
-		return s.giveUpStores(ctx, v, before)
+		return s.retireStores(ctx, v, before)
 	})
 	return errors.Join(err, undone)
 }
@@ -89,12 +89,12 @@ func (s *Store) VolumeArrived(ctx context.Context, idOrName string, w WriterRef,
 		case !v.rec.IsMoving():
 			return nil, nil
 		}
-		change, err := s.giveUpStores(ctx, v, []VolumeStore{there})
+		change, err := s.retireStores(ctx, v, []VolumeStore{there})
 		if err != nil {
 			return nil, err
 		}
-		told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("to %s; it has left %s", there.URL, v.rec.Stores[0].URL))})
-		change.cmps, change.ops = append(change.cmps, l.log.Unchanged()), append(change.ops, told)
+		journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeStoreMoved, Volume: v.rec.Name, Detail: clipDetail(fmt.Sprintf("to %s; it has left %s", there.URL, v.rec.Stores[0].URL))})
+		change.cmps, change.ops = append(change.cmps, l.log.Unchanged()), append(change.ops, journalOp)
 		return change, err
 	})
 }
@@ -134,7 +134,7 @@ func (s *Store) changeStores(ctx context.Context, idOrName string, decide func(*
 		}
 		change, err := decide(v, l)
 		if change == nil || err != nil {
-			return err == nil, notAgain(err)
+			return err == nil, unlessReadAgain(err)
 		}
 		next := v.rec
 		next.Stores, next.Former = change.stores, change.former
@@ -172,7 +172,7 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 			v.rec.Name, ErrConflict)
 	}
 	change := &storeChange{stores: append(slices.Clone(stores), to), former: v.rec.Former}
-	noClones, err := s.mayEnd(ctx, v, l)
+	noClones, err := s.checkNoClones(ctx, v, l)
 	if errors.Is(err, ErrConflict) {
 		return nil, fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: %w", v.rec.Name, ErrConflict)
 	}
@@ -191,14 +191,14 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 	for _, r := range l.rec.Replicas {
 		copies.prefer = append(copies.prefer, r.DaemonID)
 	}
-	ifs, placed, err := s.firstCopies(ctx, copies, ident.life)
-	change.cmps, change.ops = append(change.cmps, ifs...), append(change.ops, placed)
+	moreCmps, placed, err := s.firstCopies(ctx, copies, ident.generation)
+	change.cmps, change.ops = append(change.cmps, moreCmps...), append(change.ops, placed)
 	return change, err
 }
 
-// giveUpStores returns the change that keeps some of a volume's stores and makes the others former
+// retireStores returns the change that keeps some of a volume's stores and makes the others former
 // stores. If the volume leaves the store disks, its copies are marked for removal.
-func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
+func (s *Store) retireStores(ctx context.Context, v *volumeEntries, left []VolumeStore) (*storeChange, error) {
 	change := keepOnlyStores(&v.rec, left)
 	if next := (schema.VolumeRecord{Stores: left}); !v.rec.UsesStoreDisks() || next.UsesStoreDisks() {
 		return change, nil
@@ -208,7 +208,7 @@ func (s *Store) giveUpStores(ctx context.Context, v *volumeEntries, left []Volum
 	return change, err
 }
 
-// keepOnlyStores is giveUpStores for the volume record only. A current store must never be listed
+// keepOnlyStores is retireStores for the volume record only. A current store must never be listed
 // as a former store, because a gateway would empty it.
 func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 	former := slices.Clone(v.Former)
@@ -223,11 +223,11 @@ func keepOnlyStores(v *schema.VolumeRecord, left []VolumeStore) *storeChange {
 	return &storeChange{stores: left, former: former[max(0, len(former)-maxFormer):]}
 }
 
-// findStore returns the additional changes when an operator corrects the volume's store after a
+// correctStore returns the additional changes when an operator corrects the volume's store after a
 // restore of etcd. The operator may be wrong, so nothing is deleted: a former store is emptied only
 // by a gateway that has opened the volume in the new store, and copies on store disks remain as
 // unlisted copies. The volume's gateway adopts the copies that its log names.
-func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
+func (s *Store) correctStore(ctx context.Context, v *volumeEntries, l *logEntries, to VolumeStore) (*storeChange, error) {
 	change := keepOnlyStores(&v.rec, []VolumeStore{to})
 	ident, err := s.identityIn(ctx, l.asOf)
 	if err != nil {
@@ -242,7 +242,7 @@ func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, 
 		return nil, err
 	}
 	change.cmps = append(change.cmps, es[0].Unchanged())
-	switch set := rec.InGeneration(ident.life); {
+	switch set := rec.InGeneration(ident.generation); {
 	case to.URL != ClusterStore && set.CompleteCopies() > 0:
 		return nil, invalid("url", "must stay %s, since volume %s has complete copies on the daemons' disks: `graven volume move` copies it to %s", ClusterStore, v.rec.Name, clip(to.URL))
 	case to.URL != ClusterStore && es[0].Exists():
@@ -251,7 +251,7 @@ func (s *Store) findStore(ctx context.Context, v *volumeEntries, l *logEntries, 
 	case !s.view.hasCopyOf(v.id):
 		return nil, invalid("url", "must not be %s, since no daemon has reported a copy of volume %s: `graven volume move` copies it there", ClusterStore, v.rec.Name)
 	default:
-		set = l.rec.EmptyCopySet().InGeneration(ident.life)
+		set = l.rec.EmptyCopySet().InGeneration(ident.generation)
 		set.Number = 1
 		change.ops = append(change.ops, put(es[0].Key, set))
 	}

@@ -27,8 +27,8 @@ func (t *tables) originIDs(id string) (ids []string) {
 func (t *tables) origins(id string) (all []OriginCopies) {
 	for _, origin := range t.originIDs(id) {
 		o := OriginCopies{VolumeID: origin, Name: t.volumeName(origin, ""), Copies: t.volumeCopies(origin)}
-		if left := t.retired[origin]; left != nil {
-			o.Name, o.Deleted = left.Name, true
+		if retired := t.retired[origin]; retired != nil {
+			o.Name, o.Deleted = retired.Name, true
 		}
 		if len(o.Copies) > 0 {
 			all = append(all, o)
@@ -71,7 +71,7 @@ func (t *tables) isServed(id string) bool {
 // isUnreadable reports whether a volume has complete copies, and all of them are unavailable.
 func (t *tables) isUnreadable(id string) bool {
 	set := t.sets[id]
-	if v := t.volumes[id]; set == nil || set.Generation < t.life || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
+	if v := t.volumes[id]; set == nil || set.Generation < t.generation || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
 		return false
 	}
 	return set.CompleteCopies() > 0 && !slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool {
@@ -80,10 +80,10 @@ func (t *tables) isUnreadable(id string) bool {
 	})
 }
 
-// storeTrouble returns why a volume can't use its store, or "". A gateway notices only the failures
+// storeFailure returns why a volume can't use its store, or "". A gateway notices only the failures
 // of its own requests, so unavailable copies also count: while the volume is served, and, if an
 // outage has already started, until the copies are available again.
-func (t *tables) storeTrouble(id string, already bool) string {
+func (t *tables) storeFailure(id string, already bool) string {
 	if already || t.isServed(id) {
 		if t.isUnreadable(id) {
 			return "no complete copy can be read"

@@ -51,7 +51,7 @@ func TestJournalKnowsTheOriginsOfAClone(t *testing.T) {
 	reports("connection refused")
 	reports("") // its readers have given up
 	s.view.mu.RLock()
-	away := s.view.t.storeTrouble(clone.VolumeID, true)
+	away := s.view.t.storeFailure(clone.VolumeID, true)
 	s.view.mu.RUnlock()
 	if away == "" {
 		t.Error("the store counts as back")

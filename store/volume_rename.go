@@ -49,7 +49,7 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 
 // tryRename commits the rename. l.extra has the entry of the new name.
 func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, name string) (bool, error) {
-	told, err := s.journal(ctx, l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.rec.Name, name)})
+	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.rec.Name, name)})
 	if err != nil {
 		return false, err
 	}
@@ -59,7 +59,7 @@ func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, 
 		[]clientv3.Cmp{v.volume.Unchanged(), free.Unchanged(), l.writer.Unchanged()},
 		[]clientv3.Op{
 			put(v.volume.Key, next), put(free.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id}),
-			clientv3.OpDelete(schema.PrefixVolumeNames + v.rec.Name), told,
+			clientv3.OpDelete(schema.PrefixVolumeNames + v.rec.Name), journalOp,
 		})
 	return ok, err
 }

@@ -31,7 +31,7 @@ func (s *Store) resizeVolume(ctx context.Context, idOrName string, task Snapshot
 		return err
 	}
 	task.TaskID, task.Kind = uuid.NewString(), VolumeResize
-	_, err = s.carryOut(ctx, v, task, JournalEntry{Kind: JournalVolumeResized, Detail: resizeDetail(v.rec.SizeBytes, bytes)})
+	_, err = s.runGatewayTask(ctx, v, task, JournalEntry{Kind: JournalVolumeResized, Detail: resizeDetail(v.rec.SizeBytes, bytes)})
 	return err
 }
 

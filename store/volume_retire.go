@@ -45,7 +45,7 @@ func (s *Store) RetireVolume(ctx context.Context, idOrName string, ifMatch int64
 		if ifMatch != 0 && ifMatch != v.volume.ModRevision {
 			return false, fmt.Errorf("volume %s was changed: %w", v.rec.Name, ErrPrecondition)
 		}
-		end := &volumeEnd{volumeEntries: v}
+		end := &volumeDeletion{volumeEntries: v}
 		if rec, err = s.keepForClones(ctx, end); err != nil {
 			return false, err
 		}
@@ -66,7 +66,7 @@ func retiredOf(rec *schema.RetiredRecord) *RetiredVolume {
 
 // keepForClones completes the deletion of a volume whose objects remain for its clones, and returns
 // the retired record.
-func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*schema.RetiredRecord, error) {
+func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema.RetiredRecord, error) {
 	v := end.volumeEntries
 	if !v.rec.DeletingSince.IsZero() {
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
@@ -81,7 +81,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeEnd) (*schema.Reti
 	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // otherwise the view may show deleted clones
 		return nil, err
 	}
-	if err := s.noTarget(ctx, v); err != nil {
+	if err := s.checkNoMigration(ctx, v); err != nil {
 		return nil, err
 	}
 	clones, seen := s.view.Clones(v.id)
@@ -131,18 +131,18 @@ func (s *Store) readRetired(ctx context.Context, id string) (*schema.RetiredReco
 // errReadAgain means that a record has changed since it was read.
 var errReadAgain = errors.New("store: a record has changed meanwhile")
 
-// notAgain returns nil if the records only have to be read again.
-func notAgain(err error) error {
+// unlessReadAgain returns nil if the records only have to be read again.
+func unlessReadAgain(err error) error {
 	if errors.Is(err, errReadAgain) {
 		return nil
 	}
 	return err
 }
 
-// letGo returns the change that releases the origin's snapshot for the clone with this ID. of is
-// the record that names the origin o. The error is a lastCloneError if the origin was deleted and
-// is kept only for this clone.
-func (s *Store) letGo(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, name string) ([]clientv3.Cmp, []clientv3.Op, error) {
+// releaseOrigin returns the change that releases the origin's snapshot for the clone with this ID.
+// of is the record that names the origin o. The error is a lastCloneError if the origin was deleted
+// and is kept only for this clone.
+func (s *Store) releaseOrigin(ctx context.Context, of etcd.Entry, o *VolumeOrigin, id, name string) ([]clientv3.Cmp, []clientv3.Op, error) {
 	if o == nil {
 		return nil, nil, nil
 	}
@@ -236,25 +236,25 @@ func (s *Store) tryDropOrigin(ctx context.Context, v *volumeEntries, originID st
 	}
 	next := v.rec
 	next.Origin = nil
-	cmps, ops, err := s.letGo(ctx, left, rec.Origin, originID, rec.Name)
+	cmps, ops, err := s.releaseOrigin(ctx, left, rec.Origin, originID, rec.Name)
 	if errors.As(err, new(*lastCloneError)) {
 		next.Origin = rec.Origin
-		cmps, ops, err = s.standIn(ctx, rec.Origin, v.id)
+		cmps, ops, err = s.replaceLastClone(ctx, rec.Origin, v.id)
 	}
 	if err != nil {
-		return false, notAgain(err)
+		return false, unlessReadAgain(err)
 	}
-	ifs, discarded, err := s.discardAll(ctx, originID)
+	moreCmps, discarded, err := s.discardAll(ctx, originID)
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, slices.Concat(cmps, ifs, []clientv3.Cmp{v.volume.Unchanged(), left.Unchanged()}),
+	_, ok, err := s.commit(ctx, slices.Concat(cmps, moreCmps, []clientv3.Cmp{v.volume.Unchanged(), left.Unchanged()}),
 		slices.Concat(ops, discarded, []clientv3.Op{put(v.volume.Key, next), clientv3.OpDelete(left.Key)}))
 	return ok, err
 }
 
-// standIn returns the change that makes this clone the only clone of a deleted volume.
-func (s *Store) standIn(ctx context.Context, o *VolumeOrigin, id string) ([]clientv3.Cmp, []clientv3.Op, error) {
+// replaceLastClone returns the change that makes this clone the only clone of a deleted volume.
+func (s *Store) replaceLastClone(ctx context.Context, o *VolumeOrigin, id string) ([]clientv3.Cmp, []clientv3.Op, error) {
 	rec, left, err := s.readRetired(ctx, o.VolumeID)
 	if err != nil {
 		return nil, nil, err

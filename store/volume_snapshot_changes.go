@@ -85,9 +85,9 @@ func (t *tables) changeSnapshots(volumeID string, change func(*snapshotRow)) {
 	}
 }
 
-// unsettledSnapshots returns the volumes whose delta servers of clonesLevel need in the full list,
+// unmergedSnapshots returns the volumes whose delta servers of clonesLevel need in the full list,
 // or whose delta such a server has made obsolete.
-func (t *tables) unsettledSnapshots() (volumeIDs []string) {
+func (t *tables) unmergedSnapshots() (volumeIDs []string) {
 	for id, row := range t.snapshotRecords {
 		if c := row.changes; c != nil && (!c.AppliesTo(row.base) || c.IsEssential(row.base)) {
 			volumeIDs = append(volumeIDs, id)
@@ -96,9 +96,9 @@ func (t *tables) unsettledSnapshots() (volumeIDs []string) {
 	return volumeIDs
 }
 
-// settleSnapshots merges the delta into a volume's full list, unless either has changed
+// mergeSnapshotChanges merges the delta into a volume's full list, unless either has changed
 // concurrently.
-func (s *Store) settleSnapshots(ctx context.Context, volumeID string) error {
+func (s *Store) mergeSnapshotChanges(ctx context.Context, volumeID string) error {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	es, _, err := s.read(ctx, schema.PrefixSnapshots+volumeID, schema.PrefixSnapshotChanges+volumeID)

@@ -287,7 +287,7 @@ func snapshotChangeRaces() []race {
 		return func(t *testing.T, p *plan) error {
 			edge, other := unsettled(t)
 			p.before = func() error { putAll(t, other, meanwhile...); return nil }
-			return errors.Join(edge.settleSnapshots(p.in(t.Context()), "v"), hasList(t, other, 3))
+			return errors.Join(edge.mergeSnapshotChanges(p.in(t.Context()), "v"), hasList(t, other, 3))
 		}
 	}
 	// announce writes what a report would, also while the shared etcd admits older servers.
@@ -339,7 +339,7 @@ func snapshotChangeRaces() []race {
 
 func lostOfSnapshotChanges() []lostAnswer {
 	return []lostAnswer{{action: "settle snapshots", servers: unsettled, stage: func(t *testing.T, s *Store) (lostCall, func() error) {
-		return func(ctx context.Context, s *Store) (any, error) { return nil, s.settleSnapshots(ctx, "v") }, func() error {
+		return func(ctx context.Context, s *Store) (any, error) { return nil, s.mergeSnapshotChanges(ctx, "v") }, func() error {
 			return errors.Join(hasList(t, s, 2), equal("writes", versionOf(t, s, schema.PrefixSnapshots+"v"), 2))
 		}
 	}}}

@@ -155,11 +155,11 @@ func (s *Store) trySnapshots(ctx context.Context, v *volumeEntries, l *logEntrie
 	}
 	for _, e := range entries {
 		e.Volume = v.rec.Name
-		told, err := s.entry(ctx, l.about(e))
+		journalOp, err := s.journalOp(ctx, l.about(e))
 		if err != nil {
 			return false, err
 		}
-		ops = append(ops, told)
+		ops = append(ops, journalOp)
 	}
 	return s.commitSnapshots(ctx, l, len(after.Deleting) > 0, cmps, ops)
 }
@@ -191,13 +191,13 @@ func (r *SnapshotReport) apply(before *schema.SnapshotsRecord, epoch uint64, siz
 		return before, size
 	}
 	return &schema.SnapshotsRecord{
-		Header: schema.NewHeader(), Epoch: epoch, Number: r.Number, Snapshots: dated(r.Snapshots, before.Snapshots), Deleting: r.Deleting, Waits: r.Waits,
+		Header: schema.NewHeader(), Epoch: epoch, Number: r.Number, Snapshots: keepCreationTimes(r.Snapshots, before.Snapshots), Deleting: r.Deleting, Waits: r.Waits,
 	}, now
 }
 
-// dated returns the reported snapshots. Registered snapshots keep their creation time: a gateway
-// reports only ages, which don't depend on its clock's offset.
-func dated(reported, before []Snapshot) []Snapshot {
+// keepCreationTimes returns the reported snapshots. Registered snapshots keep their creation time:
+// a gateway reports only ages, which don't depend on its clock's offset.
+func keepCreationTimes(reported, before []Snapshot) []Snapshot {
 	known := make(map[string]time.Time, len(before))
 	for i := range before {
 		known[before[i].SnapshotID] = before[i].CreatedAt

@@ -39,7 +39,7 @@ func (s *Store) CreateSnapshot(ctx context.Context, idOrName, name, key string) 
 	task.TaskID = task.SnapshotID
 	taken := findSnapshot(v.snapshots, task.SnapshotID)
 	if taken == nil {
-		if taken, err = s.carryOut(ctx, v, task, JournalEntry{Kind: JournalVolumeSnapshotCreated, Detail: name}); err != nil {
+		if taken, err = s.runGatewayTask(ctx, v, task, JournalEntry{Kind: JournalVolumeSnapshotCreated, Detail: name}); err != nil {
 			return nil, err
 		}
 	}
@@ -69,7 +69,7 @@ func (s *Store) DeleteSnapshot(ctx context.Context, idOrName, snapshot string) e
 		return fmt.Errorf("snapshot %s of volume %s: %w", snapshot, v.rec.Name, ErrNotFound)
 	}
 	task := SnapshotTask{TaskID: uuid.NewString(), Kind: SnapshotDelete, SnapshotID: old.SnapshotID, Name: old.Name}
-	_, err = s.carryOut(ctx, v, task, JournalEntry{Kind: JournalVolumeSnapshotDeleted, Detail: old.Name})
+	_, err = s.runGatewayTask(ctx, v, task, JournalEntry{Kind: JournalVolumeSnapshotDeleted, Detail: old.Name})
 	return err
 }
 
@@ -112,9 +112,9 @@ func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshot
 	return out, nil
 }
 
-// carryOut submits a task to the volume's gateway and waits for its result. It returns the snapshot
-// that the gateway has taken, if any. e is the journal entry for the completed task.
-func (s *Store) carryOut(ctx context.Context, v *snapshotVolume, task SnapshotTask, e JournalEntry) (*Snapshot, error) {
+// runGatewayTask submits a task to the volume's gateway and waits for its result. It returns the
+// snapshot that the gateway has taken, if any. e is the journal entry for the completed task.
+func (s *Store) runGatewayTask(ctx context.Context, v *snapshotVolume, task SnapshotTask, e JournalEntry) (*Snapshot, error) {
 	if !v.served {
 		return nil, fmt.Errorf("volume %s: %w", v.rec.Name, ErrNotServed)
 	}

@@ -23,7 +23,7 @@ func unclosedGateway(l *schema.LogRecord) *string {
 
 // lostGateway returns nil while a gateway has the volume, and for a volume that is on no host.
 func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
-	l, hosts := t.logs[v.rec.LogID], v.hosts.InGeneration(t.life).Entries
+	l, hosts := t.logs[v.rec.LogID], v.hosts.InGeneration(t.generation).Entries
 	if l == nil || len(hosts) == 0 || !v.rec.DeletingSince.IsZero() || l.writer != nil && l.writer.rec.Name == gatewayName {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 	default:
 		return nil
 	}
-	if lost.Since = t.outages.since[absentee{schema.OutageGateway, id}]; lost.Since.IsZero() {
+	if lost.Since = t.outages.since[resource{schema.OutageGateway, id}]; lost.Since.IsZero() {
 		lost.Since = l.lost.UTC()
 	}
 	return &lost

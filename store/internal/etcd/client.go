@@ -28,10 +28,10 @@ type Options struct {
 
 // Client adds timeouts, failover between members, and lease renewal to etcd's own client.
 type Client struct {
-	client *clientv3.Client
-	opts   Options
-	keeper *keeper // renews leases
-	late   *keeper // renews leases that may have expired
+	client         *clientv3.Client
+	opts           Options
+	renewer        *renewer // renews leases
+	expiredRenewer *renewer // renews leases that may have expired
 
 	mu     sync.Mutex
 	shared []*SharedLease
@@ -39,10 +39,10 @@ type Client struct {
 
 // NewClient starts nothing. Leases are renewed only while Run is running.
 func NewClient(client *clientv3.Client, o Options) *Client {
-	c := &Client{client: client, opts: o, keeper: newKeeper(o.Lease), late: newKeeper(o.Lease)}
-	c.late.late = true
+	c := &Client{client: client, opts: o, renewer: newRenewer(o.Lease), expiredRenewer: newRenewer(o.Lease)}
+	c.expiredRenewer.forExpired = true
 	if o.LeaderCheckInterval > 0 {
-		c.keeper.follow, c.late.follow = o.LeaderCheckInterval, o.LeaderCheckInterval
+		c.renewer.leaderCheck, c.expiredRenewer.leaderCheck = o.LeaderCheckInterval, o.LeaderCheckInterval
 	}
 	return c
 }
@@ -51,8 +51,8 @@ func NewClient(client *clientv3.Client, o Options) *Client {
 func (c *Client) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { _ = c.late.run(ctx) }) // it fails only when ctx ends
-	return c.keeper.run(ctx)
+	wg.Go(func() { _ = c.expiredRenewer.run(ctx) }) // it fails only when ctx ends
+	return c.renewer.run(ctx)
 }
 
 // CallContext returns a context with the timeout for one call. With it, an etcd member without a

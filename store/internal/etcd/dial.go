@@ -58,11 +58,11 @@ func Dial(ctx context.Context, endpoints []string, probeKey string, o DialOption
 	config := clientv3.Config{
 		Endpoints: endpoints, DialTimeout: o.Timeout,
 		DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 5 * time.Second,
-		Logger: bridge(o.Logger),
+		Logger: zapLogger(o.Logger),
 	}
 	if o.TLS != nil {
 		config.TLS = &tls.Config{MinVersion: tls.VersionTLS13} // only enables TLS; the credentials have the configuration
-		config.DialOptions = []grpc.DialOption{grpc.WithTransportCredentials(fresh{credentials.NewTLS(config.TLS), o.TLS})}
+		config.DialOptions = []grpc.DialOption{grpc.WithTransportCredentials(reloadingCredentials{credentials.NewTLS(config.TLS), o.TLS})}
 	}
 	client, err := clientv3.New(config)
 	if err != nil {
@@ -95,14 +95,14 @@ func checkSchemes(endpoints []string, secured bool) error {
 	return nil
 }
 
-// fresh are credentials that get a new TLS configuration for each connection.
-type fresh struct {
+// reloadingCredentials are credentials that get a new TLS configuration for each connection.
+type reloadingCredentials struct {
 	credentials.TransportCredentials
 	config func(host string) *tls.Config
 }
 
 // ClientHandshake implements credentials.TransportCredentials.
-func (f fresh) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (f reloadingCredentials) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	host, _, err := net.SplitHostPort(authority)
 	if err != nil {
 		host = authority
@@ -111,8 +111,8 @@ func (f fresh) ClientHandshake(ctx context.Context, authority string, conn net.C
 }
 
 // Clone implements credentials.TransportCredentials.
-func (f fresh) Clone() credentials.TransportCredentials {
-	return fresh{f.TransportCredentials.Clone(), f.config}
+func (f reloadingCredentials) Clone() credentials.TransportCredentials {
+	return reloadingCredentials{f.TransportCredentials.Clone(), f.config}
 }
 
 // Close closes the connections. First close what uses Client.
@@ -233,12 +233,12 @@ func (l *LeaderLease) drop() {
 // follows the watch would stay wrong.
 const OldestEtcd = "3.5.13"
 
-// versionPatience is how long Dial waits for the members' versions.
-const versionPatience = time.Second
+// versionTimeout is how long Dial waits for the members' versions.
+const versionTimeout = time.Second
 
 // checkVersions returns an error if a member is too old. Members that don't answer are skipped.
 func checkVersions(ctx context.Context, client *clientv3.Client, endpoints []string) error {
-	ctx, cancel := context.WithTimeout(ctx, versionPatience)
+	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
 	errs := make([]error, len(endpoints))
 	var wg sync.WaitGroup

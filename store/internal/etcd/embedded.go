@@ -130,7 +130,7 @@ func ServerConfig(o EmbeddedOptions, dir string) *embed.Config {
 	c.QuotaBackendBytes = o.QuotaBytes
 	c.EnableGRPCGateway = false
 	c.WarningUnaryRequestDuration = time.Second
-	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(bridge(o.Logger).WithOptions(o.hooks()...))
+	c.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zapLogger(o.Logger).WithOptions(o.hooks()...))
 	return c
 }
 

@@ -14,6 +14,7 @@ type Entry struct {
 	CreateRevision int64 // the revision at which the key was created
 }
 
+// Exists reports whether the key existed when it was read.
 func (e Entry) Exists() bool { return e.ModRevision != 0 }
 
 // Unchanged compares that the key has not changed since it was read, or still does not exist.
@@ -26,6 +27,7 @@ func (e Entry) NotRecreated() clientv3.Cmp {
 	return clientv3.Compare(clientv3.CreateRevision(e.Key), "=", e.CreateRevision)
 }
 
+// EntryOf converts a key and value from a response of etcd.
 func EntryOf(kv *mvccpb.KeyValue) Entry {
 	return Entry{Key: string(kv.Key), Value: kv.Value, ModRevision: kv.ModRevision, CreateRevision: kv.CreateRevision, Lease: clientv3.LeaseID(kv.Lease)}
 }

@@ -19,66 +19,66 @@ import (
 // response is repeated at the next member.
 
 const (
-	// tries limits how often a request is sent.
-	tries = 8
+	// maxSends limits how often a request is sent.
+	maxSends = 8
 	// readFraction and writeFraction are the fractions of Options.CallTimeout after which a read or
 	// a write is first repeated. The time doubles with each repetition, so that a slow etcd is not
 	// overloaded.
-	askShare, writeShare = 20, 10
+	readFraction, writeFraction = 20, 10
 )
 
 // OnAnyMember sends an idempotent request. If the response is late, it also sends the request to
 // the next member. It returns the first response.
-func OnAnyMember[T any](ctx context.Context, c *Client, question func(context.Context) (T, error)) (T, error) {
+func OnAnyMember[T any](ctx context.Context, c *Client, request func(context.Context) (T, error)) (T, error) {
 	type answer struct {
 		value T
 		err   error
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers := make(chan answer, tries)
+	answers := make(chan answer, maxSends)
 	put := func() {
 		go func() {
-			v, err := question(ctx)
+			v, err := request(ctx)
 			answers <- answer{v, err}
 		}()
 	}
-	wait := c.first(askShare)
-	patience := time.NewTimer(wait)
-	defer patience.Stop()
+	wait := c.firstTimeout(readFraction)
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
 	put()
-	for asked, open := 1, 1; ; {
+	for sent, open := 1, 1; ; {
 		select {
 		case a := <-answers:
 			open--
-			if a.err == nil || !answeredByNobody(a.err) || asked == tries && open == 0 {
+			if a.err == nil || !isMemberUnavailable(a.err) || sent == maxSends && open == 0 {
 				return a.value, a.err
 			}
-			if asked == tries || open > 0 {
+			if sent == maxSends || open > 0 {
 				continue
 			}
-			if err := Sleep(ctx, FailoverPause(asked)); err != nil {
+			if err := Sleep(ctx, FailoverPause(sent)); err != nil {
 				return a.value, a.err
 			}
-		case <-patience.C:
-			if asked == tries {
+		case <-timer.C:
+			if sent == maxSends {
 				continue
 			}
 			wait *= 2
-			patience.Reset(wait)
+			timer.Reset(wait)
 		}
-		asked, open = asked+1, open+1
+		sent, open = sent+1, open+1
 		put()
 	}
 }
 
-// first returns the time after which a request is repeated for the first time. With
+// firstTimeout returns the time after which a request is repeated for the first time. With
 // a single endpoint that is the whole timeout.
-func (c *Client) first(share time.Duration) time.Duration {
+func (c *Client) firstTimeout(divisor time.Duration) time.Duration {
 	if len(c.client.Endpoints()) < 2 {
 		return c.opts.CallTimeout
 	}
-	return c.opts.CallTimeout / share
+	return c.opts.CallTimeout / divisor
 }
 
 // Get reads from any member.
@@ -87,21 +87,21 @@ func (c *Client) Get(ctx context.Context, key string, opts ...clientv3.OpOption)
 }
 
 // FailoverPause grows up to the time that etcd needs to elect a leader.
-func FailoverPause(asked int) time.Duration {
-	return min(400*time.Millisecond, 10*time.Millisecond<<asked)
+func FailoverPause(sent int) time.Duration {
+	return min(400*time.Millisecond, 10*time.Millisecond<<sent)
 }
 
-// answeredByNobody reports whether the request may succeed at another member: this member has no
+// isMemberUnavailable reports whether the request may succeed at another member: this member has no
 // leader or is unreachable, or a proxy has responded in its place.
-func answeredByNobody(err error) bool {
+func isMemberUnavailable(err error) bool {
 	if e, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		return e.Code() == codes.Unavailable
 	}
 	return status.Code(err) == codes.Unavailable || notEtcd(err)
 }
 
-// neverTaken says whether a failed write has certainly not been started by any member.
-func neverTaken(err error) bool {
+// wasRejected says whether a failed write has certainly not been started by any member.
+func wasRejected(err error) bool {
 	return errors.Is(err, rpctypes.ErrNoLeader) || errors.Is(err, rpctypes.ErrNotCapable) || notEtcd(err)
 }
 
@@ -113,25 +113,25 @@ func notEtcd(err error) bool { return status.Code(err) == codes.Unimplemented }
 // the transaction only if the transaction can't succeed twice, because it changes a key that it
 // compares. The repetition finds out whether the first attempt succeeded, unless the keys have
 // changed since. revision is that of the change, or 0 if a comparison failed.
-func (c *Client) WriteOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, made int64, err error) {
-	limit, lost := c.first(writeShare), false
+func (c *Client) WriteOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clientv3.Op) (resp *clientv3.TxnResponse, revision int64, err error) {
+	limit, lost := c.firstTimeout(writeFraction), false
 	for try := 1; ; try++ {
 		resp, err := c.writeWithin(ctx, limit, cmps, ops, lost)
 		switch {
 		case err == nil && resp.Succeeded:
 			return resp, resp.Header.Revision, nil
 		case err == nil && lost:
-			made, certain := wrote(ops, resp, c.opts.UniquePrefix)
+			revision, certain := writeOutcome(ops, resp, c.opts.UniquePrefix)
 			if !certain {
-				return nil, 0, errAnswerLost
+				return nil, 0, errResponseLost
 			}
-			return resp, made, nil
+			return resp, revision, nil
 		case err == nil:
 			return resp, 0, nil
-		case try == tries || ctx.Err() != nil:
+		case try == maxSends || ctx.Err() != nil:
 			return nil, 0, err
-		case neverTaken(err):
-		case !answeredByNobody(err) && !errors.Is(err, context.DeadlineExceeded), !endsItself(cmps, ops):
+		case wasRejected(err):
+		case !isMemberUnavailable(err) && !errors.Is(err, context.DeadlineExceeded), !isSelfGuarding(cmps, ops):
 			return nil, 0, err
 		default:
 			lost = true
@@ -143,13 +143,13 @@ func (c *Client) WriteOnce(ctx context.Context, cmps []clientv3.Cmp, ops []clien
 	}
 }
 
-// errAnswerLost says that a compared key has changed, possibly by this very call.
-var errAnswerLost = errors.New("the answer to a write was lost, and its keys have changed since")
+// errResponseLost says that a compared key has changed, possibly by this very call.
+var errResponseLost = errors.New("the answer to a write was lost, and its keys have changed since")
 
 // writeWithin makes one attempt. If an answer was lost before, it also reads the keys that it would
 // write.
 func (c *Client) writeWithin(ctx context.Context, limit time.Duration, cmps []clientv3.Cmp, ops []clientv3.Op, lost bool) (*clientv3.TxnResponse, error) {
-	if endsItself(cmps, ops) {
+	if isSelfGuarding(cmps, ops) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
@@ -167,9 +167,9 @@ func (c *Client) writeWithin(ctx context.Context, limit time.Duration, cmps []cl
 	return txn.Commit()
 }
 
-// endsItself says whether a transaction can't succeed twice: it writes a key that it compares to be
-// unchanged or absent.
-func endsItself(cmps []clientv3.Cmp, ops []clientv3.Op) bool {
+// isSelfGuarding says whether a transaction can't succeed twice: it writes a key that it compares
+// to be unchanged or absent.
+func isSelfGuarding(cmps []clientv3.Cmp, ops []clientv3.Op) bool {
 	for _, c := range cmps {
 		pb := c.GetCompare()
 		absent := pb.Target == etcdserverpb.Compare_CREATE && pb.GetCreateRevision() == 0
@@ -185,10 +185,10 @@ func endsItself(cmps []clientv3.Cmp, ops []clientv3.Op) bool {
 	return false
 }
 
-// wrote returns the revision of the transaction, or 0 if etcd has not applied it, given the current
-// values of the keys that it writes. A key with the unique prefix makes the result certain. Without
-// such a key, the result is certain only if the keys have not changed since.
-func wrote(ops []clientv3.Op, resp *clientv3.TxnResponse, uniquePrefix string) (made int64, certain bool) {
+// writeOutcome returns the revision of the transaction, or 0 if etcd has not applied it, given the
+// current values of the keys that it writes. A key with the unique prefix makes the result certain.
+// Without such a key, the result is certain only if the keys have not changed since.
+func writeOutcome(ops []clientv3.Op, resp *clientv3.TxnResponse, uniquePrefix string) (revision int64, certain bool) {
 	found := make(map[string]*mvccpb.KeyValue)
 	for _, r := range resp.Responses {
 		for _, kv := range r.GetResponseRange().GetKvs() {
@@ -207,14 +207,14 @@ func wrote(ops []clientv3.Op, resp *clientv3.TxnResponse, uniquePrefix string) (
 			}
 			return kv.ModRevision, true
 		}
-		if kv == nil || !bytes.Equal(kv.Value, op.ValueBytes()) || made != 0 && kv.ModRevision != made {
+		if kv == nil || !bytes.Equal(kv.Value, op.ValueBytes()) || revision != 0 && kv.ModRevision != revision {
 			same = false
 			continue
 		}
-		made = kv.ModRevision
+		revision = kv.ModRevision
 	}
 	if !same {
 		return 0, false
 	}
-	return made, made > 0
+	return revision, revision > 0
 }

@@ -27,7 +27,7 @@ func TestOutcomeOfLostWrite(t *testing.T) {
 	ops := []clientv3.Op{clientv3.OpPut("space", "7"), clientv3.OpPut("journal/1", "reserved")}
 	check := func(when, uniquePrefix string, want int64, wantCertain bool) {
 		t.Helper()
-		got, certain := wrote(ops, txn(clientv3.OpGet("space"), clientv3.OpGet("journal/1")), uniquePrefix)
+		got, certain := writeOutcome(ops, txn(clientv3.OpGet("space"), clientv3.OpGet("journal/1")), uniquePrefix)
 		if got != want || certain != wantCertain {
 			t.Errorf("%s: revision %d, certain %t; want %d, %t", when, got, certain, want, wantCertain)
 		}

@@ -48,11 +48,11 @@ func healthOf(answers []*clientv3.StatusResponse) Health {
 			h.NoSpace = h.NoSpace || strings.Contains(text, "NOSPACE")
 			h.Corrupt = h.Corrupt || strings.Contains(text, "CORRUPT")
 		}
-		if a.DbSizeQuota > 0 && (h.QuotaBytes == 0 || share(a.DbSize, a.DbSizeQuota) > share(h.DBBytes, h.QuotaBytes)) {
+		if a.DbSizeQuota > 0 && (h.QuotaBytes == 0 || fraction(a.DbSize, a.DbSizeQuota) > fraction(h.DBBytes, h.QuotaBytes)) {
 			h.DBBytes, h.QuotaBytes = a.DbSize, a.DbSizeQuota
 		}
 	}
 	return h
 }
 
-func share(part, whole int64) float64 { return float64(part) / float64(whole) }
+func fraction(part, whole int64) float64 { return float64(part) / float64(whole) }

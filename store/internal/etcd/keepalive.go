@@ -12,7 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// keeper renews leases over one keep-alive stream. The KeepAlive of etcd's client would renew a
+// renewer renews leases over one keep-alive stream. The KeepAlive of etcd's client would renew a
 // lease for as long as the client exists, but here a lease must expire with its holder: only the
 // holder's calls may renew it. The client's KeepAliveOnce opens a stream for each call.
 //
@@ -23,74 +23,74 @@ import (
 // etcd responds in order, and for an expired lease only after it has revoked the lease, which takes
 // seconds if thousands expire at once. So leases that may have expired use a second renewer; see
 // RenewLease.
-type keeper struct {
+type renewer struct {
 	lease pb.LeaseClient
-	// follow is how often the renewer checks whether etcd's leader has changed.
-	follow time.Duration
-	// late is set for the renewer of leases that may have expired. That renewer opens a stream only
-	// on demand, and tolerates long silence.
-	late bool
-	// patience is how long a stream may be silent. Only run's goroutine uses it.
-	patience time.Duration
+	// leaderCheck is how often the renewer checks whether etcd's leader has changed.
+	leaderCheck time.Duration
+	// forExpired is set for the renewer of leases that may have expired. That renewer opens a
+	// stream only on demand, and tolerates long silence.
+	forExpired bool
+	// idleTimeout is how long a stream may be silent. Only run's goroutine uses it.
+	idleTimeout time.Duration
 
-	mu      sync.Mutex
-	waiting map[clientv3.LeaseID][]chan int64
-	unsent  []clientv3.LeaseID
-	wake    chan struct{} // capacity 1; signals that unsent is not empty
-	answers int           // number received
-	lives   map[clientv3.LeaseID]time.Time
-	sweepAt int // the size of validUntil at which expired entries are removed
+	mu         sync.Mutex
+	waiting    map[clientv3.LeaseID][]chan int64
+	unsent     []clientv3.LeaseID
+	wake       chan struct{} // capacity 1; signals that unsent is not empty
+	responses  int           // number received
+	validUntil map[clientv3.LeaseID]time.Time
+	sweepAt    int // the size of validUntil at which expired entries are removed
 }
 
-// follower is a lease client that can tell whether etcd's leader has changed, so that the stream
-// should be reopened.
-type follower interface {
+// leaderTracker is a lease client that can tell whether etcd's leader has changed, so that the
+// stream should be reopened.
+type leaderTracker interface {
 	Moved(ctx context.Context) bool
 }
 
-// followEvery is the default of Options.LeaderCheckInterval. A stream to a former leader still
-// works, but is slower.
-const followEvery = 10 * time.Second
+// leaderCheckInterval is the default of Options.LeaderCheckInterval. A stream to a former leader
+// still works, but is slower.
+const leaderCheckInterval = 10 * time.Second
 
 // The range of how long a stream may be silent before it is reopened.
 const (
-	leastPatience = time.Second
-	mostPatience  = 10 * time.Second
+	minIdleTimeout = time.Second
+	maxIdleTimeout = 10 * time.Second
 )
 
-func newKeeper(lease pb.LeaseClient) *keeper {
-	return &keeper{
-		lease:    lease,
-		follow:   followEvery,
-		patience: leastPatience,
-		waiting:  make(map[clientv3.LeaseID][]chan int64),
-		wake:     make(chan struct{}, 1),
-		lives:    make(map[clientv3.LeaseID]time.Time),
+func newRenewer(lease pb.LeaseClient) *renewer {
+	return &renewer{
+		lease:       lease,
+		leaderCheck: leaderCheckInterval,
+		idleTimeout: minIdleTimeout,
+		waiting:     make(map[clientv3.LeaseID][]chan int64),
+		wake:        make(chan struct{}, 1),
+		validUntil:  make(map[clientv3.LeaseID]time.Time),
 	}
 }
 
-// note records until when a lease is certainly valid, given the earliest time at which it was
-// renewed.
-func (k *keeper) note(id clientv3.LeaseID, since time.Time, ttl time.Duration) {
+// recordRenewal records until when a lease is certainly valid, given the earliest time at which it
+// was renewed.
+func (k *renewer) recordRenewal(id clientv3.LeaseID, since time.Time, ttl time.Duration) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.lives[id] = since.Add(ttl)
-	if len(k.lives) < max(k.sweepAt, 1024) {
+	k.validUntil[id] = since.Add(ttl)
+	if len(k.validUntil) < max(k.sweepAt, 1024) {
 		return
 	}
-	maps.DeleteFunc(k.lives, func(_ clientv3.LeaseID, end time.Time) bool { return time.Now().After(end) })
-	k.sweepAt = 2 * len(k.lives)
+	maps.DeleteFunc(k.validUntil, func(_ clientv3.LeaseID, end time.Time) bool { return time.Now().After(end) })
+	k.sweepAt = 2 * len(k.validUntil)
 }
 
-// sure says whether the lease is certainly valid.
-func (k *keeper) sure(id clientv3.LeaseID) bool {
+// isValid says whether the lease is certainly valid.
+func (k *renewer) isValid(id clientv3.LeaseID) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return time.Now().Before(k.lives[id])
+	return time.Now().Before(k.validUntil[id])
 }
 
 // renew renews the lease and returns its time to live, or zero if it has expired.
-func (k *keeper) renew(ctx context.Context, id clientv3.LeaseID) (time.Duration, error) {
+func (k *renewer) renew(ctx context.Context, id clientv3.LeaseID) (time.Duration, error) {
 	answer := make(chan int64, 1)
 	k.enqueue(id, answer)
 	select {
@@ -102,7 +102,7 @@ func (k *keeper) renew(ctx context.Context, id clientv3.LeaseID) (time.Duration,
 	}
 }
 
-func (k *keeper) enqueue(id clientv3.LeaseID, answer chan int64) {
+func (k *renewer) enqueue(id clientv3.LeaseID, answer chan int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.waiting[id]) == 0 {
@@ -112,7 +112,7 @@ func (k *keeper) enqueue(id clientv3.LeaseID, answer chan int64) {
 	k.waiting[id] = append(k.waiting[id], answer)
 }
 
-func (k *keeper) signal() {
+func (k *renewer) signal() {
 	select {
 	case k.wake <- struct{}{}:
 	default:
@@ -121,7 +121,7 @@ func (k *keeper) signal() {
 
 // forget removes a caller that has stopped waiting, so that the number of entries is limited by
 // that of callers.
-func (k *keeper) forget(id clientv3.LeaseID, answer chan int64) {
+func (k *renewer) forget(id clientv3.LeaseID, answer chan int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	chans := k.waiting[id]
@@ -138,10 +138,10 @@ func (k *keeper) forget(id clientv3.LeaseID, answer chan int64) {
 	k.waiting[id] = chans
 }
 
-func (k *keeper) answered(id clientv3.LeaseID, ttl int64) {
+func (k *renewer) answered(id clientv3.LeaseID, ttl int64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.answers++
+	k.responses++
 	for _, c := range k.waiting[id] {
 		c <- ttl // buffered for its only answer
 	}
@@ -149,7 +149,7 @@ func (k *keeper) answered(id clientv3.LeaseID, ttl int64) {
 }
 
 // take returns the leases whose requests are to be sent next.
-func (k *keeper) take() []clientv3.LeaseID {
+func (k *renewer) take() []clientv3.LeaseID {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	ids := k.unsent
@@ -158,7 +158,7 @@ func (k *keeper) take() []clientv3.LeaseID {
 }
 
 // requeue marks all unanswered requests to be sent again.
-func (k *keeper) requeue() {
+func (k *renewer) requeue() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.unsent = k.unsent[:0]
@@ -171,19 +171,19 @@ func (k *keeper) requeue() {
 }
 
 // progress returns the number of answers received, and whether any request is unanswered.
-func (k *keeper) progress() (answers int, waiting bool) {
+func (k *renewer) progress() (answers int, waiting bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.answers, len(k.waiting) > 0
+	return k.responses, len(k.waiting) > 0
 }
 
-// errSilent says that the stream's member does not answer; it may be partitioned.
-var errSilent = errors.New("the keep-alive stream receives no answers")
+// errStreamSilent says that the stream's member does not answer; it may be partitioned.
+var errStreamSilent = errors.New("the keep-alive stream receives no answers")
 
 // run keeps a stream open until ctx ends.
-func (k *keeper) run(ctx context.Context) error {
+func (k *renewer) run(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
-		if k.late {
+		if k.forExpired {
 			select {
 			case <-k.wake: // the new stream sends all waiting requests
 			case <-ctx.Done():
@@ -205,7 +205,7 @@ func (k *keeper) run(ctx context.Context) error {
 }
 
 // stream opens one stream and uses it until it breaks.
-func (k *keeper) stream(ctx context.Context) error {
+func (k *renewer) stream(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := k.lease.LeaseKeepAlive(ctx)
@@ -226,8 +226,8 @@ func (k *keeper) stream(ctx context.Context) error {
 	return err
 }
 
-func (k *keeper) send(ctx context.Context, stream pb.Lease_LeaseKeepAliveClient) error {
-	check, listen := time.NewTicker(k.follow), time.NewTicker(k.patience)
+func (k *renewer) send(ctx context.Context, stream pb.Lease_LeaseKeepAliveClient) error {
+	check, listen := time.NewTicker(k.leaderCheck), time.NewTicker(k.idleTimeout)
 	defer check.Stop()
 	defer listen.Stop()
 	heard, waited := k.progress()
@@ -237,16 +237,16 @@ func (k *keeper) send(ctx context.Context, stream pb.Lease_LeaseKeepAliveClient)
 			return ctx.Err()
 		case <-listen.C:
 			answers, waiting := k.progress()
-			if waited && waiting && answers == heard && !k.late {
-				k.patience = min(2*k.patience, mostPatience) // etcd may only be slow
-				return errSilent
+			if waited && waiting && answers == heard && !k.forExpired {
+				k.idleTimeout = min(2*k.idleTimeout, maxIdleTimeout) // etcd may only be slow
+				return errStreamSilent
 			}
 			if answers > heard {
-				k.patience = leastPatience
+				k.idleTimeout = minIdleTimeout
 			}
 			heard, waited = answers, waiting
 		case <-check.C:
-			if f, ok := k.lease.(follower); ok && f.Moved(ctx) {
+			if f, ok := k.lease.(leaderTracker); ok && f.Moved(ctx) {
 				return nil
 			}
 		case <-k.wake:
@@ -259,7 +259,7 @@ func (k *keeper) send(ctx context.Context, stream pb.Lease_LeaseKeepAliveClient)
 	}
 }
 
-func (k *keeper) receive(stream pb.Lease_LeaseKeepAliveClient) error {
+func (k *renewer) receive(stream pb.Lease_LeaseKeepAliveClient) error {
 	for {
 		resp, err := stream.Recv()
 		if err != nil {

@@ -60,13 +60,13 @@ func (s *brokenStream) Recv() (*pb.LeaseKeepAliveResponse, error) {
 	}
 }
 
-// TestKeeperSurvivesBrokenStreams: every caller gets the answer for its own
+// TestRenewerSurvivesBrokenStreams: every caller gets the answer for its own
 // lease, however often the stream breaks in between.
-func TestKeeperSurvivesBrokenStreams(t *testing.T) {
+func TestRenewerSurvivesBrokenStreams(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		lease := &brokenLease{answers: 3, ttl: func(id int64) int64 { return id % 7 }}
-		k := newKeeper(lease)
+		k := newRenewer(lease)
 		running, stop := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- k.run(running) }()
@@ -91,10 +91,10 @@ func TestKeeperSurvivesBrokenStreams(t *testing.T) {
 	})
 }
 
-func TestKeeperForgetsWhoGaveUp(t *testing.T) {
+func TestRenewerForgetsCancelledCalls(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		k := newKeeper(&brokenLease{})
+		k := newRenewer(&brokenLease{})
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, errCallTimeout)
 		defer cancel()
 		if _, err := k.renew(ctx, 1); !errors.Is(err, ErrUnavailable) {

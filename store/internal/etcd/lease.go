@@ -20,7 +20,7 @@ func (c *Client) GrantLease(ctx context.Context, ttl time.Duration) (clientv3.Le
 		return 0, 0, WrapError(ctx, "grant lease", err)
 	}
 	ttl = time.Duration(resp.TTL) * time.Second
-	c.keeper.note(resp.ID, began, ttl)
+	c.renewer.recordRenewal(resp.ID, began, ttl)
 	return resp.ID, ttl, nil
 }
 
@@ -28,8 +28,8 @@ func (c *Client) GrantLease(ctx context.Context, ttl time.Duration) (clientv3.Le
 // may have expired is checked first. If it is overdue, it is renewed over a separate stream, so
 // that it does not delay valid leases.
 func (c *Client) RenewLease(ctx context.Context, id clientv3.LeaseID) (time.Duration, error) {
-	began, k := time.Now(), c.keeper
-	if !k.sure(id) {
+	began, k := time.Now(), c.renewer
+	if !k.isValid(id) {
 		left, err := OnAnyMember(ctx, c, func(ctx context.Context) (*clientv3.LeaseTimeToLiveResponse, error) {
 			return c.client.TimeToLive(ctx, id)
 		})
@@ -39,12 +39,12 @@ func (c *Client) RenewLease(ctx context.Context, id clientv3.LeaseID) (time.Dura
 		case left.GrantedTTL == 0:
 			return 0, nil
 		case left.TTL <= 0:
-			k = c.late
+			k = c.expiredRenewer
 		}
 	}
 	ttl, err := k.renew(ctx, id)
 	if ttl > 0 {
-		c.keeper.note(id, began, ttl)
+		c.renewer.recordRenewal(id, began, ttl)
 	}
 	return ttl, err
 }
@@ -62,6 +62,7 @@ func (c *Client) RevokeLease(ctx context.Context, id clientv3.LeaseID) {
 	}
 }
 
+// WholeSeconds rounds a lease's duration up to seconds.
 func WholeSeconds(d time.Duration) int64 {
 	return int64((d + time.Second - 1) / time.Second)
 }

@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// bridge returns a zap logger that writes to a slog logger. etcd's information and warnings concern
-// its internals, so they become debug messages; errors stay errors.
-func bridge(to *slog.Logger) *zap.Logger {
+// zapLogger returns a zap logger that writes to a slog logger. etcd's information and warnings
+// concern its internals, so they become debug messages; errors stay errors.
+func zapLogger(to *slog.Logger) *zap.Logger {
 	return zap.New(slogCore{to.With("part", "etcd")})
 }
 
@@ -20,15 +20,15 @@ func (o *EmbeddedOptions) hooks() []zap.Option {
 	if o.Failed == nil {
 		return nil
 	}
-	h := lastWord(o.Failed)
+	h := fatalHook(o.Failed)
 	return []zap.Option{zap.WithPanicHook(h), zap.WithFatalHook(h)}
 }
 
-// lastWord reports the message with which etcd fails.
-type lastWord func(error)
+// fatalHook reports the message with which etcd fails.
+type fatalHook func(error)
 
 // OnWrite implements zapcore.CheckWriteHook.
-func (f lastWord) OnWrite(e *zapcore.CheckedEntry, fields []zapcore.Field) {
+func (f fatalHook) OnWrite(e *zapcore.CheckedEntry, fields []zapcore.Field) {
 	err := fmt.Errorf("store: etcd failed: %s", e.Message)
 	for _, x := range fields {
 		if cause, ok := x.Interface.(error); ok && x.Type == zapcore.ErrorType {

@@ -12,7 +12,7 @@ import (
 func TestEtcdsLogGoesToSlog(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
-	log := bridge(slog.New(slog.NewTextHandler(&b, &slog.HandlerOptions{Level: slog.LevelDebug}))).With(zap.String("a", "1"))
+	log := zapLogger(slog.New(slog.NewTextHandler(&b, &slog.HandlerOptions{Level: slog.LevelDebug}))).With(zap.String("a", "1"))
 	log.Warn("careful", zap.Int("b", 2))
 	log.Error("broken", zap.Error(io.EOF))
 	for _, want := range []string{
@@ -24,7 +24,7 @@ func TestEtcdsLogGoesToSlog(t *testing.T) {
 		}
 	}
 	b.Reset()
-	bridge(slog.New(slog.NewTextHandler(&b, nil))).Warn("careful")
+	zapLogger(slog.New(slog.NewTextHandler(&b, nil))).Warn("careful")
 	if b.Len() != 0 {
 		t.Errorf("etcd's warnings are loud: %s", b.String())
 	}

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// attempts limits how often a transaction is retried with new reads.
-const attempts = 12
+// maxAttempts limits how often a transaction is retried with new reads.
+const maxAttempts = 12
 
 // Retry calls try until it reports done, with random pauses, and returns conflict after too many
 // attempts. It also retries after ErrLeaseLost.
 func Retry(ctx context.Context, conflict error, try func() (done bool, err error)) error {
-	for i := range attempts {
+	for i := range maxAttempts {
 		if i > 0 {
 			if err := pause(ctx, i); err != nil {
 				return err
@@ -21,7 +21,7 @@ func Retry(ctx context.Context, conflict error, try func() (done bool, err error
 		}
 		done, err := try()
 		switch {
-		case errors.Is(err, ErrLeaseLost) && i < attempts-1:
+		case errors.Is(err, ErrLeaseLost) && i < maxAttempts-1:
 		case done || err != nil:
 			return err
 		}
@@ -31,8 +31,8 @@ func Retry(ctx context.Context, conflict error, try func() (done bool, err error
 
 // pause sleeps for a random time that grows with the attempts, up to 100 ms.
 func pause(ctx context.Context, attempt int) error {
-	most := min(100*time.Millisecond, time.Millisecond<<min(attempt, 10))
-	t := time.NewTimer(rand.N(most))
+	limit := min(100*time.Millisecond, time.Millisecond<<min(attempt, 10))
+	t := time.NewTimer(rand.N(limit))
 	defer t.Stop()
 	select {
 	case <-ctx.Done():
@@ -47,6 +47,7 @@ func Backoff(attempt int) time.Duration {
 	return min(2*time.Second, 50*time.Millisecond<<min(attempt-1, 6))
 }
 
+// Sleep waits for the duration. It returns the context's error if ctx ends first.
 func Sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

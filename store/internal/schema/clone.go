@@ -28,6 +28,7 @@ func (c *CloneRecord) AwaitsHold() bool { return c.State == CloneWanted && c.Err
 // CloneState is the state of the hold that the origin's gateway keeps on a clone's snapshot.
 type CloneState string
 
+// The states of a hold.
 const (
 	CloneWanted  CloneState = "wanted"  // the gateway must hold the snapshot, unless it has reported an error
 	CloneHeld    CloneState = "held"    // the gateway holds the snapshot

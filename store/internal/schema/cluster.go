@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+// ClusterRecord identifies the cluster, its etcd and its generation.
 type ClusterRecord struct {
 	Header
 	ClusterID string    `json:"cluster_id"`
@@ -30,6 +31,8 @@ type ServerRecord struct {
 	Level int `json:"level"`
 }
 
+// IdempotencyRecord is the stored response to a request with an idempotency key. Hash identifies
+// the request and its caller.
 type IdempotencyRecord struct {
 	Header
 	Hash   string          `json:"hash"`

@@ -5,10 +5,8 @@ import (
 	"time"
 )
 
-const (
-	// numbersPerGeneration exceeds the number of changes to a copy set in one cluster generation.
-	numbersPerGeneration = 1 << 24
-)
+// numbersPerGeneration exceeds the number of changes to a copy set in one cluster generation.
+const numbersPerGeneration = 1 << 24
 
 // CopySetRecord lists the copies of a volume. It exists as long as the volume or a clone needs the
 // volume's objects.
@@ -35,17 +33,18 @@ type CopySetRecord struct {
 }
 
 // InGeneration returns a copy of the set that is valid in this cluster generation.
-func (c CopySetRecord) InGeneration(life uint64) CopySetRecord {
+func (c CopySetRecord) InGeneration(generation uint64) CopySetRecord {
 	c.Header, c.MinCopies, c.Copies = NewHeader(), max(1, c.MinCopies), slices.Clone(c.Copies)
 	for i := range c.Copies {
-		c.Copies[i].Complete = c.Copies[i].Complete && c.Generation >= life
+		c.Copies[i].Complete = c.Copies[i].Complete && c.Generation >= generation
 	}
-	if c.Generation < life { // no request from before the restore may match
-		c.Number, c.Generation = c.Number+int64(life-c.Generation)*numbersPerGeneration, life
+	if c.Generation < generation { // no request from before the restore may match
+		c.Number, c.Generation = c.Number+int64(generation-c.Generation)*numbersPerGeneration, generation
 	}
 	return c
 }
 
+// Find returns the copy with this ID, or nil.
 func (c *CopySetRecord) Find(id string) *CopyRecord {
 	i := slices.IndexFunc(c.Copies, func(r CopyRecord) bool { return r.CopyID == id })
 	if i < 0 {
@@ -64,6 +63,8 @@ func (c *CopySetRecord) CompleteCopies() (n int) {
 	return n
 }
 
+// CopyRecord is a copy in its volume's copy set. Complete says that the copy has received all
+// objects that the volume needs.
 type CopyRecord struct {
 	CopyID   string `json:"copy_id"`
 	DaemonID string `json:"daemon_id"`

@@ -2,6 +2,7 @@ package schema
 
 import "time"
 
+// DaemonRecord is a daemon's registration. It remains while the daemon is down.
 type DaemonRecord struct {
 	Header
 	PoolID           string            `json:"pool_id"`
@@ -26,6 +27,7 @@ type DaemonRecord struct {
 	Returns []time.Time `json:"returns,omitempty"`
 }
 
+// IsBoundTo reports whether the daemon's ID is bound to this certificate name.
 func (d *DaemonRecord) IsBoundTo(name string) bool { return name != "" && d.Identity == name }
 
 // Addresses are the addresses at which a daemon serves clients.
@@ -44,16 +46,19 @@ type Health struct {
 	Detail string `json:"detail,omitempty"`
 }
 
+// SpaceRecord has the bytes that are reserved for replicas in a daemon's pool.
 type SpaceRecord struct {
 	Header
 	ReservedBytes int64 `json:"reserved_bytes"`
 }
 
+// OwnerRecord names the daemon that owns a pool or an address.
 type OwnerRecord struct {
 	Header
 	DaemonID string `json:"daemon_id"`
 }
 
+// GoneRecord says that a daemon was deleted, so that its agent can be told to stop.
 type GoneRecord struct {
 	Header
 	At time.Time `json:"at"`

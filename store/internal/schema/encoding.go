@@ -21,6 +21,7 @@ const KeyRingVersion = 2
 // 1 as long as such a server runs.
 const GuardedVersion = 2
 
+// Header begins every record. V is the record's schema version.
 type Header struct {
 	V int `json:"v"`
 }
@@ -30,6 +31,7 @@ func (v Header) schemaVersion() int { return v.V }
 // newestSchema is the highest schema version in which this program reads a record.
 func (Header) newestSchema() int { return Version }
 
+// NewHeader returns the header of a new record.
 func NewHeader() Header { return Header{V: Version} }
 
 // Record is a value in etcd.

@@ -56,6 +56,7 @@ func (r *KeyRingRecord) Newest(s KeyState) *RingKey {
 	return nil
 }
 
+// Find returns the key with this ID, or nil.
 func (r *KeyRingRecord) Find(id string) *RingKey {
 	for i := range r.Keys {
 		if r.Keys[i].ID == id {
@@ -72,6 +73,7 @@ func (r *KeyRingRecord) Clone() KeyRingRecord {
 	return c
 }
 
+// RingKey is a grant key. Seed is its private half.
 type RingKey struct {
 	ID        string            `json:"id"`
 	State     KeyState          `json:"state"`
@@ -88,11 +90,13 @@ type SingleKeyRecord struct {
 	Seed []byte `json:"seed"`
 }
 
+// PeriodRecord has the period that new grants name.
 type PeriodRecord struct {
 	Header
 	Period uint64 `json:"period"`
 }
 
+// KeyFromSeed returns the key that an Ed25519 seed defines, without a state.
 func KeyFromSeed(seed []byte) (RingKey, error) {
 	k, err := grant.NewKey(seed)
 	if err != nil {

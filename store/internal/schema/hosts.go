@@ -10,13 +10,16 @@ type HostsRecord struct {
 	hostlist.List
 }
 
-func (r *HostsRecord) InGeneration(life uint64) hostlist.List {
-	if r == nil || r.Generation < life {
+// InGeneration returns the list if it belongs to this cluster generation, and otherwise an empty
+// list. r may be nil.
+func (r *HostsRecord) InGeneration(generation uint64) hostlist.List {
+	if r == nil || r.Generation < generation {
 		return hostlist.List{}
 	}
 	return r.List
 }
 
+// GatewayRecord announces a running gateway during a live migration.
 type GatewayRecord struct {
 	Header
 	HostGateway

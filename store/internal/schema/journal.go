@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+// JournalRecord is an entry of the journal.
 type JournalRecord struct {
 	Header
 	JournalEntry
@@ -68,6 +69,7 @@ type OutageRecord struct {
 // OutageKind is the kind of resource that can become unavailable.
 type OutageKind string
 
+// The kinds of outages.
 const (
 	OutageDaemon  OutageKind = "daemon"  // by daemon ID
 	OutageQuorum  OutageKind = "quorum"  // by log ID
@@ -75,6 +77,7 @@ const (
 	OutageStore   OutageKind = "store"   // by volume ID
 )
 
+// ActivityRecord has the appends that writers have reported to one server during a history step.
 type ActivityRecord struct {
 	Header
 	// Logs has, by log ID: appends, bytes, the microseconds that they took, and how many

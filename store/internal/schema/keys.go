@@ -42,6 +42,7 @@ const (
 	TableSnapshotChanges = "snapshotchanges"
 )
 
+// The keys, and the prefixes to which an ID is appended.
 const (
 	Prefix                = "/graven/"
 	KeyCluster            = Prefix + TableCluster
@@ -84,18 +85,23 @@ const (
 	PrefixSnapshotChanges = Prefix + TableSnapshotChanges + "/"
 )
 
+// CondemnedKey returns the key of a CondemnedRecord.
 func CondemnedKey(daemonID, replicaID string) string {
 	return PrefixCondemned + daemonID + "/" + replicaID
 }
 
+// UnneededKey returns the key of an UnneededRecord.
 func UnneededKey(daemonID, copyID string) string {
 	return PrefixUnneeded + daemonID + "/" + copyID
 }
 
+// CloneKey returns the key of a CloneRecord. volumeID is the clone's origin.
 func CloneKey(volumeID, cloneID string) string { return PrefixClones + volumeID + "/" + cloneID }
 
+// GatewayKey returns the key of a GatewayRecord.
 func GatewayKey(volumeID, entryID string) string { return PrefixGateways + volumeID + "/" + entryID }
 
+// SnapshotTaskKey returns the key of a SnapshotTaskRecord.
 func SnapshotTaskKey(volumeID, taskID string) string {
 	return PrefixSnapshotTasks + volumeID + "/" + taskID
 }

@@ -16,6 +16,7 @@ const (
 	inventoryBytes = 16 << 20
 )
 
+// LiveRecord is the last report of a running daemon. It expires with the daemon's lease.
 type LiveRecord struct {
 	Header
 	Incarnation uint64           `json:"incarnation"`

@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+// LogRecord describes a log: its replicas, its epoch, its newest writer and its owner.
 type LogRecord struct {
 	Header
 	Name          string          `json:"name"`
@@ -76,11 +77,11 @@ func (l *LogRecord) IsRecovering() bool { return l.Writer != nil && l.Writer.Rec
 // EnterGeneration updates a record to the present cluster generation. After a restore, a replica
 // that the record calls allocated may hold records, so it becomes present and is never created
 // again.
-func (l *LogRecord) EnterGeneration(life uint64) {
-	if l.Generation >= life {
+func (l *LogRecord) EnterGeneration(generation uint64) {
+	if l.Generation >= generation {
 		return
 	}
-	l.Generation = life
+	l.Generation = generation
 	l.Replicas = slices.Clone(l.Replicas)
 	for i := range l.Replicas {
 		if r := &l.Replicas[i]; r.State == ReplicaAllocated {
@@ -89,6 +90,7 @@ func (l *LogRecord) EnterGeneration(life uint64) {
 	}
 }
 
+// Replica returns the replica or learner with this ID, or nil.
 func (l *LogRecord) Replica(id string) *ReplicaRecord {
 	return l.find(func(r *ReplicaRecord) bool { return r.ReplicaID == id })
 }
@@ -128,7 +130,9 @@ func (l *LogRecord) RemoveReplica(id string) ReplicaRecord {
 
 // RewrittenIn reports whether a command has changed the volume's disk since a gateway last opened
 // the log. A record of an earlier cluster generation does not count: guests may have started since.
-func (l *LogRecord) RewrittenIn(life uint64) bool { return l.Rewritten && l.Generation >= life }
+func (l *LogRecord) RewrittenIn(generation uint64) bool {
+	return l.Rewritten && l.Generation >= generation
+}
 
 // EmptyCopySet returns a copy set with the log's placement rules and no copies.
 func (l *LogRecord) EmptyCopySet() CopySetRecord {
@@ -147,6 +151,7 @@ const (
 	ReplicaLearner   ReplicaState = "learner"
 )
 
+// ReplicaRecord is a replica in its log's record.
 type ReplicaRecord struct {
 	ReplicaID string       `json:"replica_id"`
 	DaemonID  string       `json:"daemon_id"`
@@ -180,6 +185,7 @@ type PlacementRules struct {
 	Labels        map[string]string `json:"labels,omitempty"`
 }
 
+// LogNameRecord maps a log's name to its ID.
 type LogNameRecord struct {
 	Header
 	LogID string `json:"log_id"`
@@ -196,6 +202,7 @@ type Writer struct {
 	Since      time.Time `json:"since"`
 }
 
+// WriterRecord is the current writer of a log. It expires with the writer's lease.
 type WriterRecord struct {
 	Header
 	Writer
@@ -204,6 +211,8 @@ type WriterRecord struct {
 	KeepsClones bool `json:"keeps_clones,omitempty"`
 }
 
+// CondemnedRecord is a replica that has left its log. Its bytes stay reserved until its daemon has
+// removed the replica.
 type CondemnedRecord struct {
 	Header
 	LogID string    `json:"log_id"`

@@ -70,7 +70,7 @@ type SnapshotTask struct {
 	SnapshotID string           `json:"snapshot_id,omitempty"`
 	Name       string           `json:"name,omitempty"`
 	SizeBytes  int64            `json:"size_bytes,omitempty"` // only for VolumeResize
-	Reconnect  bool             `json:"reconnect,omitempty"`  // the same
+	Reconnect  bool             `json:"reconnect,omitempty"`  // only for VolumeResize
 }
 
 // String describes the operation, for error messages.

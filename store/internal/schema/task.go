@@ -55,6 +55,7 @@ type Operator struct {
 	EndedAt   time.Time `json:"ended_at,omitzero"`
 }
 
+// PlannerRecord has the limits on tasks, and says whether tasks are paused.
 type PlannerRecord struct {
 	Header
 	Paused bool           `json:"paused"`

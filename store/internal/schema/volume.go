@@ -56,6 +56,7 @@ type FormerStore struct {
 	Emptied bool `json:"emptied,omitempty"`
 }
 
+// VolumeNameRecord maps a volume's name to its ID.
 type VolumeNameRecord struct {
 	Header
 	VolumeID string `json:"volume_id"`
@@ -69,6 +70,7 @@ type BlockSizeRecord struct {
 	Bytes int `json:"bytes"`
 }
 
+// VolumeReportRecord is the last report of a volume's gateway.
 type VolumeReportRecord struct {
 	Header
 	VolumeReport
