@@ -11,7 +11,7 @@ const Prefix = "GRAVEN"
 
 // Value is what a variable or a file sets.
 type Value struct {
-	Texts []string // one, or those of a list; of a map KEY=VALUE
+	Texts []string // one value, the items of a list, or KEY=VALUE for each entry of a map
 	Where string   // the variable, or file and line
 }
 
@@ -20,7 +20,8 @@ func Variable(setting string) string {
 	return Prefix + "_" + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
 }
 
-// Variables returns the variables of Graven in an environment, by the setting that each one sets. It ignores empty ones.
+// Variables returns the variables of Graven in an environment, by the setting that each one sets.
+// It ignores empty ones.
 func Variables(environ []string) map[string]Value {
 	ours := map[string]Value{}
 	for _, v := range environ {

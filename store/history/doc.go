@@ -1,10 +1,12 @@
-// Package history keeps what logs have done in the last hour, for operators to look at.
+// Package history keeps the last hour of each log's append rate, latency and store lag, for
+// display.
 //
 // # What it promises
 //
-// A [Table] takes reports that cover any span of time, and returns series with fixed steps. Each append counts in the steps
-// that its report overlaps, in proportion, so a steady rate is shown as steady however the reports fall. A table has at most
-// [MaxLogs] logs, with a bounded number of samples each; a log that does nothing takes no memory.
+// A [Table] takes reports that cover any span of time, and returns series with fixed steps. Each
+// append counts in the steps that its report overlaps, in proportion, so a steady rate is shown as
+// steady however the reports fall. A table has at most [MaxLogs] logs, with a bounded number of
+// samples each; a log that does nothing takes no memory.
 //
 // # What it assumes
 //

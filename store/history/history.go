@@ -9,18 +9,19 @@ import (
 const (
 	// Steps is how many points a series has at most.
 	Steps = 240
-	// MaxLogs is of how many logs a table keeps samples. Those of further ones are dropped.
+	// MaxLogs limits the number of logs in a table. Samples of further logs are dropped.
 	MaxLogs = 1 << 15
 
 	// maxSamples is enough for one report a step, and some more.
 	maxSamples = Steps + Steps/4
-	// lateSteps is after how many steps the reports about a step have arrived.
+	// lateSteps is the number of steps after which all reports about a step have arrived.
 	lateSteps = 2
-	// freshSteps is for how many steps a report on a lag holds. After that, its gateway is gone or cut off, and the lag grows.
+	// freshSteps is the number of steps for which a reported lag is valid. After that, the gateway
+	// counts as unavailable, and the lag grows.
 	freshSteps = 3
 )
 
-// Activity is what a writer has committed in some time.
+// Activity is the appends that a writer has committed during an interval.
 type Activity struct {
 	Appends, Bytes uint64
 	Took           time.Duration // the sum over the appends
@@ -30,7 +31,7 @@ type Activity struct {
 // Point is one step of a series.
 type Point struct {
 	At             time.Time // its end
-	Appends, Bytes float64   // in a second
+	Appends, Bytes float64   // per second
 	Latency        time.Duration
 	// Lag is the age of the oldest write that a store did not have, if HasLag.
 	Lag    time.Duration
@@ -46,7 +47,7 @@ type Table struct {
 	logs map[string]*samples
 }
 
-// samples are those of one log, the oldest first. Times count from the table's beginning.
+// samples are the samples of one log, the oldest first. Times are relative to the table's start.
 type samples struct {
 	spans []span
 	lags  []lag
@@ -77,7 +78,7 @@ func (t *Table) of(log string) *samples {
 	return s
 }
 
-// Add notes what a log has committed in the time up to end.
+// Add records a log's appends during the interval that ends at end.
 func (t *Table) Add(log string, end time.Time, a Activity) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,7 +88,8 @@ func (t *Table) Add(log string, end time.Time, a Activity) {
 	}
 }
 
-// AddLag notes how old the oldest write was that the store of a volume's log did not have.
+// AddLag records the age of the oldest write in a volume's log that was not yet in the object
+// store.
 func (t *Table) AddLag(log string, at time.Time, age time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -132,7 +134,8 @@ func (t *Table) Expire(now time.Time, exists func(log string) bool) {
 	}
 }
 
-// Series returns the last steps of some logs together, up to Steps, the oldest point first: the sum of their rates, their mean latency and their highest lag.
+// Series returns the last steps of some logs together, up to Steps, the oldest point first: the sum
+// of their rates, their mean latency and their highest lag.
 func (t *Table) Series(logs []string, now time.Time, steps int) []Point {
 	end := max(0, int(now.Sub(t.begun)/t.step)-lateSteps)
 	first := max(0, end-min(steps, Steps))
@@ -156,7 +159,7 @@ func (t *Table) Series(logs []string, now time.Time, steps int) []Point {
 	return points
 }
 
-// sum is what logs have done in one step.
+// sum is the total activity of some logs in one step.
 type sum struct {
 	appends, bytes, seconds float64
 	lag                     time.Duration

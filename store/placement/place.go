@@ -11,7 +11,8 @@ const (
 	// maxMisses is how many consecutive draws may hit daemons that the request excludes. Then
 	// the picker lists all eligible daemons and draws from them.
 	maxMisses = 64
-	// maxFuller is by how much of its capacity a preferred daemon may be fuller than the one that would be chosen otherwise.
+	// maxFuller is by how much of its capacity a preferred daemon may be fuller than the one that
+	// would be chosen otherwise.
 	maxFuller = 0.1
 )
 
@@ -96,7 +97,8 @@ func (p *picker) next() (int, bool) {
 	return p.drawEligible()
 }
 
-// orPreferred returns the least filled preferred daemon, or s if there is none or it is much fuller.
+// orPreferred returns the least filled preferred daemon, or s if there is none or it is much
+// fuller.
 func (p *picker) orPreferred(s int) int {
 	best := -1
 	for _, id := range p.req.Prefer {

@@ -57,7 +57,8 @@ type Request struct {
 	FailureDomain FailureDomain
 	// Transport is a transport that the daemon must support; any if empty.
 	Transport string
-	// Media is the medium that the daemon must have; if empty, any except MediaVolatile, unless there is no other.
+	// Media is the medium that the daemon must have; if empty, any except MediaVolatile, unless
+	// there is no other.
 	Media string
 	// Labels are labels that the daemon must have.
 	Labels map[string]string
@@ -108,8 +109,9 @@ type NoPlacementError struct {
 	// Removed is the number of daemons that each rule excluded, without rules that excluded
 	// none.
 	Removed map[Rule]int
-	// NeededBytes is the space of one replica, and Roomiest has the daemons with the most free space among those that only lack space, the
-	// most first. Both are zero if RuleSpace excluded none.
+	// NeededBytes is the space of one replica, and Roomiest has the daemons with the most free
+	// space among those that only lack space, the most first. Both are zero if RuleSpace excluded
+	// none.
 	NeededBytes int64
 	Roomiest    []Room
 }
@@ -123,7 +125,8 @@ type Room struct {
 // maxRoomiest is how many daemons NoPlacementError.Roomiest has at most.
 const maxRoomiest = 3
 
-// Space says how much space is needed and where the most is free; "" if no daemon was excluded for lack of space.
+// Space says how much space is needed and where the most is free; "" if no daemon was excluded for
+// lack of space.
 func (e *NoPlacementError) Space() string {
 	if len(e.Roomiest) == 0 {
 		return ""

@@ -45,7 +45,8 @@ func (r *round) stillNeeded(o *Operator) bool {
 	return d == nil || !d.Up || d.ReadOnly || rep.Missing || rep.Suspect || rep.Behind || r.shares(l, rep)
 }
 
-// inBackoff says whether the task with this ID is running, or has ended too recently to start again.
+// inBackoff says whether the task with this ID is running, or has ended too recently to start
+// again.
 func (r *round) inBackoff(id string) bool {
 	o := r.ops[id]
 	switch {

@@ -23,9 +23,9 @@ func (n Liveness) Plus(m Liveness) Liveness { return Liveness{n.Up + m.Up, n.Dow
 // Minus returns the difference.
 func (n Liveness) Minus(m Liveness) Liveness { return Liveness{n.Up - m.Up, n.Down - m.Down} }
 
-// Brake returns why no task may start, or "". If many daemons go down at once, the cause is usually the
-// network or etcd, and moving their data would make it worse. They come back one after the other, so
-// the grace time of those that are still down begins when tasks may start again.
+// Brake returns why no task may start, or "". If many daemons go down at once, the cause is usually
+// the network or etcd, and moving their data would make it worse. They come back one after the
+// other, so the grace time of those that are still down begins when tasks may start again.
 func (n Liveness) Brake(l Limits) string {
 	all := n.Up + n.Down
 	if n.Down <= max(1, all*l.MaxDownPercent/100) {

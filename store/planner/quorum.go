@@ -3,8 +3,8 @@ package planner
 import "fmt"
 
 // lacks returns why a step on a log could not finish, as text for users, or "". of is the replica
-// that is to be replaced, or nil. A step that can't finish must not start: it would occupy space for
-// a learner, fail, and be retried again and again.
+// that is to be replaced, or nil. A step that can't finish must not start: it would occupy space
+// for a learner, fail, and be retried again and again.
 func (r *round) lacks(l *Log, of *Replica) string {
 	if n := r.readable(l); n < l.needed() {
 		return fmt.Sprintf("more replicas: %d of %d readable, %d needed to find all acknowledged records (see graven log recover --help)",
@@ -43,8 +43,8 @@ func (r *round) copies(l *Log) int {
 // fills them.
 func (r *round) readable(l *Log) int { return count(l, r.here) }
 
-// serving counts the replicas that can acknowledge records. A replica in a read-only pool can't even
-// be fenced.
+// serving counts the replicas that can acknowledge records. A replica in a read-only pool can't
+// even be fenced.
 func (r *round) serving(l *Log) int { return count(l, r.serves) }
 
 func count(l *Log, counts func(*Replica) bool) int {

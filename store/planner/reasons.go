@@ -32,8 +32,8 @@ func (r Reason) urgency() int {
 }
 
 // wantsForLog returns the steps that a log needs, or none while a task works on the log. The times
-// of conditions run meanwhile, except that of a recovery: a task on a log without a writer opens the
-// log, which also recovers it.
+// of conditions run meanwhile, except that of a recovery: a task on a log without a writer opens
+// the log, which also recovers it.
 func (r *round) wantsForLog(l *Log) []want {
 	var ws []want
 	for i := range l.Replicas {
@@ -121,8 +121,8 @@ func (r *round) after(condition string) bool {
 	return r.conditions.heldFor(condition) >= r.limits.Grace
 }
 
-// shares says whether an earlier replica of the log is in the same failure domain. So only one of two
-// such replicas is replaced.
+// shares says whether an earlier replica of the log is in the same failure domain. So only one of
+// two such replicas is replaced.
 func (r *round) shares(l *Log, rep *Replica) bool {
 	d := r.daemons[rep.DaemonID]
 	for i := range l.Replicas {
@@ -167,8 +167,8 @@ func (r *round) worker(l *Log) (found *Replica) {
 	return found
 }
 
-// differs says whether opening the log would repair something: a replica is damaged or behind, or the
-// last writer vanished while the replicas were not equal.
+// differs says whether opening the log would repair something: a replica is damaged or behind, or
+// the last writer vanished while the replicas were not equal.
 func (r *round) differs(l *Log) bool {
 	var first *Replica
 	for i := range l.Replicas {

@@ -35,8 +35,8 @@ func newRoom(r *round) room {
 	return m
 }
 
-// take counts a running step. It doesn't count for a daemon that is down, which does no work for it.
-// Scrubs have their own limit.
+// take counts a running step. It doesn't count for a daemon that is down, which does no work for
+// it. Scrubs have their own limit.
 func (m *room) take(r *round, s *Step) {
 	if s.Kind == Scrub {
 		m.scrubs++
@@ -88,9 +88,9 @@ func (r *round) admit(w want) (s Step, fits bool) {
 	return s, true
 }
 
-// place chooses the daemon of a new replica. If it can't, it returns what that waits for, and whether
-// a daemon would fit without the limits. The new replica may be in the failure domain of the old one,
-// but not on its daemon.
+// place chooses the daemon of a new replica. If it can't, it returns what that waits for, and
+// whether a daemon would fit without the limits. The new replica may be in the failure domain of
+// the old one, but not on its daemon.
 func (r *round) place(l *Log, s *Step) (waitsFor string, fits bool) {
 	req := placement.Request{
 		Replicas: 1, ReplicaBytes: l.ReplicaBytes, FailureDomain: l.FailureDomain,

@@ -1,7 +1,8 @@
 package planner
 
-// wantScrubs returns the scrubs that are due. A scrub is due if the daemon is up, and ScrubEvery has
-// passed since the last one started or, if there was none, since the planner first saw the daemon.
+// wantScrubs returns the scrubs that are due. A scrub is due if the daemon is up, and ScrubEvery
+// has passed since the last one started or, if there was none, since the planner first saw the
+// daemon.
 func (r *round) wantScrubs() []want {
 	var ws []want
 	begun := make(map[string]int, len(r.all))

@@ -83,15 +83,15 @@ type Log struct {
 // Replica is one of a log's replicas, or its learner.
 type Replica struct {
 	ID, DaemonID string
-	// Learner says that the replica is being filled and not a member of the set yet. Operator is the
-	// ID of the task that created it.
+	// Learner says that the replica is being filled and not a member of the set yet. Operator is
+	// the ID of the task that created it.
 	Learner  bool
 	Operator string
 	// Missing says that the daemon is up but doesn't find the replica, Suspect that the replica has
 	// lost records.
 	Missing, Suspect bool
-	// Behind says that the replica exists but lacks acknowledged records: it was never filled, or was
-	// unreachable for a while.
+	// Behind says that the replica exists but lacks acknowledged records: it was never filled, or
+	// was unreachable for a while.
 	Behind bool
 	// Reported says that the daemon has reported Epoch and DurableLSN.
 	Reported   bool
@@ -127,8 +127,8 @@ type Limits struct {
 	// PerDaemon and Cluster limit how many tasks run at a time: those that involve one daemon, and
 	// all.
 	PerDaemon, Cluster int
-	// MaxDownPercent is the safety limit: no task starts while more than this percentage of the daemons
-	// is down. One daemon may always be down.
+	// MaxDownPercent is the safety limit: no task starts while more than this percentage of the
+	// daemons is down. One daemon may always be down.
 	MaxDownPercent int
 	// ScrubEvery is the time between two scrubs of a daemon; 0 turns them off.
 	ScrubEvery Duration

@@ -1,21 +1,26 @@
-// Package hostlist decides on which host a volume is: the rules by which the control plane changes a volume's list of hosts, and those by
-// which gateways obey it.
+// Package hostlist decides which host serves a volume. It has the rules by which the control plane
+// changes a volume's list of hosts, and the rules by which gateways follow the list.
 //
 // # What it promises
 //
-// A list has one host, or two during a live migration. Only a listed host opens the volume's log. The first may always do that, and fences
-// the other. The second does it when its guest writes, which removes the first from the list; or for its guest's reads, while no gateway has the
-// log. So a migration that fails needs no step, and a guest that was left behind can't write.
+// A list has one host, or two during a live migration: the source and the target. Only a listed
+// host opens the volume's log. The source may always open the log, and so fences the target. The
+// target opens the log when its guest writes, which removes the source from the list, or when its
+// guest reads while no gateway has the log open. So a failed migration needs no cleanup, and a
+// stale guest can't write.
 //
-// A command pins an entry: it stays until another command removes it. A gateway that enters its host itself does not pin it. Another host can
-// replace such an entry, if that has a client while no gateway has the log, unless the last gateway has ended under its clients.
+// A command pins an entry, which then remains until another command removes it. An entry that a
+// gateway adds for its own host is not pinned. Another host can replace an unpinned entry if that
+// host has a client and no gateway has the log open, unless the last gateway stopped while it still
+// had clients.
 //
-// A command does not change the disk while a listed host may have clients ([List.User]). Clients that it could not know of are left behind.
+// A command does not change the disk while a listed host may have clients ([List.User]). Clients
+// that the command could not detect become stale ([Gateway.LeftBehind]).
 //
 // # What it assumes
 //
-// The caller changes list and log in one transaction. The log's replicas, not this list, keep a second writer out: a gateway that has lost its
-// place may learn of it late.
+// The caller changes the list and the log in one transaction. The log's replicas fence a second
+// writer, not this list: a gateway may learn late that its host was removed.
 //
 // # Concurrency
 //

@@ -1,18 +1,18 @@
 package hostlist
 
-// Gateway is what a gateway knows of itself.
+// Gateway is a gateway's own state.
 type Gateway struct {
 	Host     string
-	Entry    string // the ID of the host's entry, as last seen on this socket; "" if its last open was without one
+	Entry    string // the ID of the host's entry, as last seen on this socket; "" if the last open had no entry
 	Alone    bool   // that was the only entry
-	Starting bool   // it has not told its user yet that it is ready
-	Open     bool   // it has the log, as far as it knows
-	Used     bool   // a client that was served on its socket still runs, and was not left behind
+	Starting bool   // the gateway has not yet reported that it is ready
+	Open     bool   // the gateway has the log open, as far as it knows
+	Used     bool   // a client that was served on this socket is still running, and is not stale
 	Asked    bool   // a new client waits
 	Reads    bool   // a read waits
 	Writes   bool   // a write waits
-	Released bool   // it was listed since the last restore of etcd
-	Joined   bool   // it was the second host when etcd was restored
+	Released bool   // the host has been listed since the last restore of etcd
+	Joined   bool   // the host was a migration's target when etcd was restored
 	// Rewritten says that a command has changed the disk since a gateway last opened the log.
 	Rewritten bool
 }
@@ -23,17 +23,18 @@ type Step int
 // The steps.
 const (
 	Wait       Step = iota // keep requests waiting
-	Serve                  // do all requests
-	ServeReads             // do reads, each after the replicas have said that no other gateway has the log
+	Serve                  // serve all requests
+	ServeReads             // serve each read after the replicas have confirmed that no other gateway has the log
 	Relay                  // pass reads on to the gateway that has the log; never writes, which could arrive late and undo newer ones
 	OpenLog                // open the log
-	MoveHere               // open the log for a write, also if it is open
+	MoveHere               // open the log for a write, even if it is already open
 	CloseLog               // close the log
 	Enter                  // ask to be the only host
-	JoinAgain              // ask to be the second host
+	JoinAgain              // ask to be the migration's target
 )
 
-// Next returns what the gateway has to do. writer is the host of the gateway that has the log's lease, or "".
+// Next returns what the gateway has to do. writer is the host of the gateway that has the log's
+// lease, or "".
 func (g Gateway) Next(l List, writer string) Step {
 	switch i := l.Index(g.Host); {
 	case i < 0:
@@ -48,7 +49,7 @@ func (g Gateway) Next(l List, writer string) Step {
 		return ServeReads
 	case writer != "" && writer != g.Host:
 		return Relay
-	case g.Reads: // it stays the second: the guest may still run on the first, whose gateway then takes the log back
+	case g.Reads: // the host remains the target: the guest may still run on the source, whose gateway then reopens the log
 		return OpenLog
 	}
 	return Wait
@@ -63,7 +64,7 @@ func (g Gateway) unlisted(l List, writer string) Step {
 		return CloseLog
 	case g.Used && g.Joined && len(l.Entries) == 1:
 		return JoinAgain
-	case g.Used && g.Joined: // the guest may still run on the first host, which has to enter itself before
+	case g.Used && g.Joined: // the guest may still run on the source, which must be listed first
 		return Wait
 	case g.Used, g.Asked, g.Starting:
 		return Enter
@@ -71,13 +72,15 @@ func (g Gateway) unlisted(l List, writer string) Step {
 	return Wait
 }
 
-// isNewer reports whether the gateway has opened the log after all that the list knows: by an API server of a release without lists.
+// isNewer reports whether the gateway has opened the log after the list's last change, through an
+// older API server that does not maintain lists.
 func (g Gateway) isNewer(writer string) bool {
 	return g.Entry == "" && (writer == "" || writer == g.Host)
 }
 
-// LeftBehind reports whether another host has had the volume since the gateway's clients were served, or a command has changed the disk. They know an
-// older disk then, and must never use it again, also if it comes back.
+// LeftBehind reports whether the gateway's clients are stale: since they were served, another host
+// has served the volume, or a command has changed the disk. Stale clients have cached outdated
+// data, and must never use the disk again, even if the volume returns to this host.
 func (g Gateway) LeftBehind(l List, writer string) bool {
 	switch {
 	case g.Rewritten && !g.Open:

@@ -6,41 +6,43 @@ import (
 	"slices"
 )
 
-// Entry is a host's place in a list.
+// Entry is a host in a volume's list.
 type Entry struct {
-	// ID is new each time that a command lists the host, so that a late release does not remove the next entry.
+	// ID is new each time that a command lists the host, so that a late release does not remove the
+	// next entry.
 	ID     string `json:"entry_id"`
 	Host   string `json:"host"`
 	Pinned bool   `json:"pinned,omitempty"`
-	Kept   bool   `json:"kept,omitempty"` // clients wait there until a gateway opens the log, as after one has ended under them
-	// Socket is the path at which the entry's last gateway has served the volume; "" if that is not known.
+	Kept   bool   `json:"kept,omitempty"` // clients on the host wait for a gateway, for example after their gateway has stopped
+	// Socket is the path at which the entry's last gateway has served the volume; "" if that is not
+	// known.
 	Socket string `json:"socket,omitempty"`
 }
 
-// List says where a volume is.
+// List has the hosts that may serve a volume.
 type List struct {
 	Entries []Entry `json:"hosts,omitempty"`
 	// Last is the host whose gateway has opened the log last; "" if that is not known.
 	Last string `json:"last_host,omitempty"`
 }
 
-// Now is who uses a volume at present.
+// Now describes the current users of a volume.
 type Now struct {
 	Writer  string // the host of the process that has the log's lease; "" if none has
 	Gateway bool   // that process is a gateway, and not a command
-	Former  List   // what etcd had before it was restored, while the list is empty since
-	Second  bool   // the second host has joined, or its gateway was heard of, within the last minute
+	Former  List   // the list from before a restore of etcd, as long as the new list is empty
+	Second  bool   // the target has joined, or its gateway has announced itself, within the last minute
 }
 
 // Errors; test with errors.Is.
 var (
-	// ErrOtherHost: the list does not allow this host what it wants.
+	// ErrOtherHost: the list does not allow the request from this host.
 	ErrOtherHost = errors.New("another host has the volume")
 	// ErrNoSource: there is no gateway that a host could join.
 	ErrNoSource = errors.New("there is no gateway to join")
 )
 
-// refusal is an error with a text of its own.
+// refusal is an error that matches a sentinel but has its own message.
 type refusal struct {
 	kind error
 	text string
@@ -55,22 +57,22 @@ func refuse(kind error, format string, args ...any) error {
 
 func elsewhere(host string) error { return refuse(ErrOtherHost, "it is on host %s", host) }
 
-// Index returns the place of a host, or -1.
+// Index returns the index of a host, or -1.
 func (l List) Index(host string) int {
 	return slices.IndexFunc(l.Entries, func(e Entry) bool { return e.Host == host })
 }
 
-// IndexOfID returns the place of an entry, or -1.
+// IndexOfID returns the index of an entry, or -1.
 func (l List) IndexOfID(id string) int {
 	return slices.IndexFunc(l.Entries, func(e Entry) bool { return e.ID == id })
 }
 
-// Equal reports whether both lists say the same.
+// Equal reports whether two lists are equal.
 func (l List) Equal(o List) bool { return l.Last == o.Last && slices.Equal(l.Entries, o.Entries) }
 
 func (l List) with(entries ...Entry) List { return List{entries, l.Last} }
 
-// Join puts a host at the end, to which the guest is about to migrate.
+// Join appends the target of a live migration.
 func (l List) Join(e Entry, now Now) (List, error) {
 	i := l.Index(e.Host)
 	switch {
@@ -82,7 +84,7 @@ func (l List) Join(e Entry, now Now) (List, error) {
 		return l, refuse(ErrNoSource, "its gateway on host %s is older than 0.4.0, or has just lost the volume", now.Writer)
 	case i == 0 && len(l.Entries) == 1:
 		return l, refuse(ErrNoSource, "it is on host %s already", e.Host)
-	case i == 0: // the guest comes here, so it is on the other host, and has only read there
+	case i == 0: // the guest migrates back, so it runs on the other host and has only read there
 		return l.with(l.Entries[1], e), nil
 	case i < 0 && len(l.Entries) > 1 && (now.Second || now.Writer == l.Entries[1].Host):
 		return l, refuse(ErrOtherHost, "it is being migrated from host %s to %s", l.Entries[0].Host, l.Entries[1].Host)
@@ -90,7 +92,7 @@ func (l List) Join(e Entry, now Now) (List, error) {
 	return l.with(l.Entries[0], e), nil
 }
 
-// TakeOver makes a host the only one.
+// TakeOver makes a host the only listed host.
 func (l List) TakeOver(e Entry) List {
 	if i := l.Index(e.Host); i >= 0 && l.Entries[i].Pinned {
 		if !e.Pinned || e.ID == l.Entries[i].ID {
@@ -100,8 +102,9 @@ func (l List) TakeOver(e Entry) List {
 	return l.with(e)
 }
 
-// Enter makes a host the only one, unless another one uses the volume. wanted says that a client waits there. replaces is the ID of the entry
-// of the gateway's predecessor on the same socket, or "": if that is listed, the host has another name now, and keeps its place.
+// Enter makes a host the only listed host, unless another host uses the volume. wanted says that a
+// client is waiting on the host. replaces is the ID of the entry of the previous gateway on the
+// same socket, or "". If that entry is listed, the host was renamed, and keeps the entry.
 func (l List) Enter(e Entry, now Now, wanted bool, replaces string) (List, error) {
 	i := l.Index(e.Host)
 	switch {
@@ -109,7 +112,7 @@ func (l List) Enter(e Entry, now Now, wanted bool, replaces string) (List, error
 		return l, nil
 	case i < 0 && l.IndexOfID(replaces) >= 0:
 		return l.rename(l.IndexOfID(replaces), e.Host), nil
-	case i == 0 && len(l.Entries) == 1 && l.Entries[0].Pinned: // the host from which it was taken over may still have the lease
+	case i == 0 && len(l.Entries) == 1 && l.Entries[0].Pinned: // after a takeover, the previous host may still have the lease
 		return l.with(e), nil
 	case now.Writer != "" && now.Writer != e.Host && !now.Gateway:
 		return l, refuse(ErrOtherHost, "a command on host %s has it open, until that ends", now.Writer)
@@ -138,7 +141,8 @@ func (l List) rename(i int, host string) List {
 	return l
 }
 
-// Release removes an entry, if it is still there. If that is the source of a migration, the guest may wait on the target.
+// Release removes an entry, if it is still listed. If the entry is the source of a migration, the
+// guest may be waiting on the target.
 func (l List) Release(id string) List {
 	if len(l.Entries) > 1 && l.Entries[0].ID == id && l.Entries[1].Pinned && l.Entries[1].Host != l.Last {
 		l = l.Keep(l.Entries[1].ID)
@@ -146,7 +150,7 @@ func (l List) Release(id string) List {
 	return l.with(slices.DeleteFunc(slices.Clone(l.Entries), func(e Entry) bool { return e.ID == id })...)
 }
 
-// Keep notes that the gateway of an entry ends under its clients.
+// Keep records that the gateway of an entry is stopping while it still has clients.
 func (l List) Keep(id string) List {
 	l.Entries = slices.Clone(l.Entries)
 	if i := l.IndexOfID(id); i >= 0 {
@@ -155,8 +159,8 @@ func (l List) Keep(id string) List {
 	return l
 }
 
-// Open returns the list after the gateway of an entry has opened the log, and whether it may fence the one that has the lease. writes says that
-// its guest waits with a write.
+// Open returns the list after the gateway of an entry has opened the log, and whether the gateway
+// may fence the current writer. writes says that the gateway's guest is waiting for a write.
 func (l List) Open(id string, writes bool, now Now) (next List, fences bool, err error) {
 	i := l.IndexOfID(id)
 	switch {
@@ -173,7 +177,8 @@ func (l List) Open(id string, writes bool, now Now) (next List, fences bool, err
 	return next, (i == 0 || writes) && now.Gateway && now.Writer != next.Last, nil
 }
 
-// OpenUnlisted is Open for a gateway of a release that knows no lists. It must respect what commands have said, and has no entry.
+// OpenUnlisted is Open for a gateway older than 0.4.0, which has no entry. Such a gateway must
+// still respect pinned entries.
 func (l List) OpenUnlisted(host string, takeover bool) (List, error) {
 	i := l.Index(host)
 	switch {
