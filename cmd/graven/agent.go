@@ -201,7 +201,7 @@ func (fl *agentFlags) options(a *ui.App) (agent.Options, error) {
 		Endpoints: endpoints, API: api,
 		ID: fl.id, Dir: fl.dir, Pool: fl.path, Media: fl.media, Durability: pmemlog.Durability(fl.durability), PoolSize: int64(fl.pool),
 		Listen: fl.listen, Advertise: fl.advertise, AdvertiseUntried: fl.untried, MetricsListen: fl.metrics,
-		LeaseTTL: fl.ttl, Labels: labels, Version: version, Logger: log, OnListening: ui.NotifyReady,
+		LeaseTTL: fl.ttl, Labels: labels, Version: a.Build.Version, Logger: log, OnListening: ui.NotifyReady,
 		RDMAAddr: at, RDMASpin: fl.spin.RDMA, TCP: tcp.Options{Spin: fl.spin.TCP},
 		RecoverBytes: int64(fl.recovered), ScrubEvery: fl.scrubEvery, ScrubRate: int64(fl.scrubRate),
 		CreateRate: int64(fl.createRate),

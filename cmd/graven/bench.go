@@ -194,7 +194,7 @@ func benchHost(a *ui.App, w ui.TransportFlags) (bench.Host, error) {
 		return bench.Host{}, fmt.Errorf("find this program: %w", err)
 	}
 	return bench.Host{
-		Version: version,
+		Version: a.Build.Version,
 		Note:    func(format string, args ...any) { ui.Note(a.Err, format, args...) },
 		Program: func(args ...string) *exec.Cmd {
 			cmd := exec.Command(self, args...)

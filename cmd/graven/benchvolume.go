@@ -84,7 +84,7 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	o.Ack = shared.Ack
 	switch {
 	case o.Size < 1<<20 || o.Size%(1<<20) != 0 || o.Size > format.MaxSize:
-		return ui.Usagef("--size is %s: must be a multiple of 1MiB, up to %s", (*ui.Size)(&o.Size), largestDisk())
+		return ui.Usagef("--size is %s: must be a multiple of 1MiB, up to %s", (*ui.Size)(&o.Size), new(ui.Size(format.MaxSize)))
 	case o.Ring < minVolumeRing || o.Ring > maxVolumeRing:
 		return ui.Usagef("--capacity is %s: must be 64MiB to 64GiB", (*ui.Size)(&o.Ring))
 	case o.Laps < 1 || o.Laps > 1000:

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"sync"
 	"time"
@@ -14,7 +15,6 @@ import (
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
-	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -46,6 +46,15 @@ func bridge(a *ui.App) *app {
 
 // copyFlags is called after the flags have been parsed.
 func (a *app) copyFlags() { a.output, a.given = a.Output, a.Given }
+
+// follow copies the flags before each command.
+func (a *app) follow(root *cobra.Command) {
+	prepare := root.PersistentPreRunE
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		defer a.copyFlags()
+		return prepare(cmd, args)
+	}
+}
 
 func newRoot(a *app) *cobra.Command {
 	return newRootCommand(&ui.App{Streams: ui.Streams{In: a.in, Out: a.out, Err: a.err}})
@@ -116,7 +125,7 @@ func (a *app) zone() *time.Location                          { return a.Zone() }
 func (a *app) showRemoved(kind, name string) error           { return a.ShowRemoved(kind, name) }
 func (a *app) showWhile(text func() string) (stop func())    { return a.ShowWhile(text) }
 func (a *app) show(body []byte, fill func(*table)) error     { return a.Show(body, filling(fill)) }
-func (a *app) showValue(v any, fill func(*table)) error { return a.ShowValue(v, filling(fill)) }
+func (a *app) showValue(v any, fill func(*table)) error      { return a.ShowValue(v, filling(fill)) }
 
 func (a *app) confirm(ctx context.Context, what, want string) error {
 	return a.Confirm(ctx, what, want)
@@ -132,10 +141,6 @@ func (a *app) warnVolatile(ctx context.Context, api *openapi.ClientWithResponses
 
 func (a *app) serveMetrics(address string, metrics ...prometheus.Collector) (stop func(), err error) {
 	return a.ServeMetrics(address, metrics...)
-}
-
-func (a *app) readCatalog(ctx context.Context, api *openapi.ClientWithResponses, known *openapi.VolumeList, place string) (*adoption.Catalog, openapi.VolumeStore, error) {
-	return readCatalog(ctx, a.App, api, known, place)
 }
 
 func (a *app) serveCSI(ctx context.Context, fl csiFlags, o csi.Options) error {
@@ -193,11 +198,24 @@ func logOpenOf(api *openapi.ClientWithResponses, daemons *sdk.Daemons, command s
 }
 
 func (a *app) openLog(ctx context.Context, o logOpen) (*replog.Writer, error) {
-	o.open.Control, o.open.AcceptLoss = o.control, o.acceptLoss
+	o.open.Control = o.control
+	if o.acceptLoss != nil {
+		o.open.AcceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
+			return o.acceptLoss(quiet, func(cause error) {
+				if refused, ok := errors.AsType[*refusedLoss](cause); ok {
+					cause = &ui.RefusedLoss{Text: refused.text}
+				}
+				refuse(cause)
+			})
+		}
+	}
 	return a.OpenLog(ctx, o.open)
 }
 
-type refusedLoss = ui.RefusedLoss
+// refusedLoss is ui.RefusedLoss.
+type refusedLoss struct{ text string }
+
+func (e *refusedLoss) Error() string { return e.text }
 
 type question struct {
 	in  io.Reader
@@ -217,3 +235,11 @@ type waitLine struct {
 
 func (w *waitLine) progress(text string)  { w.line.App = w.app.App; w.line.Progress(text) }
 func (w *waitLine) ended(err error) error { return w.line.Ended(err) }
+
+// unitSocket returns where graven-volume@.service serves a volume.
+func unitSocket(volume string) string {
+	path, _ := socketOf("/run/graven-"+volume+"/"+volume+".sock", volume) // only a relative path can fail
+	return path
+}
+
+func readDisks(in io.Reader) (domainDisks, error) { return parseDisks(in, unitSocket) }

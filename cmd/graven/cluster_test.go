@@ -345,8 +345,8 @@ func compare(t *testing.T, got, want []byte) {
 
 // pidGone says whether a process that is not our child has ended.
 func pidGone(pid int) bool {
-	_, err := os.Stat(fmt.Sprintf("/proc/%d", pid))
-	return os.IsNotExist(err) || !running(pid)
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	return errors.Is(err, os.ErrNotExist) || bytes.Contains(stat, []byte(") Z ")) // a zombie
 }
 
 func writeFile(t *testing.T, name, text string) {

@@ -49,7 +49,7 @@ func serveCSI(ctx context.Context, a *ui.App, fl csiFlags, o csi.Options) (err e
 	if err != nil {
 		return ui.WithHint(fmt.Errorf("--endpoint: %w", err), "name a socket in a folder that exists")
 	}
-	o.Version = version
+	o.Version = a.Build.Version
 	o.Logger.Info("the CSI driver is ready", "endpoint", path)
 	return csi.Serve(ctx, ln, o)
 }
@@ -69,13 +69,13 @@ services of the host, so the host needs Graven's package and its
 	}
 	f := cmd.Flags()
 	fl.register(f)
-	hostnameFlag(f, &host)
+	ui.HostnameFlag(f, &host)
 	f.StringSliceVar(&disks.drivers, "driver", []string{kernel.NBD, kernel.Ublk}, "the kernel's `DRIVERS` to try, in this order; before Linux 6.16, only nbd can grow a disk that is in use")
 	f.BoolVar(&disks.enter, "in-container", false, "attach disks with the host's graven, in the namespaces of process 1")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		host, badHost := thisHost(host)
+		host, badHost := ui.ThisHost(host)
 		log, err := ui.NewLogger(a.LogTo(), "info")
-		if err := cmp.Or(checkDrivers(disks.drivers), badHost, err); err != nil {
+		if err := cmp.Or(ui.CheckDrivers(disks.drivers), badHost, err); err != nil {
 			return err
 		}
 		return serveCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.cluster, Disks: disks, Mounts: csi.Linux{}}})
@@ -90,7 +90,10 @@ type hostDisks struct {
 }
 
 func (h hostDisks) Attach(ctx context.Context, volume string) (string, int64, error) {
-	var disk attached
+	var disk struct {
+		Device string `json:"device"`
+		Size   uint64 `json:"size_bytes"`
+	}
 	err := h.run(ctx, &disk, "attach", volume, "--driver", strings.Join(h.drivers, ","))
 	return disk.Device, int64(disk.Size), err
 }

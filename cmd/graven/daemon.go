@@ -81,7 +81,7 @@ func daemonRows(t *ui.Table, daemons []openapi.Daemon) {
 		if d.Store != nil {
 			copies = strconv.Itoa(int(d.Store.CopyCount))
 		}
-		t.Row(d.DaemonID, daemonState(&d), d.Media, ui.HumanSize(d.CapacityBytes), ui.HumanSize(d.FreeBytes), d.ReplicaCount, diskText(d.Store), copies,
+		t.Row(d.DaemonID, daemonState(&d), d.Media, ui.HumanSize(d.CapacityBytes), ui.HumanSize(d.FreeBytes), d.ReplicaCount, storeDiskText(d.Store), copies,
 			daemonAddress(&d), ui.LabelText(d.Labels), release.Number(d.Version))
 	}
 }
@@ -147,7 +147,7 @@ func daemonDetails(t *ui.Table, d *openapi.Daemon) {
 	if len(d.Quarantined) > 0 {
 		t.Row("quarantined", ui.HumanSize(d.QuarantinedBytes), d.Quarantined)
 	}
-	diskRows(&table{t}, d.Store)
+	storeDiskRows(t, d.Store)
 	t.Row("labels", ui.LabelText(d.Labels))
 	t.Row("incarnation", d.Incarnation)
 	t.Row("lease", strconv.FormatInt(d.LeaseTTLSeconds, 10)+"s")

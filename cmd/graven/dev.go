@@ -217,7 +217,7 @@ func (d *dev) run(ctx context.Context) error {
 	served := make(chan error, 1)
 	go func() {
 		served <- serveAPI(serving, d.store, d.ln, server.Options{
-			Logger: log, Version: version, LoopbackOnly: true, Origins: d.origins, Identities: d.who, TLS: d.serving, VolumeStore: volumes,
+			Logger: log, Version: d.Build.Version, LoopbackOnly: true, Origins: d.origins, Identities: d.who, TLS: d.serving, VolumeStore: volumes,
 		})
 	}()
 	d.say(d.Out, "server  pid %-7d %s", os.Getpid(), d.url)
@@ -235,7 +235,7 @@ func (d *dev) run(ctx context.Context) error {
 // volumeStore returns where volumes are created that name no store: on the agents' disks if there are several.
 func (d *dev) volumeStore(ctx context.Context) (url string, err error) {
 	if d.daemons > 1 {
-		return clusterStore, nil
+		return store.ClusterStore, nil
 	}
 	return d.folder.volumes(ctx)
 }

@@ -1,12 +1,16 @@
 package main
 
 import (
+	"errors"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/volume/copies"
 )
 
 // A killed dev takes its agents with it; the next one finds everything.
@@ -127,4 +131,35 @@ func TestDevPoolsGrow(t *testing.T) {
 			t.Errorf("--pool-size %q: want %s\n%s", start.set, start.size, out)
 		}
 	}
+}
+
+// Each agent of a development cluster has a store disk of its own, and a new one if the cluster begins anew.
+func TestDevHasStoreDisks(t *testing.T) {
+	skipShort(t)
+	dir := t.TempDir()
+	for range 2 {
+		if err := startDev(t, dir, "--daemons", "2", "--pool-size", smallPool, "--media", "volatile").stop(); err != nil {
+			t.Fatal(err)
+		}
+		for _, id := range []string{"d1", "d2"} {
+			if err := copies.Examine(filepath.Join(dir, id, "store"), copies.Options{Daemon: "another"}); !errors.Is(err, copies.ErrOtherDaemon) {
+				t.Errorf("%s has not used its disk: %v", id, err)
+			}
+		}
+	}
+}
+
+// TestFailedDevLeavesTheMediumOpen: the next start may choose another one.
+func TestFailedDevLeavesTheMediumOpen(t *testing.T) {
+	skipShort(t)
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	dir := t.TempDir()
+	if _, errs, status := graven(t, nil, "dev", "--data", dir, "--media", "volatile", "--api", taken.Addr().String()); status != ui.ExitFailed || !strings.Contains(errs, "in use") {
+		t.Errorf("exit status %d, %s", status, errs)
+	}
+	startDev(t, dir, "--media", "file", "--daemons", "1", "--pool-size", smallPool)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
@@ -12,5 +13,17 @@ func TestFirstCapacity(t *testing.T) {
 		if got := firstCapacity(pool); got.String() != want {
 			t.Errorf("in a pool of %s: %s, want %s", &pool, &got, want)
 		}
+	}
+}
+
+func TestLastLine(t *testing.T) {
+	t.Parallel()
+	name := t.TempDir() + "/log"
+	if got := lastLine(name); got != "" {
+		t.Errorf("of no file: %q", got)
+	}
+	writeFile(t, name, strings.Repeat("level=INFO\n", 4000)+"error: first\nhint: x\nerror: pool is locked\nhint: y\n")
+	if got := lastLine(name); got != "pool is locked" {
+		t.Errorf("got %q", got)
 	}
 }

@@ -143,6 +143,9 @@ func lockHolder(lock *os.File) int {
 	return pid
 }
 
+// DevLogs returns the folder with the logs of a `graven dev` that runs without --data.
+func DevLogs() string { return (&devFolder{path: defaultDevData}).logs() }
+
 // running reports whether a process runs; a zombie does not.
 func running(pid int) bool {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))

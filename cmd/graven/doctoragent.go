@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/pmemlog"
+	"github.com/gravenio/graven/volume/copies"
 )
 
 func newDoctorAgent(a *ui.App, all *bool) *cobra.Command {
@@ -204,5 +205,22 @@ func existing(dir string) string {
 			return dir
 		}
 		dir = filepath.Dir(dir)
+	}
+}
+
+// storeDisk checks the agent's disk for copies of volumes.
+func (d *doctor) storeDisk(dir string, fl *storeDiskFlags) {
+	const check = "store disk"
+	if agent.CreatesStore(dir, fl.dir) {
+		d.ok(check, "the agent will create %s", fl.dir)
+		return
+	}
+	switch err := copies.Examine(fl.dir, copies.Options{Size: uint64(fl.size)}); {
+	case errors.Is(err, copies.ErrInUse):
+		d.ok(check, "%s is in use by a running agent", fl.dir)
+	case err != nil:
+		d.fail(check, err, "")
+	default:
+		d.ok(check, "%s", fl.dir)
 	}
 }

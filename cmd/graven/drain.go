@@ -113,7 +113,7 @@ func (w *drainWait) run(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-time.After(replacePoll):
+		case <-time.After(drainPoll):
 		case <-ctx.Done():
 			return w.interrupted(ctx)
 		}
@@ -208,3 +208,6 @@ func (w *drainWait) interrupted(ctx context.Context) error {
 	return w.Ended(ui.WithHint(fmt.Errorf("%s while waiting; daemon %s keeps draining", why, w.daemon),
 		"follow it with `graven operator ls --daemon %s`, stop it with `graven daemon undrain %s`", w.daemon, w.daemon))
 }
+
+// drainPoll is the interval between checks of a draining daemon.
+const drainPoll = 500 * time.Millisecond

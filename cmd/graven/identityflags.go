@@ -48,7 +48,7 @@ func (fl *identityFlags) flags(f *pflag.FlagSet) {
 // options returns the server's options. Without a certificate, tokens or JSON Web Tokens, clients are
 // not authenticated.
 func (fl *identityFlags) options(a *ui.App, log *slog.Logger) (server.Options, error) {
-	o := server.Options{Logger: log, Version: version, Hosts: fl.hosts, Origins: fl.origins, RateLimit: fl.rate}
+	o := server.Options{Logger: log, Version: a.Build.Version, Hosts: fl.hosts, Origins: fl.origins, RateLimit: fl.rate}
 	if fl.rate < 0 {
 		return o, ui.Usagef("--rate-limit is %d: must be 0 or more", fl.rate)
 	}

@@ -51,12 +51,9 @@ func TestLabelsHoweverTheyAreTyped(t *testing.T) {
 	}
 }
 
-func TestVolumeStoreOfTheServer(t *testing.T) {
+func TestClusterStoreHoweverItIsTyped(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"cluster://", "Cluster://\n"} {
-		if got, err := volumeStore(text); got != clusterStore || err != nil {
-			t.Errorf("%q is %q, %v", text, got, err)
-		}
 		if got, _, err := newStore(t.Context(), nil, text); got.URL != clusterStore || err != nil {
 			t.Errorf("as --store, %q is %q, %v", text, got.URL, err)
 		}

@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -32,15 +30,23 @@ const (
 	maxDomain = 10 << 20 // bytes of XML, as in libvirt
 )
 
+// Sockets finds and shares the sockets of gateways.
+type Sockets struct {
+	OfUnit    func(volume string) string      // where graven-volume@.service serves a volume
+	IsPrivate func(socket string) bool        // whether the socket exists, and only its owner can open it
+	Share     func(socket, user string) error // lets one more user open the socket
+}
+
 // libvirtHook does for a guest's volumes what an operator would.
 type libvirtHook struct {
 	*ui.App
-	domain string
-	root   string // the folder with etc and run
-	state  hookState
+	domain  string
+	root    string // the folder with etc and run
+	state   hookState
+	sockets Sockets
 }
 
-func newLibvirtHook(a *ui.App) *cobra.Command {
+func newLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
 	var root string
 	cmd := &cobra.Command{
 		Use:    "libvirt-hook DOMAIN OPERATION",
@@ -52,11 +58,11 @@ func newLibvirtHook(a *ui.App) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := context.WithTimeout(cmd.Context(), hookTime)
 		defer cancel()
-		h := libvirtHook{a, args[0], root, hookState(filepath.Join(root, string(hookFolder)))}
+		h := libvirtHook{a, args[0], root, hookState(filepath.Join(root, string(hookFolder))), sockets}
 		if args[1] == "release" {
 			return h.release(ctx)
 		}
-		disks, err := readDisks(a.In)
+		disks, err := parseDisks(a.In, sockets.OfUnit)
 		switch {
 		case err != nil || len(disks.volumes) == 0:
 			return err
@@ -68,56 +74,6 @@ func newLibvirtHook(a *ui.App) *cobra.Command {
 		return nil
 	}
 	return cmd
-}
-
-// domainDisks are the volumes that a domain uses at the sockets of their units.
-type domainDisks struct {
-	volumes   []string
-	impatient map[string]bool // by volume: QEMU fails requests while it is not connected
-}
-
-// readDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an overlay.
-func readDisks(in io.Reader) (domainDisks, error) {
-	d := domainDisks{impatient: map[string]bool{}}
-	for text := xml.NewDecoder(io.LimitReader(in, maxDomain)); ; {
-		token, err := text.Token()
-		if errors.Is(err, io.EOF) {
-			return d, nil
-		}
-		switch e, _ := token.(xml.StartElement); e.Name {
-		case xml.Name{Local: "metadata"}: // of other programs
-			err = text.Skip()
-		case xml.Name{Local: "source"}:
-			var s diskSource
-			err = text.DecodeElement(&s, &e)
-			if name := s.volume(); name != "" && !slices.Contains(d.volumes, name) {
-				d.volumes, d.impatient[name] = append(d.volumes, name), s.Reconnect.Delay == "" || s.Reconnect.Delay == "0"
-			}
-		}
-		if err != nil {
-			return d, fmt.Errorf("read the domain's XML: %w", err)
-		}
-	}
-}
-
-type diskSource struct {
-	Protocol string `xml:"protocol,attr"`
-	Name     string `xml:"name,attr"`
-	Host     struct {
-		Socket string `xml:"socket,attr"`
-	} `xml:"host"`
-	Reconnect struct {
-		Delay string `xml:"delay,attr"`
-	} `xml:"reconnect"`
-}
-
-// volume returns "" for anything else, a snapshot included.
-func (s diskSource) volume() string {
-	name, ok := strings.CutPrefix(filepath.Dir(s.Host.Socket), "/run/graven-")
-	if !ok || s.Protocol != "nbd" || s.Name != name && s.Name != "" || s.Host.Socket != unitSocket(name) {
-		return ""
-	}
-	return name
 }
 
 // prepare brings the volumes to this host. After an error, libvirt has those released that are here by then.
@@ -137,8 +93,8 @@ func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 		if err := ui.Systemctl(ctx, "start", name); err != nil {
 			return ui.WithHint(fmt.Errorf("start the gateway of volume %s: %w", name, err), "`journalctl -u graven-volume@%s` says why", name)
 		}
-		if socket := filepath.Join(h.root, unitSocket(name)); isPrivate(socket) { // its gateway was started by hand
-			if err := shareSocket(socket, qemuUser()); err != nil {
+		if socket := filepath.Join(h.root, h.sockets.OfUnit(name)); h.sockets.IsPrivate(socket) { // its gateway was started by hand
+			if err := h.sockets.Share(socket, qemuUser()); err != nil {
 				ui.Note(h.Err, "warning: %v", err)
 			}
 		}
@@ -204,7 +160,9 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 	cmd.Stderr = &said
 	out, err := cmd.Output()
 	if err == nil {
-		var r hostsResult
+		var r struct {
+			EntryID string `json:"entry_id"`
+		}
 		err = json.Unmarshal(out, &r)
 		return r.EntryID, err
 	}

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/settings"
 )
 
 // playedProgram is a program in the PATH of a command, whose calls the test answers.
@@ -385,7 +385,7 @@ func TestReadDisks(t *testing.T) {
 		strings.Replace(v1, "nbd", "gluster", 1):                                  "",
 		"<metadata>" + v1 + "</metadata>":                                         "",
 	} {
-		if d, err := readDisks(strings.NewReader(xml)); err != nil || strings.Join(d.volumes, " ") != want {
+		if d, err := parseDisks(strings.NewReader(xml), unitSocket); err != nil || strings.Join(d.volumes, " ") != want {
 			t.Errorf("%s: %q, %v, want %q", xml, d.volumes, err, want)
 		}
 	}
@@ -395,7 +395,7 @@ func FuzzReadDisks(f *testing.F) {
 	f.Add("<disk><source protocol='nbd' name='v1'><host socket='/run/graven-v1/v1.sock'/><reconnect delay='1'/></source></disk>")
 	f.Add("<source protocol='nbd'><host socket='/run/graven-../a/../a.sock'/></source>")
 	f.Fuzz(func(t *testing.T, xml string) {
-		d, _ := readDisks(strings.NewReader(xml))
+		d, _ := parseDisks(strings.NewReader(xml), unitSocket)
 		for _, name := range d.volumes {
 			if strings.Contains(name, "/") {
 				t.Errorf("%q would name a file outside the hook's folder", name)

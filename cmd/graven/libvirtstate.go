@@ -25,12 +25,6 @@ type volumeUse struct {
 	Entry  string `json:"entry_id,omitempty"` // in the volume's list of hosts
 }
 
-// unitSocket returns where graven-volume@.service serves a volume.
-func unitSocket(volume string) string {
-	path, _ := socketOf("/run/graven-"+volume+"/"+volume+".sock", volume) // only a relative path can fail
-	return path
-}
-
 func (s hookState) file(volume, kind string) string { return filepath.Join(string(s), volume+"."+kind) }
 
 func (s hookState) write(volume, kind string, content []byte) error {

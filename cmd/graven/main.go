@@ -34,12 +34,5 @@ func main() {
 // run executes a command line and returns the exit status.
 func run(ctx context.Context, args []string, s ui.Streams) int {
 	a := &ui.App{Streams: s}
-	root := newRootCommand(a)
-	ui.WrapFlags(root, s.Width())
-	root.SetArgs(args)
-	root.SetIn(s.In)
-	root.SetOut(s.Out)
-	root.SetErr(s.Err)
-	cmd, err := root.ExecuteContextC(ctx)
-	return a.Finish(cmd, args, err)
+	return a.Execute(ctx, newRootCommand(a), args)
 }

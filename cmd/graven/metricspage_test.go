@@ -2,8 +2,11 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -73,10 +76,9 @@ func TestMetricsPage(t *testing.T) {
 		}
 	}
 	dir, ofServer, ofAgent := t.TempDir(), prometheus.NewRegistry(), prometheus.NewRegistry()
-	check(makeAuthority(dir, "test", identity.DefaultAuthorityValidity))
-	ca, err := openAuthority(dir)
+	ca, err := openDevTLS(dir)
 	check(err)
-	files, err := (&devTLS{dir, ca}).party("server", identity.RoleViewer)
+	files, err := ca.party("server", identity.RoleViewer)
 	check(err)
 	own, err := (&ui.Credentials{Files: files}).TLS(true, nil)
 	check(err)
@@ -123,8 +125,10 @@ func promtool(t *testing.T, text string, args ...string) {
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, 0, store.Options{})
-	metrics, err := (&bundle{App: &ui.App{}}).metricsOf(t.Context(), s.api, true)
+	rsp, err := http.Get(s.api + "/metrics")
 	s.must(err)
+	metrics, err := io.ReadAll(rsp.Body)
+	s.must(errors.Join(err, rsp.Body.Close()))
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	s.must(err)
 	page, err := os.ReadFile(alarmsPage)

@@ -191,6 +191,7 @@ func TestOperations(t *testing.T) {
 // The list of alarms has a row for each alarm, and no other. The row and the alert rule link to the
 // alarm's entry in the troubleshooting guide, under the anchor that `graven status` prints.
 func TestAlarmsAreExplained(t *testing.T) {
+	const troubleshootingPage = "docs/operate/troubleshooting.md"
 	t.Parallel()
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	if err != nil {

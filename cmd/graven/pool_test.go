@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -38,7 +39,7 @@ func TestPoolExportOfAnAmbiguousLog(t *testing.T) {
 	dir := twoReplicas(t)
 	for _, text := range []string{format.ID{3}.String(), "A"} {
 		var out, errs bytes.Buffer
-		if code := run(t.Context(), []string{"pool", "export", dir, text}, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitFailed {
+		if code := cmdtest.Command(newPool).Run(t.Context(), []string{"pool", "export", dir, text}, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitFailed {
 			t.Errorf("%s: status %d", text, code)
 		}
 		if got := errs.String(); out.Len() > 0 || !strings.Contains(got, "matches 2 replicas in") || !strings.Contains(got, format.ID{0xa2}.String()) {
@@ -46,7 +47,7 @@ func TestPoolExportOfAnAmbiguousLog(t *testing.T) {
 		}
 	}
 	var errs bytes.Buffer
-	if code := run(t.Context(), []string{"pool", "export", dir, "a1"}, ui.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &errs}); code != ui.ExitOK {
+	if code := cmdtest.Command(newPool).Run(t.Context(), []string{"pool", "export", dir, "a1"}, ui.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &errs}); code != ui.ExitOK {
 		t.Errorf("the beginning of one ID: status %d: %s", code, errs.String())
 	}
 }
@@ -68,7 +69,7 @@ func TestPoolRemoveFromPersistentMemory(t *testing.T) {
 	}
 	var out, errs bytes.Buffer
 	args := []string{"pool", "remove", path, "a1", "--yes", "--durability", "msync"}
-	if code := run(t.Context(), args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitOK || !strings.Contains(out.String(), "removed replica a1") {
+	if code := cmdtest.Command(newPool).Run(t.Context(), args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitOK || !strings.Contains(out.String(), "removed replica a1") {
 		t.Errorf("status %d: %s%s", code, out.String(), errs.String())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
@@ -41,7 +42,7 @@ func TestPoolFormatOnADevice(t *testing.T) {
 		{[]string{"--overwrite"}, ui.ExitFailed, []string{"exists already", "is on this medium"}},
 	} {
 		var said bytes.Buffer
-		status := run(t.Context(), append([]string{"pool", "format", dev}, tt.args...), ui.Streams{Out: &said, Err: &said})
+		status := cmdtest.Command(newPool).Run(t.Context(), append([]string{"pool", "format", dev}, tt.args...), ui.Streams{Out: &said, Err: &said})
 		if status != tt.status {
 			t.Errorf("pool format %v: exit status %d, want %d", tt.args, status, tt.status)
 		}

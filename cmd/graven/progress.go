@@ -49,7 +49,7 @@ func newProgress(out io.Writer, how string, total int64, p *pump) *progress {
 		s.ended.Go(s.lines)
 		return s // its lines have the number of complete replicas
 	}
-	s.ended.Go(func() { watchCopies(p.w, s.done, s.note) })
+	s.ended.Go(func() { watchReplicas(p.w, s.done, s.note) })
 	return s
 }
 

@@ -304,7 +304,7 @@ func (p *pump) summary(name string, complete bool) appendSummary {
 		MaxSeconds:  p.latency.Max().Seconds(),
 		Copies:      members - len(lacking),
 		Replicas:    written,
-		lacking:     copiesText(lacking, members),
+		lacking:     lackingText(lacking, members),
 	}
 	if s.Seconds > 0 {
 		s.BytesPerSecond, s.RecordsPerSecond = float64(s.Bytes)/s.Seconds, float64(s.Records)/s.Seconds

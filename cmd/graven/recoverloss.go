@@ -25,7 +25,7 @@ func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 	g := q.givenUp(&l)
 	ui.Note(q.Err, "%s", g.text(q.log))
 	if l.Trim > l.Last.LSN {
-		q.refuse(&ui.RefusedLoss{fmt.Sprintf("log %s begins at LSN %d, but the replica on %s ends before that: another replica is needed; nothing was changed",
+		q.refuse(&ui.RefusedLoss{Text: fmt.Sprintf("log %s begins at LSN %d, but the replica on %s ends before that: another replica is needed; nothing was changed",
 			q.log, l.Trim, g.Chosen)})
 		return false
 	}
@@ -34,7 +34,7 @@ func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 		case !ok:
 			return false
 		case answer != q.log:
-			q.refuse(&ui.RefusedLoss{fmt.Sprintf("the answer is not %s: nothing was changed", q.log)})
+			q.refuse(&ui.RefusedLoss{Text: fmt.Sprintf("the answer is not %s: nothing was changed", q.log)})
 			return false
 		}
 	}

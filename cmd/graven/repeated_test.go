@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -21,7 +22,7 @@ func forgetful(t *testing.T) (first, second string) {
 				remove(w, r)
 				return
 			}
-			answerJSON(w, http.StatusOK, openapi.Log{LogID: "00000000-0000-4000-8000-000000000001", Name: "l1"})
+			cmdtest.AnswerJSON(w, http.StatusOK, openapi.Log{LogID: "00000000-0000-4000-8000-000000000001", Name: "l1"})
 		}))
 		t.Cleanup(srv.Close)
 		return srv.URL
@@ -32,7 +33,7 @@ func forgetful(t *testing.T) (first, second string) {
 	})
 	second = serve(func(w http.ResponseWriter, _ *http.Request) {
 		if removed.Load() {
-			answerJSON(w, http.StatusNotFound, openapi.Problem{Type: openapi.ProblemNotFound, Title: "There is no such thing", Status: 404})
+			cmdtest.AnswerJSON(w, http.StatusNotFound, openapi.Problem{Type: openapi.ProblemNotFound, Title: "There is no such thing", Status: 404})
 			return
 		}
 		w.WriteHeader(http.StatusNoContent)

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
@@ -60,12 +60,12 @@ func logWith(writer *openapi.Writer, replicas ...string) openapi.Log {
 }
 
 func answers(v any) func(w http.ResponseWriter) {
-	return func(w http.ResponseWriter) { answerJSON(w, http.StatusOK, v) }
+	return func(w http.ResponseWriter) { cmdtest.AnswerJSON(w, http.StatusOK, v) }
 }
 
 func problem(status int, typ openapi.ProblemType) func(w http.ResponseWriter) {
 	return func(w http.ResponseWriter) {
-		answerJSON(w, status, openapi.Problem{Type: typ, Title: "t", Status: int32(status), Detail: "because"})
+		cmdtest.AnswerJSON(w, status, openapi.Problem{Type: typ, Title: "t", Status: int32(status), Detail: "because"})
 	}
 }
 
@@ -144,7 +144,7 @@ func TestReplace(t *testing.T) {
 			defer web.Close()
 			var out, errs bytes.Buffer
 			args := append([]string{"log", "replace", "l1", "--api", web.URL}, tt.args...)
-			if status := run(t.Context(), args, ui.Streams{Out: &out, Err: &errs}); status != tt.status {
+			if status := cmdtest.Command(newLog).Run(t.Context(), args, ui.Streams{Out: &out, Err: &errs}); status != tt.status {
 				t.Errorf("exit status %d, want %d", status, tt.status)
 			}
 			if !strings.Contains(out.String(), tt.stdout) || tt.stdout == "" && out.Len() > 0 {
@@ -176,13 +176,13 @@ func TestInterruptedReplace(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
 	var out, errs bytes.Buffer
-	until := writerFunc(func(b []byte) (int, error) {
+	until := cmdtest.WriterFunc(func(b []byte) (int, error) {
 		if bytes.Contains(b, []byte("not started")) {
 			cancel(ui.ErrSignal)
 		}
 		return errs.Write(b)
 	})
-	if status := run(ctx, []string{"log", "replace", "l1", "--from", "d2", "--api", web.URL}, ui.Streams{Out: &out, Err: until}); status != 1 {
+	if status := cmdtest.Command(newLog).Run(ctx, []string{"log", "replace", "l1", "--from", "d2", "--api", web.URL}, ui.Streams{Out: &out, Err: until}); status != 1 {
 		t.Errorf("exit status %d", status)
 	}
 	if got := errs.String(); !strings.Contains(got, "interrupted while waiting; the replacement of the replica on d2 continues") ||
@@ -193,24 +193,5 @@ func TestInterruptedReplace(t *testing.T) {
 		if strings.HasPrefix(asked, http.MethodDelete) {
 			t.Errorf("asked %s", asked)
 		}
-	}
-}
-
-func TestWatchShowsTheJournal(t *testing.T) {
-	t.Parallel()
-	var out bytes.Buffer
-	w := &watcher{app: &ui.App{Streams: ui.Streams{Out: &out}}, shown: map[string]shownLine{}}
-	entry := openapi.Event{Revision: 9, Kind: openapi.EventJournal, ID: "e1", Journal: &openapi.JournalEntry{
-		At: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Kind: openapi.JournalDataLossAccepted, LogName: "l1", Detail: "opened without d2",
-		GivenUp: []openapi.GivenUpReplica{{ReplicaID: "r2", Detail: "no answer"}},
-	}}
-	if err := w.print(entry); err != nil {
-		t.Fatal(err)
-	}
-	if got := out.String(); !strings.Contains(got, "03:04:05Z  9       journal log l1 data-loss-accepted: opened without d2; gave up replica r2: no answer") {
-		t.Errorf("shown as %q", got)
-	}
-	if len(w.shown) != 0 {
-		t.Errorf("kept in mind for ever: %v", w.shown)
 	}
 }

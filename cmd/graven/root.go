@@ -7,7 +7,6 @@ import (
 )
 
 func newRootCommand(a *ui.App) *cobra.Command {
-	volumes := bridge(a)
 	root := &cobra.Command{
 		Use:   "graven",
 		Short: "Block volumes on replicated logs",
@@ -32,23 +31,16 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
   graven status
   graven log create l1 --replicas 3 --ack 2 --capacity 256MiB
   graven log append l1 FILE`,
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          ui.Subcommand,
-		RunE:          func(cmd *cobra.Command, _ []string) error { return ui.NeedSubcommand(cmd) },
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			defer volumes.copyFlags()
-			return a.Prepare(cmd)
-		},
 	}
 	a.Build = thisBuild()
-	a.RegisterFlags(root.PersistentFlags())
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return ui.Usagef("%s", err) })
+	a.InitRoot(root)
+	volumes := bridge(a)
+	volumes.follow(root)
 	addGroup(root, "Volumes", newVolume(volumes))
 	addGroup(root, "Logs", newLog(a), newPlace(a))
 	addGroup(root, "Look at a cluster", newStatus(a), newEvents(a), newWatch(a), newDoctor(a), newSupport(a))
-	addGroup(root, "Run a cluster", newDev(a), newServer(a), newAgent(a, volumes.tend), newCSI(a, newCSIController(volumes)), newDaemon(a), newOperator(a), newPool(a), newStoreCommand(a), newCA(a), newToken(a), newKey(a))
-	root.AddCommand(newBench(a), newVersion(a), newPackageFiles(a), newLibvirtHook(a))
+	addGroup(root, "Run a cluster", newDev(a), newServer(a), newAgent(a, volumes.tend), newCSI(a, newCSIController(volumes)), newDaemon(a), newOperator(a), newPool(a), newStoreCommand(a, volumes.catalogs()), newCA(a), newToken(a), newKey(a))
+	root.AddCommand(newBench(a), newVersion(a), newPackageFiles(a), newLibvirtHook(a, Sockets{OfUnit: unitSocket, IsPrivate: isPrivate, Share: shareSocket}))
 	ui.ReadDecimal(root)
 	complete(a, root)
 	root.Version = a.Build.String()

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -135,7 +136,7 @@ func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptio
 	if err != nil {
 		return err
 	}
-	log.Info("serving the API", "address", ln.Addr().String(), "version", version)
+	log.Info("serving the API", "address", ln.Addr().String(), "version", o.Version)
 	err = serveAPI(ctx, st, ln, o)
 	log.Info("stopped")
 	return err
@@ -169,8 +170,8 @@ func volumeStore(text string) (string, error) {
 	if text == "" {
 		return "", nil
 	}
-	if namesCluster(text) {
-		return clusterStore, nil
+	if strings.EqualFold(strings.TrimSpace(text), store.ClusterStore) {
+		return store.ClusterStore, nil
 	}
 	where, err := objects.ParseLocation(text)
 	if err == nil {

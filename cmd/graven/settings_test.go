@@ -17,10 +17,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
-	"github.com/gravenio/graven/pmemlog"
 )
 
 // commandNamed is one of a program of its own.
@@ -183,36 +181,6 @@ func TestQuotedItems(t *testing.T) {
 		}
 		if got, err := ui.ParseEndpoints(a.Endpoints); err != nil || !slices.Equal(got, []string{"http://a:1", "http://b:1"}) {
 			t.Errorf("GRAVEN_API=%s: %q, %v", text, got, err)
-		}
-	}
-}
-
-// TestNoScrubs: 0 turns an agent's own scrubs off, as it does with `graven operator limits`.
-func TestNoScrubs(t *testing.T) {
-	t.Parallel()
-	fl := agentFlags{
-		id: "d1", dir: "d1", media: agent.MediaFile, durability: string(pmemlog.DurabilityAuto), listen: "127.0.0.1:0", level: "info",
-		pool: 1, recovered: 1, scrubRate: minScrubRate, createRate: minScrubRate,
-	}
-	o, err := fl.options(&ui.App{Endpoints: "http://127.0.0.1:1", Streams: ui.Streams{Err: io.Discard}})
-	if err != nil || o.ScrubEvery >= 0 {
-		t.Errorf("--scrub-every 0 makes agents scrub every %v, %v", o.ScrubEvery, err)
-	}
-}
-
-func TestDevListensWhereClientsLook(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]string{
-		"": ui.DefaultAPI, "127.0.0.1:7171": "127.0.0.1:7171", "https://localhost:7171/": "localhost:7171",
-		"http://10.0.0.9:7070": ui.DefaultAPI, "http://127.0.0.1:1,http://127.0.0.1:2": ui.DefaultAPI,
-	} {
-		a, cmd, _ := commandNamed(t, "dev")
-		if err := a.ApplySettings(cmd, []string{"GRAVEN_API=" + text}); err != nil {
-			t.Fatal(err)
-		}
-		fl := devFlags{api: ui.DefaultAPI}
-		if fl.listenWhereClientsLook(a); fl.api != want {
-			t.Errorf("GRAVEN_API=%s: dev listens on %s, want %s", text, fl.api, want)
 		}
 	}
 }

@@ -1,19 +1,16 @@
 package main
 
 import (
-	"errors"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/volume/copies"
 )
 
-func newStoreCommand(a *ui.App) *cobra.Command {
-	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a), newStoreRelease(a), newStoreRemove(a))
+func newStoreCommand(a *ui.App, catalogs Catalogs) *cobra.Command {
+	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a, catalogs), newStoreRelease(a), newStoreRemove(a))
 }
 
 func newStoreRelease(a *ui.App) *cobra.Command {
@@ -81,38 +78,4 @@ empty.`,
 type storeDisk struct {
 	DiskID string `json:"disk_id"`
 	Dir    string `json:"dir"`
-}
-
-// storeDiskFlags are the flags of an agent's disk for copies of volumes.
-type storeDiskFlags struct {
-	dir, listen, advertise string
-	size                   ui.Size
-}
-
-func (fl *storeDiskFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&fl.dir, "store-dir", "", "`FOLDER` for copies of volumes (default none)")
-	f.Var(&fl.size, "store-size", "maximum space for copies of volumes (default the size of the file system)")
-	f.StringVar(&fl.listen, "store-listen", "", "`HOST:PORT` to serve copies of volumes on (default the host of --listen, port "+agent.DefaultStorePort+")")
-	f.StringVar(&fl.advertise, "store-advertise", "", "`HOST` or HOST:PORT at which gateways reach the copies of volumes (default that of --advertise)")
-}
-
-func (fl *storeDiskFlags) set(o *agent.Options) {
-	o.StoreDir, o.StoreSize, o.StoreListen, o.StoreAdvertise = fl.dir, int64(fl.size), fl.listen, fl.advertise
-}
-
-// storeDisk checks the agent's disk for copies of volumes.
-func (d *doctor) storeDisk(dir string, fl *storeDiskFlags) {
-	const check = "store disk"
-	if agent.CreatesStore(dir, fl.dir) {
-		d.ok(check, "the agent will create %s", fl.dir)
-		return
-	}
-	switch err := copies.Examine(fl.dir, copies.Options{Size: uint64(fl.size)}); {
-	case errors.Is(err, copies.ErrInUse):
-		d.ok(check, "%s is in use by a running agent", fl.dir)
-	case err != nil:
-		d.fail(check, err, "")
-	default:
-		d.ok(check, "%s", fl.dir)
-	}
 }

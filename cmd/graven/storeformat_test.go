@@ -2,32 +2,34 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/volume/copies"
 )
 
 func TestStoreFormat(t *testing.T) {
 	t.Parallel()
+	graven := cmdtest.Command(func(a *ui.App) *cobra.Command { return newStoreCommand(a, Catalogs{}) })
 	dir := t.TempDir()
-	out, errs, status := graven(t, nil, "store", "format", dir, "-o", "json")
+	out, errs, status := graven.Output(t, "store", "format", dir, "-o", "json")
 	var made storeDisk
 	if err := json.Unmarshal([]byte(out), &made); err != nil || status != ui.ExitOK || made.Dir != dir || made.DiskID == "" {
 		t.Fatalf("exit status %d, %s%s, %v", status, out, errs, err)
 	}
-	if out := must(t, "store", "format", dir); !strings.Contains(out, made.DiskID) { // no agent has used it
+	if out := graven.Must(t, "store", "format", dir); !strings.Contains(out, made.DiskID) { // no agent has used it
 		t.Errorf("again: %s", out)
 	}
-	if out := must(t, "store", "release", dir); !strings.Contains(out, made.DiskID) {
+	if out := graven.Must(t, "store", "release", dir); !strings.Contains(out, made.DiskID) {
 		t.Errorf("released: %s", out)
 	}
 	full := t.TempDir()
-	if _, errs, status := graven(t, nil, "store", "release", full); status != ui.ExitFailed || !strings.Contains(errs, full+" is no disk of an agent") {
+	if _, errs, status := graven.Output(t, "store", "release", full); status != ui.ExitFailed || !strings.Contains(errs, full+" is no disk of an agent") {
 		t.Errorf("release a folder: %d, %s", status, errs)
 	}
 	if err := os.WriteFile(filepath.Join(full, "photo.jpg"), nil, 0o600); err != nil {
@@ -36,24 +38,8 @@ func TestStoreFormat(t *testing.T) {
 	for want, args := range map[string][]string{
 		"photo.jpg": {full}, "create it": {filepath.Join(full, "missing")}, "DIR is missing": {},
 	} {
-		if _, errs, status := graven(t, nil, append([]string{"store", "format"}, args...)...); status == ui.ExitOK || !strings.Contains(errs, want) {
+		if _, errs, status := graven.Output(t, append([]string{"store", "format"}, args...)...); status == ui.ExitOK || !strings.Contains(errs, want) {
 			t.Errorf("%q: exit status %d, %s; want %q", args, status, errs, want)
-		}
-	}
-}
-
-// Each agent of a development cluster has a store disk of its own, and a new one if the cluster begins anew.
-func TestDevHasStoreDisks(t *testing.T) {
-	skipShort(t)
-	dir := t.TempDir()
-	for range 2 {
-		if err := startDev(t, dir, "--daemons", "2", "--pool-size", smallPool, "--media", "volatile").stop(); err != nil {
-			t.Fatal(err)
-		}
-		for _, id := range []string{"d1", "d2"} {
-			if err := copies.Examine(filepath.Join(dir, id, "store"), copies.Options{Daemon: "another"}); !errors.Is(err, copies.ErrOtherDaemon) {
-				t.Errorf("%s has not used its disk: %v", id, err)
-			}
 		}
 	}
 }

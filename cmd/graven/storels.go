@@ -3,27 +3,31 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 
-	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/rdmaio/verbs"
-	"github.com/gravenio/graven/volume/copies"
-	"github.com/gravenio/graven/volume/objects"
+	"github.com/gravenio/graven/store"
 )
 
 // listPatience is how long `store ls` waits for the API if it can do without.
 const listPatience = 5 * time.Second
 
-func newStoreLs(a *ui.App) *cobra.Command {
+// Catalogs finds the volumes that `store ls` lists.
+type Catalogs struct {
+	// Known returns the cluster's volumes, with the unlisted copies on the daemons' disks.
+	Known func(ctx context.Context, api *openapi.ClientWithResponses) (openapi.VolumeList, error)
+
+	// Read returns the volumes in a store, or in the folder of a store disk.
+	Read func(ctx context.Context, api *openapi.ClientWithResponses, known *openapi.VolumeList, place string) (*adoption.Catalog, error)
+}
+
+func newStoreLs(a *ui.App, catalogs Catalogs) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ls [PLACE]",
 		Short: "List the volumes in a store, even without etcd",
@@ -40,98 +44,37 @@ command then lists all volumes there, and works without a cluster.`,
   graven store ls /var/lib/graven/store  # on a host whose agent does not start`,
 		Args: ui.Exactly("[PLACE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, place := cmd.Context(), append(args, clusterStore)[0]
+			ctx, place := cmd.Context(), append(args, store.ClusterStore)[0]
 			api, err := a.Client()
 			if err != nil {
 				return err
 			}
 			asking, cancel := context.WithCancel(ctx)
-			if place != clusterStore {
+			if place != store.ClusterStore {
 				asking, cancel = context.WithTimeout(ctx, listPatience)
 			}
-			known, err := knownVolumes(asking, api)
+			known, err := catalogs.Known(asking, api)
 			cancel()
 			asked := err == nil
-			if !asked && place == clusterStore {
+			if !asked && place == store.ClusterStore {
 				return err
 			}
 			if !asked {
 				ui.Note(a.Err, "note: the list does not say which volumes the cluster knows: %v", err)
 			}
-			c, _, err := readCatalog(ctx, a, api, &known, place)
-			if err != nil && !errors.Is(err, errIsDisk) {
+			c, err := catalogs.Read(ctx, api, &known, place)
+			if err != nil {
 				return err
 			}
 			items := []storedVolume{}
 			for _, v := range c.Volumes() {
-				if place != clusterStore || !v.Known || v.Unfinished {
+				if place != store.ClusterStore || !v.Known || v.Unfinished {
 					items = append(items, storedVolumeOf(c, v, asked))
 				}
 			}
 			return a.ShowValue(map[string]any{"items": items}, func(t *ui.Table) { storedRows(t, items) })
 		},
 	}
-}
-
-// knownVolumes returns all volumes of the cluster, with what can be adopted.
-func knownVolumes(ctx context.Context, api *openapi.ClientWithResponses) (all openapi.VolumeList, err error) {
-	for params := (openapi.ListVolumesParams{Unlisted: new(true)}); ; {
-		rsp, err := ui.Checked(api.ListVolumesWithResponse(ctx, &params))
-		if openapi.IsProblem(err, openapi.ProblemInvalidRequest) {
-			return all, errors.New("an API server older than 0.7.0 answers, which can't adopt volumes: upgrade all API servers")
-		}
-		if err != nil {
-			return all, err
-		}
-		page, err := ui.Decoded[openapi.VolumeList](rsp.Body)
-		all.Items, all.Unlisted, all.Retired = append(all.Items, page.Items...), page.Unlisted, page.Retired
-		if err != nil || page.Continue == "" {
-			return all, err
-		}
-		params.Continue = &page.Continue
-	}
-}
-
-// errIsDisk comes with the catalog of a store disk's folder, from which nothing can be adopted.
-var errIsDisk = errors.New("the folder is a store disk")
-
-// readCatalog returns the volumes in a place, and the store as a volume's record names it.
-func readCatalog(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, known *openapi.VolumeList, place string) (*adoption.Catalog, openapi.VolumeStore, error) {
-	defer a.ShowWhile(func() string { return "looking for volumes" })()
-	c, at := adoption.NewCatalog(known), openapi.VolumeStore{StoreID: uuid.NewString(), URL: clusterStore}
-	if place == clusterStore {
-		reach, err := a.Daemons(ui.TransportFlags{Via: string(verbs.TCP)})
-		if err != nil {
-			return nil, at, err
-		}
-		key, config := reach.Proof()
-		return c, at, c.ReadDisks(ctx, adoption.Disks{TLS: config, Copies: func(ctx context.Context, id string) (*openapi.CopySet, error) {
-			rsp, err := ui.Checked(api.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), id, openapi.ChangeCopiesRequest{ClientKey: key, Unlisted: true}))
-			if err != nil {
-				return nil, err
-			}
-			set, err := ui.Decoded[openapi.CopySet](rsp.Body)
-			return &set, err
-		}}, known.Unlisted)
-	}
-	where, _, err := parseStore(place)
-	if err != nil {
-		return nil, at, err
-	}
-	store, id, err := objects.Find(ctx, where)
-	if errors.Is(err, objects.ErrNoStore) {
-		if where.Dir != "" {
-			if err := c.ReadDisk(ctx, where.Dir); !errors.Is(err, copies.ErrNoDisk) {
-				return c, at, cmp.Or(err, errIsDisk)
-			}
-		}
-		return nil, at, ui.WithHint(err, "name the folder or the prefix that the volumes were created in, and check that it is mounted")
-	}
-	if err != nil {
-		return nil, at, err
-	}
-	defer func() { _ = store.Close() }() // it was only read
-	return c, openapi.VolumeStore{StoreID: id, URL: where.String()}, c.ReadStore(ctx, store)
 }
 
 // storedVolume is an item in the output of `store ls`.
@@ -156,7 +99,7 @@ func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) storedV
 		VolumeID: v.ID, Name: v.Name, SizeBytes: v.Size, StoredBytes: v.Bytes, Snapshots: v.Snapshots, Checkpoint: v.Time, Segments: v.Segments, Missing: v.Missing, Daemons: v.Daemons,
 	}
 	if o := v.Origin; o != nil {
-		out.ClonedFrom = snapshotName{cmp.Or(o.Volume, o.VolumeID), o.Snapshot}.String()
+		out.ClonedFrom = cmp.Or(o.Volume, o.VolumeID) + "@" + o.Snapshot
 	}
 	if err := c.Problem(v); err != nil {
 		out.Problem = err.Error()

@@ -44,6 +44,7 @@ func unpacked(t *testing.T, path string) map[string]string {
 }
 
 func TestSupport(t *testing.T) {
+	const supportLimit = 16 << 20 // bytes of one log
 	t.Parallel()
 	s, dir := newScene(t, 3, store.Options{}), t.TempDir()
 	s.volumes("v1", "d1 d2 d3", "h1")
@@ -55,7 +56,7 @@ func TestSupport(t *testing.T) {
 		"broken.yaml": "no-such-setting: SECRET\n",
 		"volume.env":  "AWS_SECRET_ACCESS_KEY='awsSECRET'\nAWS_REGION=north\nGRAVEN_TOKEN=" + token + "\nGRAVEN_VIA=tcp\nOTHER=SECRET\n",
 		"server.key":  "SECRET",
-		"agent.log": strings.Repeat("an old line\n", supportBytes/12+1) + "awsSECRET plainSECRET " + token + "x eyJhbGci.SECRET.c2ln\n" +
+		"agent.log": strings.Repeat("an old line\n", supportLimit/12+1) + "awsSECRET plainSECRET " + token + "x eyJhbGci.SECRET.c2ln\n" +
 			"-----BEGIN EC PRIVATE KEY-----\nSECRET\n-----END EC PRIVATE KEY-----\nthe last line\n",
 	} {
 		s.must(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
@@ -84,14 +85,14 @@ func TestSupport(t *testing.T) {
 		}
 	}
 	for name, text := range files {
-		if i := strings.Index(text, "SECRET"); i >= 0 && !strings.HasPrefix(text[i:], "SECRET_ACCESS_KEY=(left out)") || strings.Count(text, "SECRET") > 1 || len(text) > supportBytes {
+		if i := strings.Index(text, "SECRET"); i >= 0 && !strings.HasPrefix(text[i:], "SECRET_ACCESS_KEY=(left out)") || strings.Count(text, "SECRET") > 1 || len(text) > supportLimit {
 			t.Errorf("%s has %d bytes: %.200s", name, len(text), text[max(i, 0):])
 		}
 	}
 	if !strings.Contains(files["settings.txt"], "AWS_REGION=north") || !strings.Contains(files["settings.txt"], "GRAVEN_VIA=tcp") {
 		t.Error(files["settings.txt"])
 	}
-	if strings.Contains(files["metrics/server-1.txt"], leftOut) {
+	if strings.Contains(files["metrics/server-1.txt"], "(left out)") {
 		t.Error("the name of a metric was taken for a token")
 	}
 	if out := s.run("support", file); !strings.Contains(out, "already exists") {

@@ -34,7 +34,7 @@ func (b *bundle) collectHost(ctx context.Context) {
 	host, _ := os.Hostname() // what is not known stays empty
 	kernel, _ := os.ReadFile("/proc/version")
 	system, _ := os.ReadFile("/etc/os-release")
-	b.add("versions.txt", fmt.Appendf(nil, "%s\nhost %s with %d CPUs, at %s\n%s\n%s", thisBuild(), host, runtime.NumCPU(), ui.Stamp(b.now), kernel, system), nil)
+	b.add("versions.txt", fmt.Appendf(nil, "%s\nhost %s with %d CPUs, at %s\n%s\n%s", b.Build, host, runtime.NumCPU(), ui.Stamp(b.now), kernel, system), nil)
 	if token, err := b.Token(); err == nil {
 		b.secrets = append(b.secrets, token)
 	}
@@ -48,7 +48,7 @@ func (b *bundle) collectHost(ctx context.Context) {
 	}
 	b.add("logs/units.log", units, err)
 	logs := b.logs
-	if dev := (&devFolder{path: defaultDevData}).logs(); len(logs) == 0 && isFolder(dev) {
+	if dev := DevLogs(); len(logs) == 0 && isFolder(dev) {
 		logs = []string{dev}
 	}
 	for _, path := range logs {

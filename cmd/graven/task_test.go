@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
@@ -45,14 +46,14 @@ func (s *taskServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.list(w, r)
 	case id == "pause", id == "resume":
 		s.settings.Paused = id == "pause"
-		answerJSON(w, http.StatusOK, s.settings)
+		cmdtest.AnswerJSON(w, http.StatusOK, s.settings)
 	case id == "settings":
 		if len(body) > 0 {
 			_ = json.Unmarshal(body, &s.settings.Limits)
 		}
 		w.Header().Set("ETag", s.etag)
 		w.Header().Set("Graven-Revision", "9")
-		answerJSON(w, http.StatusOK, s.settings)
+		cmdtest.AnswerJSON(w, http.StatusOK, s.settings)
 	case r.Method == http.MethodDelete:
 		w.WriteHeader(http.StatusNoContent)
 	default:
@@ -61,7 +62,7 @@ func (s *taskServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
 			return
 		}
-		answerJSON(w, http.StatusOK, s.items[i])
+		cmdtest.AnswerJSON(w, http.StatusOK, s.items[i])
 	}
 }
 
@@ -72,7 +73,7 @@ func (s *taskServer) list(w http.ResponseWriter, r *http.Request) {
 	} else if len(items) > 2 {
 		items, next = items[:2], "more"
 	}
-	answerJSON(w, http.StatusOK, openapi.OperatorList{Items: items, Continue: next})
+	cmdtest.AnswerJSON(w, http.StatusOK, openapi.OperatorList{Items: items, Continue: next})
 }
 
 // graven runs a command against the server.
@@ -81,7 +82,7 @@ func (s *taskServer) graven(t *testing.T, args ...string) (status int, stdout, s
 	web := httptest.NewServer(s)
 	defer web.Close()
 	var out, errs bytes.Buffer
-	status = run(context.Background(), append([]string{"operator", "--api", web.URL}, args...), ui.Streams{Out: &out, Err: &errs})
+	status = cmdtest.Command(newOperator).Run(context.Background(), append([]string{"operator", "--api", web.URL}, args...), ui.Streams{Out: &out, Err: &errs})
 	return status, out.String(), errs.String()
 }
 
@@ -118,15 +119,6 @@ func someTasks() *taskServer {
 		}},
 		etag: `"41"`,
 	}
-}
-
-// squeezed is a text without what only aligns it.
-func squeezed(text string) string {
-	var lines []string
-	for line := range strings.Lines(text) {
-		lines = append(lines, strings.Join(strings.Fields(line), " "))
-	}
-	return strings.Join(lines, "\n")
 }
 
 func TestOperatorCommands(t *testing.T) {
@@ -205,8 +197,8 @@ func TestOperatorCommands(t *testing.T) {
 			if status != 0 || stderr != "" {
 				t.Errorf("exit status %d\n%s", status, stderr)
 			}
-			if tt.stdout != "" && squeezed(stdout) != tt.stdout {
-				t.Errorf("shown\n%s\nwant\n%s", squeezed(stdout), tt.stdout)
+			if tt.stdout != "" && cmdtest.Squeezed(stdout) != tt.stdout {
+				t.Errorf("shown\n%s\nwant\n%s", cmdtest.Squeezed(stdout), tt.stdout)
 			}
 			s.wasAsked(t, tt.asked...)
 		})
@@ -278,7 +270,7 @@ func TestNoOperators(t *testing.T) {
 	t.Parallel()
 	for output, want := range map[string]string{"table": "TASK STATE REASON LOG DAEMON TO TRIES NOTE", "json": "{\n\"items\": []\n}"} {
 		status, stdout, stderr := (&taskServer{items: []openapi.OperatorStatus{}}).graven(t, "ls", "-o", output)
-		if status != 0 || squeezed(stdout) != want {
+		if status != 0 || cmdtest.Squeezed(stdout) != want {
 			t.Errorf("%s: exit status %d\n%s%s", output, status, stdout, stderr)
 		}
 	}
@@ -393,7 +385,7 @@ func TestOperatorsWithoutAPI(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"ls"}, {"show", "a"}, {"cancel", "a"}, {"pause"}, {"resume"}, {"limits"}, {"limits", "--cluster", "7"}} {
 		var out, errs bytes.Buffer
-		status := run(context.Background(), append([]string{"operator", "--api", "127.0.0.1:1"}, args...), ui.Streams{Out: &out, Err: &errs})
+		status := cmdtest.Command(newOperator).Run(context.Background(), append([]string{"operator", "--api", "127.0.0.1:1"}, args...), ui.Streams{Out: &out, Err: &errs})
 		if status != 1 || out.Len() != 0 || !strings.Contains(errs.String(), "hint: start a cluster with `graven dev`") {
 			t.Errorf("%v: exit status %d, shown %q\n%s", args, status, out.String(), errs.String())
 		}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/disk"
 )
 
@@ -32,16 +31,5 @@ func TestDevInMemory(t *testing.T) {
 	}
 	if out, err := exec.Command("graven", "pool", "info", folder+"/d1").CombinedOutput(); err != nil || !strings.Contains(string(out), "volatile: tmpfs is memory") {
 		t.Errorf("pool info: %v\n%s", err, out)
-	}
-}
-
-// What the help suggests for a cluster's data is not a folder that many machines keep in
-// memory, unless it says so.
-func TestDevSuggestsNoFolderInMemory(t *testing.T) {
-	t.Parallel()
-	for line := range strings.Lines(newDev(&ui.App{}).Example) {
-		if strings.Contains(line, "/tmp") || strings.Contains(line, "/dev/shm") && !strings.Contains(line, "volatile") {
-			t.Error(line)
-		}
 	}
 }

@@ -245,7 +245,7 @@ func eventText(e *openapi.Event) string {
 		}
 		return text
 	case e.Volume != nil:
-		return volumeLine(e.Volume)
+		return volumeSummary(e.Volume)
 	case e.Operator != nil:
 		return taskLine(e.Operator)
 	case e.Journal != nil:
@@ -253,4 +253,17 @@ func eventText(e *openapi.Event) string {
 	default:
 		return string(e.Kind) + " " + e.ID
 	}
+}
+
+// volumeSummary describes a volume in one line.
+func volumeSummary(v *openapi.Volume) string {
+	text := fmt.Sprintf("volume %s %s, %s", v.Name, v.State, ui.HumanSize(v.SizeBytes))
+	if v.Report != nil {
+		for _, f := range [][2]string{{", store: ", v.Report.StoreError}, {", damage: ", v.Report.Damage}} {
+			if f[1] != "" {
+				text += f[0] + f[1]
+			}
+		}
+	}
+	return text
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
@@ -27,19 +28,19 @@ type eventServer struct {
 func (s *eventServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/v1/status":
-		answerJSON(w, http.StatusOK, openapi.Status{View: openapi.ViewStatus{Revision: 7}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.Status{View: openapi.ViewStatus{Revision: 7}})
 	case "/v1/daemons":
 		w.Header().Set("Graven-Revision", "40")
-		answerJSON(w, http.StatusOK, openapi.DaemonList{Items: []openapi.Daemon{{DaemonID: "d1", State: openapi.DaemonUp}}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.DaemonList{Items: []openapi.Daemon{{DaemonID: "d1", State: openapi.DaemonUp}}})
 	case "/v1/logs":
 		w.Header().Set("Graven-Revision", "41")
-		answerJSON(w, http.StatusOK, openapi.LogList{Items: []openapi.Log{}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.LogList{Items: []openapi.Log{}})
 	case "/v1/volumes":
 		w.Header().Set("Graven-Revision", "41")
-		answerJSON(w, http.StatusOK, openapi.VolumeList{Items: []openapi.Volume{}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.VolumeList{Items: []openapi.Volume{}})
 	case "/v1/operators":
 		w.Header().Set("Graven-Revision", "39") // another server, which is behind
-		answerJSON(w, http.StatusOK, openapi.OperatorList{Items: []openapi.OperatorStatus{{OperatorID: "scrub-d1", Kind: openapi.PurposeScrub, State: openapi.OperatorRunning}}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.OperatorList{Items: []openapi.OperatorStatus{{OperatorID: "scrub-d1", Kind: openapi.PurposeScrub, State: openapi.OperatorRunning}}})
 	case "/v1/events":
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -50,15 +51,6 @@ func (s *eventServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		next(w, r)
 	}
-}
-
-func answerJSON(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	if status >= 400 {
-		w.Header().Set("Content-Type", openapi.ProblemMediaType)
-	}
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v)
 }
 
 // stream sends daemon events and ends.
@@ -87,7 +79,7 @@ func TestWatchResumes(t *testing.T) {
 		stream(daemonEvent(8, "d1", openapi.DaemonUp), daemonEvent(9, "d1", openapi.DaemonUp)),
 		stream(daemonEvent(10, "d1", openapi.DaemonDown)),
 		func(w http.ResponseWriter, _ *http.Request) {
-			answerJSON(w, http.StatusGone, openapi.Problem{Type: openapi.ProblemEventsGap, Title: "gap", Status: http.StatusGone})
+			cmdtest.AnswerJSON(w, http.StatusGone, openapi.Problem{Type: openapi.ProblemEventsGap, Title: "gap", Status: http.StatusGone})
 		},
 		func(w http.ResponseWriter, r *http.Request) {
 			stream(openapi.Event{Revision: 41, Kind: openapi.EventDaemon, ID: "d1", Deleted: true})(w, r)
@@ -98,13 +90,13 @@ func TestWatchResumes(t *testing.T) {
 	web := httptest.NewServer(s)
 	defer web.Close()
 	var out, errs bytes.Buffer
-	until := writerFunc(func(b []byte) (int, error) {
+	until := cmdtest.WriterFunc(func(b []byte) (int, error) {
 		if bytes.Contains(b, []byte("deleted")) {
 			cancel()
 		}
 		return out.Write(b)
 	})
-	if status := run(ctx, []string{"watch", "--api", web.URL}, ui.Streams{Out: until, Err: &errs}); status != 0 {
+	if status := cmdtest.Command(newWatch).Run(ctx, []string{"watch", "--api", web.URL}, ui.Streams{Out: until, Err: &errs}); status != 0 {
 		t.Errorf("exit status %d\n%s", status, errs.String())
 	}
 	s.mu.Lock()
@@ -232,11 +224,26 @@ func TestWatchOperatorsAsJSON(t *testing.T) {
 func TestWatchWithoutAPI(t *testing.T) {
 	t.Parallel()
 	var out, errs bytes.Buffer
-	if status := run(context.Background(), []string{"watch", "--api", "127.0.0.1:1"}, ui.Streams{Out: &out, Err: &errs}); status != 1 {
+	if status := cmdtest.Command(newWatch).Run(context.Background(), []string{"watch", "--api", "127.0.0.1:1"}, ui.Streams{Out: &out, Err: &errs}); status != 1 {
 		t.Errorf("exit status %d\n%s", status, errs.String())
 	}
 }
 
-type writerFunc func(b []byte) (int, error)
-
-func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
+func TestWatchShowsTheJournal(t *testing.T) {
+	t.Parallel()
+	var out bytes.Buffer
+	w := &watcher{app: &ui.App{Streams: ui.Streams{Out: &out}}, shown: map[string]shownLine{}}
+	entry := openapi.Event{Revision: 9, Kind: openapi.EventJournal, ID: "e1", Journal: &openapi.JournalEntry{
+		At: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Kind: openapi.JournalDataLossAccepted, LogName: "l1", Detail: "opened without d2",
+		GivenUp: []openapi.GivenUpReplica{{ReplicaID: "r2", Detail: "no answer"}},
+	}}
+	if err := w.print(entry); err != nil {
+		t.Fatal(err)
+	}
+	if got := out.String(); !strings.Contains(got, "03:04:05Z  9       journal log l1 data-loss-accepted: opened without d2; gave up replica r2: no answer") {
+		t.Errorf("shown as %q", got)
+	}
+	if len(w.shown) != 0 {
+		t.Errorf("kept in mind for ever: %v", w.shown)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
@@ -17,7 +18,7 @@ func TestWriterMetrics(t *testing.T) {
 	must(t, "log", "create", "l1", "--capacity", smallLog, "--api", c.api)
 	in, feed := io.Pipe()
 	url, seen := make(chan string, 1), ""
-	errs := writerFunc(func(b []byte) (int, error) {
+	errs := cmdtest.WriterFunc(func(b []byte) (int, error) {
 		seen += string(b)
 		if m := regexp.MustCompile(`http://\S+/metrics`).FindString(seen); m != "" {
 			select {

@@ -1,12 +1,12 @@
 package ui
 
 import (
+	"context"
 	"io"
 	"os"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/internal/settings"
 )
@@ -46,8 +46,15 @@ const (
 // DefaultAPI is where `graven dev` and `graven server` listen unless told otherwise.
 const DefaultAPI = "127.0.0.1:7070"
 
-// RegisterFlags adds the global flags.
-func (a *App) RegisterFlags(f *pflag.FlagSet) {
+// InitRoot gives the root command the global flags, and makes it apply the settings before each
+// command.
+func (a *App) InitRoot(root *cobra.Command) {
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.Args = Subcommand
+	root.RunE = func(cmd *cobra.Command, _ []string) error { return needSubcommand(cmd) }
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.prepare(cmd) }
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return Usagef("%s", err) })
+	f := root.PersistentFlags()
 	f.StringVar(&a.Endpoints, "api", "http://"+DefaultAPI, "`URL` of the API; several, separated by commas, are tried in turn")
 	f.StringVarP(&a.Output, "output", "o", OutputTable, "`FORMAT` of the output: table or json")
 	a.flags(f)
@@ -55,8 +62,8 @@ func (a *App) RegisterFlags(f *pflag.FlagSet) {
 	f.StringVar(&a.Config, "config", "", "YAML `FILE` with settings")
 }
 
-// Prepare runs before each command. It applies the settings and checks the global flags.
-func (a *App) Prepare(cmd *cobra.Command) error {
+// prepare runs before each command. It applies the settings and checks the global flags.
+func (a *App) prepare(cmd *cobra.Command) error {
 	if RunsForLong(cmd) {
 		a.surviveBrokenPipe()
 		_, _ = memlimit.Set(memlimit.WithRatio(0.9)) // of the cgroup's memory, if that is limited
@@ -70,9 +77,14 @@ func (a *App) Prepare(cmd *cobra.Command) error {
 	return nil
 }
 
-// Finish runs after the command line args has been executed. It reports the error, if there is
-// one, flushes the log, and returns the exit status.
-func (a *App) Finish(cmd *cobra.Command, args []string, err error) int {
+// Execute runs a command line, reports its error, and returns the exit status.
+func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) int {
+	WrapFlags(root, a.width())
+	root.SetArgs(args)
+	root.SetIn(a.In)
+	root.SetOut(a.Out)
+	root.SetErr(a.Err)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil {
 		tell := Report
 		if a.Output == OutputJSON || wantsJSON(args) {

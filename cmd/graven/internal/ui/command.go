@@ -11,7 +11,7 @@ import (
 func Group(use, short, long string, subs ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use, Short: short, Long: long, Args: Subcommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return NeedSubcommand(cmd) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return needSubcommand(cmd) },
 	}
 	for _, s := range subs {
 		if s.Example != "" {
@@ -38,8 +38,8 @@ func Subcommand(cmd *cobra.Command, args []string) error {
 	return Usagef("%s", text)
 }
 
-// NeedSubcommand returns the usage error for a group that was run without a subcommand.
-func NeedSubcommand(cmd *cobra.Command) error {
+// needSubcommand returns the usage error for a group that was run without a subcommand.
+func needSubcommand(cmd *cobra.Command) error {
 	var names []string
 	for _, c := range cmd.Commands() {
 		if c.IsAvailableCommand() {

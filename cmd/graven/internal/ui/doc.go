@@ -8,9 +8,8 @@
 //
 // # What it assumes
 //
-// The program creates one [App] and passes it to the constructor of each command. It calls
-// [App.Prepare] after the flags are parsed and before the command runs, and [App.Finish] afterwards.
-// A constructor must therefore not read the App's flags.
+// The program creates one [App], calls [App.InitRoot], passes the App to the constructor of each
+// command, and calls [App.Execute]. Flags are parsed only then, so a constructor must not read them.
 //
 // # Concurrency
 //

@@ -16,8 +16,8 @@ func WrapFlags(root *cobra.Command, width int) {
 	).Replace(root.UsageTemplate()))
 }
 
-// Width is that of the user's terminal, also if the output goes to a pager; 0 without a terminal.
-func (s *Streams) Width() int {
+// width is that of the user's terminal, also if the output goes to a pager; 0 without a terminal.
+func (s *Streams) width() int {
 	for _, stream := range []any{s.Out, s.Err} {
 		if f, ok := stream.(*os.File); ok {
 			if width, _, err := term.GetSize(int(f.Fd())); err == nil {

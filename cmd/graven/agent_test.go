@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -12,22 +13,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/pmemlog"
 )
 
-// TestFailedDevLeavesTheMediumOpen: the next start may choose another one.
-func TestFailedDevLeavesTheMediumOpen(t *testing.T) {
-	skipShort(t)
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+// TestNoScrubs: 0 turns an agent's own scrubs off, as it does with `graven operator limits`.
+func TestNoScrubs(t *testing.T) {
+	t.Parallel()
+	fl := agentFlags{
+		id: "d1", dir: "d1", media: agent.MediaFile, durability: string(pmemlog.DurabilityAuto), listen: "127.0.0.1:0", level: "info",
+		pool: 1, recovered: 1, scrubRate: minScrubRate, createRate: minScrubRate,
 	}
-	defer taken.Close()
-	dir := t.TempDir()
-	if _, errs, status := graven(t, nil, "dev", "--data", dir, "--media", "volatile", "--api", taken.Addr().String()); status != ui.ExitFailed || !strings.Contains(errs, "in use") {
-		t.Errorf("exit status %d, %s", status, errs)
+	o, err := fl.options(&ui.App{Endpoints: "http://127.0.0.1:1", Streams: ui.Streams{Err: io.Discard}})
+	if err != nil || o.ScrubEvery >= 0 {
+		t.Errorf("--scrub-every 0 makes agents scrub every %v, %v", o.ScrubEvery, err)
 	}
-	startDev(t, dir, "--media", "file", "--daemons", "1", "--pool-size", smallPool)
 }
 
 // TestFailedFirstStartLeavesNothing: the next start begins as the first one did, and may choose another size and place.
@@ -38,6 +42,7 @@ func TestFailedFirstStartLeavesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
+	agentCommand := cmdtest.Command(func(a *ui.App) *cobra.Command { return newAgent(a, nil) })
 	busy := taken.Addr().String()
 	for want, args := range map[string][]string{
 		"--id":                         {},
@@ -60,7 +65,7 @@ func TestFailedFirstStartLeavesNothing(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "d1")
 		var out bytes.Buffer
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // an agent that starts goes on
-		status := run(ctx, append([]string{"agent", "--api", "http://127.0.0.1:1", "--dir", dir}, args...), ui.Streams{Out: &out, Err: &out})
+		status := agentCommand.Run(ctx, append([]string{"agent", "--api", "http://127.0.0.1:1", "--dir", dir}, args...), ui.Streams{Out: &out, Err: &out})
 		cancel()
 		if status == ui.ExitOK || !strings.Contains(out.String(), want) {
 			t.Errorf("%q: exit status %d, %s; want %q", args, status, out.String(), want)

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/bench"
+)
+
+func TestBenchWrongUsage(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ args, want string }{
+		{"log --depth 0", "--depth is 0: must be 1 to 1024"},
+		{"log --depth 1,2000", "--depth is 2000"},
+		{"log --block 2MiB", "--block is 2MiB"},
+		{"log --replicas 8", "--replicas is 8: must be 1 to 7"},
+		{"log --ack 1", "--ack is 1: must be 2, a majority of the replicas, to 3"},
+		{"fabric --media tape", "media"},
+		{"fabric --media ,", "--media need at least one value"},
+		{"fabric --rounds 0", "--rounds is 0"},
+		{"fabric --duration 0s", "--duration is 0s"},
+		{"fabric now", `unexpected argument "now"`},
+		{"serve --ring 1KiB", "at most --ring"},
+		{"volume --size 4097", "--size is 4097: must be a multiple of 1MiB"},
+		{"volume --log-capacity 1MiB", "--capacity is 1MiB: must be 64MiB to 64GiB"},
+		{"volume --laps 0", "--laps is 0: must be 1 to 1000"},
+		{"volume --rounds 0", "--rounds is 0"},
+		{"api --daemons 2", "--daemons is 2: must be 3 to"},
+	} {
+		var out, errs bytes.Buffer
+		status := cmdtest.Command(newBench).Run(t.Context(), append([]string{"bench"}, strings.Fields(tt.args)...), ui.Streams{Out: &out, Err: &errs})
+		if status != ui.ExitUsage || !strings.Contains(errs.String(), tt.want) {
+			t.Errorf("bench %s: exit status %d, said %q; want %q", tt.args, status, errs.String(), tt.want)
+		}
+	}
+}
+
+func TestBenchPMemFlags(t *testing.T) {
+	t.Parallel()
+	good := bench.PMemOptions{
+		Media: []string{agent.MediaFile}, Appenders: 2, Ring: 4 << 20, OpenRing: 4 << 20, Rounds: 1, Duration: time.Second, Durability: "auto",
+	}
+	if err := checkBenchPMem(&good); err != nil {
+		t.Fatal(err)
+	}
+	for want, change := range map[string]func(*bench.PMemOptions){
+		"--media needs at least one":           func(fl *bench.PMemOptions) { fl.Media = nil },
+		"--media is empty":                     func(fl *bench.PMemOptions) { fl.Media = []string{""} },
+		`--media is "tape"`:                    func(fl *bench.PMemOptions) { fl.Media = []string{"tape"} },
+		`--durability is "hope"`:               func(fl *bench.PMemOptions) { fl.Durability = "hope" },
+		"--appenders is 1: must be 2 to 256":   func(fl *bench.PMemOptions) { fl.Appenders = 1 },
+		"--ring is 1MiB: must be 4MiB":         func(fl *bench.PMemOptions) { fl.Ring = 1 << 20 },
+		"--open-ring is 65GiB: must be 4MiB":   func(fl *bench.PMemOptions) { fl.OpenRing = 65 << 30 },
+		"--rounds is 0":                        func(fl *bench.PMemOptions) { fl.Rounds = 0 },
+		"--duration is 1µs: must be at least ": func(fl *bench.PMemOptions) { fl.Duration = time.Microsecond },
+	} {
+		fl := good
+		change(&fl)
+		if err := checkBenchPMem(&fl); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}

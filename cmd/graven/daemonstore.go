@@ -1,0 +1,50 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/openapi"
+)
+
+// storeDiskText says briefly how much room a daemon has for copies of volumes.
+func storeDiskText(s *openapi.DaemonStore) string {
+	switch {
+	case s == nil:
+		return ""
+	case s.Error != "":
+		return "failed"
+	}
+	return ui.HumanSize(s.FreeBytes) + " of " + ui.HumanSize(s.SizeBytes)
+}
+
+// storeDiskRows shows the disk that a daemon offers for copies of volumes.
+func storeDiskRows(t *ui.Table, s *openapi.DaemonStore) {
+	if s == nil {
+		return
+	}
+	place := strings.TrimSuffix(s.Place, " on this host") // the daemon's
+	t.Row("store disk", strings.TrimSuffix(s.Dir+", "+place, ", "))
+	if s.Error != "" {
+		t.Row("store disk's error", s.Error)
+	}
+	if s.Unreachable != "" {
+		t.Row("store disk's address", s.Unreachable)
+	}
+	if s.Volatile {
+		t.Row("store disk is", "volatile: its copies are lost when the host restarts")
+	}
+	t.Row("store size", ui.HumanSize(s.SizeBytes))
+	t.Row("store free", ui.HumanSize(s.FreeBytes))
+	t.Row("copies", fmt.Sprintf("%d, %s", s.CopyCount, ui.HumanSize(s.UsedBytes)))
+	if s.UnlistedCount > 0 {
+		t.Row("unlisted copies", fmt.Sprintf("%d, %s, which no volume lists", s.UnlistedCount, ui.HumanSize(s.UnlistedBytes)))
+	}
+	for _, c := range s.Unlisted {
+		t.Row("", fmt.Sprintf("%s of volume %s, %s", c.CopyID, c.VolumeID, ui.HumanSize(c.Bytes)))
+	}
+	if s.DamagedCount > 0 {
+		t.Row("damaged objects", s.DamagedCount)
+	}
+}

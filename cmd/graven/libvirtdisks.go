@@ -1,0 +1,61 @@
+package main
+
+import (
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// domainDisks are the volumes that a domain uses at the sockets of their units.
+type domainDisks struct {
+	volumes   []string
+	impatient map[string]bool // by volume: QEMU fails requests while it is not connected
+}
+
+// parseDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an overlay.
+func parseDisks(in io.Reader, unitSocket func(volume string) string) (domainDisks, error) {
+	d := domainDisks{impatient: map[string]bool{}}
+	for text := xml.NewDecoder(io.LimitReader(in, maxDomain)); ; {
+		token, err := text.Token()
+		if errors.Is(err, io.EOF) {
+			return d, nil
+		}
+		switch e, _ := token.(xml.StartElement); e.Name {
+		case xml.Name{Local: "metadata"}: // of other programs
+			err = text.Skip()
+		case xml.Name{Local: "source"}:
+			var s diskSource
+			err = text.DecodeElement(&s, &e)
+			if name := s.volume(unitSocket); name != "" && !slices.Contains(d.volumes, name) {
+				d.volumes, d.impatient[name] = append(d.volumes, name), s.Reconnect.Delay == "" || s.Reconnect.Delay == "0"
+			}
+		}
+		if err != nil {
+			return d, fmt.Errorf("read the domain's XML: %w", err)
+		}
+	}
+}
+
+type diskSource struct {
+	Protocol string `xml:"protocol,attr"`
+	Name     string `xml:"name,attr"`
+	Host     struct {
+		Socket string `xml:"socket,attr"`
+	} `xml:"host"`
+	Reconnect struct {
+		Delay string `xml:"delay,attr"`
+	} `xml:"reconnect"`
+}
+
+// volume returns "" for anything else, a snapshot included.
+func (s diskSource) volume(unitSocket func(volume string) string) string {
+	name, ok := strings.CutPrefix(filepath.Dir(s.Host.Socket), "/run/graven-")
+	if !ok || s.Protocol != "nbd" || s.Name != name && s.Name != "" || s.Host.Socket != unitSocket(name) {
+		return ""
+	}
+	return name
+}
