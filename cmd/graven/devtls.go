@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/identity"
 )
 
@@ -26,12 +27,12 @@ type devTLS struct {
 
 // openDevTLS opens the authority, and creates it first if necessary.
 func openDevTLS(dir string) (*devTLS, error) {
-	if _, err := os.Stat(filepath.Join(dir, caCertName)); errors.Is(err, fs.ErrNotExist) {
-		if err := makeAuthority(dir, "graven dev", identity.DefaultAuthorityValidity); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, authcmd.CACertName)); errors.Is(err, fs.ErrNotExist) {
+		if err := authcmd.MakeAuthority(dir, "graven dev", identity.DefaultAuthorityValidity); err != nil {
 			return nil, err
 		}
 	}
-	ca, err := openAuthority(dir)
+	ca, err := authcmd.OpenAuthority(dir)
 	return &devTLS{dir, ca}, err
 }
 
@@ -39,12 +40,12 @@ func openDevTLS(dir string) (*devTLS, error) {
 // they don't exist, or will expire soon.
 func (d *devTLS) party(name string, roles ...identity.Role) (identity.Files, error) {
 	f := identity.Files{
-		CA: filepath.Join(d.dir, caCertName), Cert: filepath.Join(d.dir, name+".crt"), Key: filepath.Join(d.dir, name+".key"),
+		CA: filepath.Join(d.dir, authcmd.CACertName), Cert: filepath.Join(d.dir, name+".crt"), Key: filepath.Join(d.dir, name+".key"),
 	}
 	left, err := validFor(f.Cert)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && left < devRenew {
 		r := identity.Request{Principal: identity.Principal{Name: name, Roles: roles}, Hosts: []string{"localhost", "127.0.0.1", "::1"}}
-		return f, issueTo(d.ca, r, f.Cert, f.Key, err == nil)
+		return f, authcmd.IssueTo(d.ca, r, f.Cert, f.Key, err == nil)
 	}
 	return f, err
 }

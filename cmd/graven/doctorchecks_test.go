@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/store"
@@ -64,8 +65,8 @@ func TestDoctorNamesTheCauseWithoutEtcd(t *testing.T) {
 	web := httptest.NewTLSServer(http.NotFoundHandler())
 	defer web.Close()
 	ca := t.TempDir()
-	cmdtest.Command(newCA).Must(t, "ca", "init", "--dir", ca)
-	cmdtest.Command(newCA).Must(t, "ca", "issue", "client", "c1", "--dir", ca, "--out", ca)
+	cmdtest.Command(authcmd.NewCA).Must(t, "ca", "init", "--dir", ca)
+	cmdtest.Command(authcmd.NewCA).Must(t, "ca", "issue", "client", "c1", "--dir", ca, "--out", ca)
 	out, errs, status := cmdtest.Command(newDoctor).Output(t, "doctor", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", web.URL,
 		"--etcd-ca", filepath.Join(ca, "ca.crt"), "--etcd-cert", filepath.Join(ca, "c1.crt"), "--etcd-key", filepath.Join(ca, "c1.key"))
 	if status != ui.ExitFailed || !strings.Contains(out, "unknown authority; set --etcd-ca") {

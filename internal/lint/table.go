@@ -30,6 +30,9 @@ type Package struct {
 func Table() []Package {
 	return []Package{
 		{Path: "cmd/graven", Imports: []string{Everything}},
+		{Path: "cmd/graven/internal/authcmd", Imports: []string{
+			"cmd/graven/internal/ui", "identity", "openapi",
+		}},
 		{Path: "cmd/graven/internal/ui", Imports: []string{
 			".", "agent", "apiclient", "identity", "internal/settings", "internal/textfile", "openapi", "pmemlog", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/core", "volume/kernel",
 		}, Tests: []string{"pmemlog/format"}},

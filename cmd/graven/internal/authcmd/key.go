@@ -1,4 +1,4 @@
-package main
+package authcmd
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 // keyPoll is the interval between checks of the keys while daemons store a new one.
 const keyPoll = 200 * time.Millisecond
 
-func newKey(a *ui.App) *cobra.Command {
+func NewKey(a *ui.App) *cobra.Command {
 	return ui.Group("key", "Show and rotate the keys that sign grants",
 		`Show and rotate the keys that sign grants. A grant allows a writer to write a
 log; the API servers issue it, and daemons verify it. All servers share the

@@ -1,4 +1,4 @@
-package main
+package authcmd
 
 import (
 	"encoding/hex"
@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/identity"
 )
 
-func newToken(a *ui.App) *cobra.Command {
+func NewToken(a *ui.App) *cobra.Command {
 	return ui.Group("token", "Create and revoke tokens for the API",
 		`Create and revoke tokens for the API, for clients without a certificate. A
 server reads the file with --tokens, and again when it changes. The file has

@@ -1,4 +1,4 @@
-package main
+package authcmd
 
 import (
 	"errors"
@@ -20,11 +20,11 @@ import (
 
 // The names of an authority's files in its folder.
 const (
-	caCertName = "ca.crt"
+	CACertName = "ca.crt"
 	caKeyName  = "ca.key"
 )
 
-func newCA(a *ui.App) *cobra.Command {
+func NewCA(a *ui.App) *cobra.Command {
 	return ui.Group("ca", "Make certificates, without a certificate authority of your own",
 		`Make certificates, without a certificate authority of your own. URIs in a
 certificate name its owner's role and groups: graven://ROLE/NAME and
@@ -52,16 +52,16 @@ files are not overwritten.`,
 		if validity <= 0 {
 			return ui.Usagef("--validity must be positive")
 		}
-		if err := makeAuthority(dir, name, validity); err != nil {
+		if err := MakeAuthority(dir, name, validity); err != nil {
 			return err
 		}
-		return madeFiles(a, []string{filepath.Join(dir, caCertName), filepath.Join(dir, caKeyName)})
+		return madeFiles(a, []string{filepath.Join(dir, CACertName), filepath.Join(dir, caKeyName)})
 	}
 	return cmd
 }
 
-// makeAuthority makes the folder's files.
-func makeAuthority(dir, name string, validity time.Duration) error {
+// MakeAuthority makes the folder's files.
+func MakeAuthority(dir, name string, validity time.Duration) error {
 	_, files, err := identity.NewAuthority(name, validity)
 	if err != nil {
 		return err
@@ -69,12 +69,12 @@ func makeAuthority(dir, name string, validity time.Duration) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("--dir: %w", err)
 	}
-	return writePair(filepath.Join(dir, caCertName), filepath.Join(dir, caKeyName), files, false)
+	return writePair(filepath.Join(dir, CACertName), filepath.Join(dir, caKeyName), files, false)
 }
 
-func openAuthority(dir string) (*identity.Authority, error) {
+func OpenAuthority(dir string) (*identity.Authority, error) {
 	var files identity.PEM
-	for name, to := range map[string]*[]byte{caCertName: &files.Cert, caKeyName: &files.Key} {
+	for name, to := range map[string]*[]byte{CACertName: &files.Cert, caKeyName: &files.Key} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return nil, ui.WithHint(err, "make an authority with `graven ca init --dir %s`", ui.ShellWord(dir))
@@ -166,12 +166,12 @@ etcd and daemon need the host names and addresses at which clients connect.
 		if err != nil {
 			return err
 		}
-		ca, err := openAuthority(fl.dir)
+		ca, err := OpenAuthority(fl.dir)
 		if err != nil {
 			return err
 		}
 		cert, key := filepath.Join(fl.out, args[1]+".crt"), filepath.Join(fl.out, args[1]+".key")
-		if err := issueTo(ca, r, cert, key, fl.renew); err != nil {
+		if err := IssueTo(ca, r, cert, key, fl.renew); err != nil {
 			return err
 		}
 		return madeFiles(a, []string{cert, key})
@@ -210,7 +210,7 @@ func (fl *issueFlags) request(kind, name string) (identity.Request, error) {
 	return r, nil
 }
 
-func issueTo(ca *identity.Authority, r identity.Request, cert, key string, renew bool) error {
+func IssueTo(ca *identity.Authority, r identity.Request, cert, key string, renew bool) error {
 	p, err := ca.Issue(r)
 	if err != nil {
 		return ui.TrimIdentityError(err)
