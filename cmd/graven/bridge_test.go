@@ -13,4 +13,5 @@ const (
 var (
 	answerJSON = cmdtest.AnswerJSON
 	squeezed   = cmdtest.Squeezed
+	problem    = cmdtest.Problem
 )

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/openapi"
@@ -122,7 +123,7 @@ func flagValues(c *cobra.Command, flag string) []string {
 	case "via":
 		return words(verbs.Modes()...)
 	case "progress":
-		return []string{progressAuto, progressBar, progressJSON, progressNone}
+		return []string{logcmd.ProgressAuto, logcmd.ProgressBar, logcmd.ProgressJSON, logcmd.ProgressNone}
 	case "role":
 		return words(identity.Roles()...)
 	case "kind":

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -67,13 +68,13 @@ func pour(t *testing.T, p *process, w *os.File, data []byte, before int) {
 }
 
 // committed is the last line of progress.
-func committed(t *testing.T, p *process) progressLine {
+func committed(t *testing.T, p *process) logcmd.ProgressLine {
 	t.Helper()
-	var last progressLine
+	var last logcmd.ProgressLine
 	text := p.stderr()
 	text = text[:strings.LastIndex(text, "\n")+1]
 	for line := range strings.Lines(text) {
-		var l progressLine
+		var l logcmd.ProgressLine
 		if strings.HasPrefix(line, "{") {
 			if err := json.Unmarshal([]byte(line), &l); err != nil {
 				t.Fatalf("progress line %q: %v", line, err)
@@ -87,9 +88,9 @@ func committed(t *testing.T, p *process) progressLine {
 	return last
 }
 
-func summaryOf(t *testing.T, p *process) appendSummary {
+func summaryOf(t *testing.T, p *process) logcmd.AppendSummary {
 	t.Helper()
-	var s appendSummary
+	var s logcmd.AppendSummary
 	if err := json.Unmarshal([]byte(p.stdout()), &s); err != nil {
 		t.Fatalf("summary %q: %v", p.stdout(), err)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
@@ -265,7 +266,7 @@ func TestQuorumLost(t *testing.T) {
 	}
 
 	c.restart("d1", "d2")
-	var res recoverResult
+	var res logcmd.RecoverResult
 	if err := json.Unmarshal([]byte(must(t, "log", "recover", "l1", "--api", c.api, "-o", "json")), &res); err != nil {
 		t.Fatal(err)
 	}
@@ -333,11 +334,11 @@ func TestAcceptDataLoss(t *testing.T) {
 			t.Errorf("recover does not say %q:\n%s", want, errs)
 		}
 	}
-	var res recoverResult
+	var res logcmd.RecoverResult
 	if err := json.Unmarshal([]byte(out), &res); err != nil {
 		t.Fatal(err)
 	}
-	if g := res.GivenUp; g == nil || g.Chosen != "d3" || len(g.Unknown) != 2 || g.LSN != res.CommitLSN || res.away() != nil {
+	if g := res.GivenUp; g == nil || g.Chosen != "d3" || len(g.Unknown) != 2 || g.LSN != res.CommitLSN || res.Unavailable() != nil {
 		t.Errorf("recover reports %+v", res)
 	}
 	if got := c.daemonsOf("l1"); !slices.Equal(got, []string{"d3", "d4", "d5"}) {

@@ -59,7 +59,7 @@ func (s *taskServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		i := slices.IndexFunc(s.items, func(o openapi.OperatorStatus) bool { return o.OperatorID == id })
 		if i < 0 {
-			problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
+			cmdtest.Problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
 			return
 		}
 		cmdtest.AnswerJSON(w, http.StatusOK, s.items[i])
@@ -298,28 +298,28 @@ func TestOperatorRefusals(t *testing.T) {
 		status  int
 		stderr  []string
 	}{
-		"ls":            {[]string{"ls"}, problem(503, openapi.ProblemUnavailable), false, 1, []string{"error: because", "hint: the API server has no connection to etcd"}},
+		"ls":            {[]string{"ls"}, cmdtest.Problem(503, openapi.ProblemUnavailable), false, 1, []string{"error: because", "hint: the API server has no connection to etcd"}},
 		"show, unknown": {[]string{"show", "drain-r7"}, nil, false, 1, []string{"error: because", "hint: list the tasks with `graven operator ls`"}},
 		"cancel, unknown": {
-			[]string{"cancel", "drain-r7"}, problem(404, openapi.ProblemNotFound), false, 1, []string{"hint: list the tasks with `graven operator ls`"},
+			[]string{"cancel", "drain-r7"}, cmdtest.Problem(404, openapi.ProblemNotFound), false, 1, []string{"hint: list the tasks with `graven operator ls`"},
 		},
 		"cancel, ended": {
-			[]string{"cancel", "drain-r1"}, problem(409, openapi.ProblemConflict), false, 1, []string{"error: because", "hint: check its state with `graven operator ls`"},
+			[]string{"cancel", "drain-r1"}, cmdtest.Problem(409, openapi.ProblemConflict), false, 1, []string{"error: because", "hint: check its state with `graven operator ls`"},
 		},
-		"cancel, no right": {[]string{"cancel", "drain-r1"}, problem(403, openapi.ProblemForbidden), false, 1, []string{"hint: ask an administrator"}},
-		"pause, no right":  {[]string{"pause"}, problem(403, openapi.ProblemForbidden), false, 1, []string{"hint: ask an administrator"}},
-		"resume, conflict": {[]string{"resume"}, problem(409, openapi.ProblemConflict), false, 1, []string{"hint: the object has changed"}},
+		"cancel, no right": {[]string{"cancel", "drain-r1"}, cmdtest.Problem(403, openapi.ProblemForbidden), false, 1, []string{"hint: ask an administrator"}},
+		"pause, no right":  {[]string{"pause"}, cmdtest.Problem(403, openapi.ProblemForbidden), false, 1, []string{"hint: ask an administrator"}},
+		"resume, conflict": {[]string{"resume"}, cmdtest.Problem(409, openapi.ProblemConflict), false, 1, []string{"hint: the object has changed"}},
 		"limits": {
-			[]string{"limits"}, problem(503, openapi.ProblemUnavailable), false, 1, []string{"hint: the API server has no connection to etcd"},
+			[]string{"limits"}, cmdtest.Problem(503, openapi.ProblemUnavailable), false, 1, []string{"hint: the API server has no connection to etcd"},
 		},
 		"limits, out of bounds": {
 			[]string{"limits", "--max-down", "101"},
-			problem(400, openapi.ProblemInvalidRequest), true, 2,
+			cmdtest.Problem(400, openapi.ProblemInvalidRequest), true, 2,
 			[]string{"error: because", "hint: see `graven operator limits --help`"},
 		},
 		"limits, changed meanwhile": {
 			[]string{"limits", "--cluster", "7"},
-			problem(412, openapi.ProblemPreconditionFailed), true, 1,
+			cmdtest.Problem(412, openapi.ProblemPreconditionFailed), true, 1,
 			[]string{"error: because", "hint: another client has changed the settings"},
 		},
 	} {

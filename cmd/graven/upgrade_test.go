@@ -216,7 +216,7 @@ func (u *upgrade) whole() {
 	})
 }
 
-// newLog creates, writes and reads a log, each with the command of either release.
+// New creates, writes and reads a log, each with the command of either release.
 func (u *upgrade) newLog(name string, programs ...string) {
 	u.t.Helper()
 	either := func() string { return programs[u.random.IntN(len(programs))] }

@@ -30,6 +30,9 @@ type Package struct {
 func Table() []Package {
 	return []Package{
 		{Path: "cmd/graven", Imports: []string{Everything}},
+		{Path: "cmd/graven/internal/logcmd", Imports: []string{
+			".", "cmd/graven/internal/ui", "internal/bench", "openapi", "pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/verbs", "replog", "replog/control", "replog/core",
+		}},
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
 			"cmd/graven/internal/ui", "identity", "openapi",
 		}},

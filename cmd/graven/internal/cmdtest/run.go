@@ -68,3 +68,10 @@ func Squeezed(text string) string {
 	}
 	return strings.Join(lines, "\n")
 }
+
+// Problem returns a function that responds with a problem of the type.
+func Problem(status int, kind openapi.ProblemType) func(w http.ResponseWriter) {
+	return func(w http.ResponseWriter) {
+		AnswerJSON(w, status, openapi.Problem{Type: kind, Title: "t", Status: int32(status), Detail: "because"})
+	}
+}

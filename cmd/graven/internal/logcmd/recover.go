@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"context"
@@ -138,7 +138,7 @@ func (r *recovery) run(ctx context.Context) error {
 	r.CloseLog(w)
 	if err != nil {
 		err = fmt.Errorf("log %s is recovered up to LSN %d, but: %s", r.log, result.CommitLSN, r.names.explain(err.Error()))
-	} else if away := result.away(); len(away) > 0 {
+	} else if away := result.Unavailable(); len(away) > 0 {
 		ui.Note(r.Err, "note: the log works without the replicas on %s: restart the agents, or replace a replica with `graven log replace %s --from %s`",
 			ui.Listed(away), r.log, away[0])
 	}

@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"bytes"
@@ -63,12 +63,6 @@ func answers(v any) func(w http.ResponseWriter) {
 	return func(w http.ResponseWriter) { cmdtest.AnswerJSON(w, http.StatusOK, v) }
 }
 
-func problem(status int, typ openapi.ProblemType) func(w http.ResponseWriter) {
-	return func(w http.ResponseWriter) {
-		cmdtest.AnswerJSON(w, status, openapi.Problem{Type: typ, Title: "t", Status: int32(status), Detail: "because"})
-	}
-}
-
 func TestReplace(t *testing.T) {
 	t.Parallel()
 	writer := &openapi.Writer{Name: "append", PID: 7, Host: "h"}
@@ -89,7 +83,7 @@ func TestReplace(t *testing.T) {
 			[]string{"--from", "d2", "--to", "d5"},
 			answers(learning),
 			[]func(http.ResponseWriter){
-				answers(learning), problem(503, openapi.ProblemUnavailable), answers(half), answers(logWith(nil, "d1", "d3", "d5")),
+				answers(learning), cmdtest.Problem(503, openapi.ProblemUnavailable), answers(half), answers(logWith(nil, "d1", "d3", "d5")),
 			},
 			0, "acknowledged by  2 of 3",
 			[]string{
@@ -113,7 +107,7 @@ func TestReplace(t *testing.T) {
 		"deleted": {
 			[]string{"--from", "d2"},
 			answers(half),
-			[]func(http.ResponseWriter){problem(404, openapi.ProblemNotFound)},
+			[]func(http.ResponseWriter){cmdtest.Problem(404, openapi.ProblemNotFound)},
 			1, "",
 			[]string{"log l1 was deleted"},
 		},
@@ -125,13 +119,13 @@ func TestReplace(t *testing.T) {
 		},
 		"no place": {
 			[]string{"--from", "d2"},
-			problem(409, openapi.ProblemNoPlacement), nil,
+			cmdtest.Problem(409, openapi.ProblemNoPlacement), nil,
 			1, "",
 			[]string{"because", "hint: start a daemon"},
 		},
 		"another one": {
 			[]string{"--from", "d2"},
-			problem(409, openapi.ProblemReplacementInProgress), nil,
+			cmdtest.Problem(409, openapi.ProblemReplacementInProgress), nil,
 			1, "",
 			[]string{"because", "--abandon"},
 		},
@@ -144,7 +138,7 @@ func TestReplace(t *testing.T) {
 			defer web.Close()
 			var out, errs bytes.Buffer
 			args := append([]string{"log", "replace", "l1", "--api", web.URL}, tt.args...)
-			if status := cmdtest.Command(newLog).Run(t.Context(), args, ui.Streams{Out: &out, Err: &errs}); status != tt.status {
+			if status := cmdtest.Command(New).Run(t.Context(), args, ui.Streams{Out: &out, Err: &errs}); status != tt.status {
 				t.Errorf("exit status %d, want %d", status, tt.status)
 			}
 			if !strings.Contains(out.String(), tt.stdout) || tt.stdout == "" && out.Len() > 0 {
@@ -182,7 +176,7 @@ func TestInterruptedReplace(t *testing.T) {
 		}
 		return errs.Write(b)
 	})
-	if status := cmdtest.Command(newLog).Run(ctx, []string{"log", "replace", "l1", "--from", "d2", "--api", web.URL}, ui.Streams{Out: &out, Err: until}); status != 1 {
+	if status := cmdtest.Command(New).Run(ctx, []string{"log", "replace", "l1", "--from", "d2", "--api", web.URL}, ui.Streams{Out: &out, Err: until}); status != 1 {
 		t.Errorf("exit status %d", status)
 	}
 	if got := errs.String(); !strings.Contains(got, "interrupted while waiting; the replacement of the replica on d2 continues") ||

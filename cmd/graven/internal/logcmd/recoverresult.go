@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"github.com/gravenio/graven/replog/core"
 )
 
-// recoverResult is the result of `log recover`.
-type recoverResult struct {
+// RecoverResult is the result of `log recover`.
+type RecoverResult struct {
 	Log       string             `json:"name"`
 	LogID     string             `json:"log_id"`
 	Epoch     uint64             `json:"epoch"`
@@ -34,9 +34,9 @@ type recoveredReplica struct {
 // stageAway is the stage of a replica without a session.
 const stageAway = "away"
 
-func (r *recovery) result(w *replog.Writer) *recoverResult {
+func (r *recovery) result(w *replog.Writer) *RecoverResult {
 	g := w.Grant()
-	res := &recoverResult{
+	res := &RecoverResult{
 		Log: g.Name, LogID: g.Log.String(), Epoch: g.Term.Epoch, TrimLSN: w.TrimLSN(), CommitLSN: w.Commit(),
 	}
 	if l := w.Loss(); l != nil {
@@ -60,8 +60,8 @@ func (r *recovery) replica(s *core.ReplicaStatus) recoveredReplica {
 	return out
 }
 
-// away returns the daemons of unavailable replicas.
-func (res *recoverResult) away() []string {
+// Unavailable returns the daemons of unavailable replicas.
+func (res *RecoverResult) Unavailable() []string {
 	var ids []string
 	for _, r := range res.Replicas {
 		if r.Stage == stageAway {
@@ -71,7 +71,7 @@ func (res *recoverResult) away() []string {
 	return ids
 }
 
-func (res *recoverResult) rows(t *ui.Table) {
+func (res *RecoverResult) rows(t *ui.Table) {
 	t.Row("log", res.Log+" ("+res.LogID+")")
 	t.Row("epoch", res.Epoch)
 	t.Row("trim LSN", res.TrimLSN)

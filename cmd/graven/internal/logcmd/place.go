@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"github.com/spf13/cobra"
@@ -7,7 +7,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-func newPlace(a *ui.App) *cobra.Command {
+func NewPlace(a *ui.App) *cobra.Command {
 	var r ui.PlacementFlags
 	replicas := int32(3)
 	bytes := ui.Size(256 << 20)

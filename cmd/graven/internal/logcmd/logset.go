@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"github.com/spf13/cobra"

@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"bufio"
@@ -66,7 +66,7 @@ commit.`,
 	f.IntVar(&fl.depth, "depth", 32, "maximum number of records under way")
 	f.BoolVar(&fl.framed, "framed", false, "read records with their lengths, and write the LSN of each (docs/integrate/logs.md)")
 	ui.TimeoutFlag(f, &fl.timeout)
-	f.StringVar(&fl.progress, "progress", progressAuto, "`FORMAT` of the progress on stderr: auto, bar, json or none")
+	f.StringVar(&fl.progress, "progress", ProgressAuto, "`FORMAT` of the progress on stderr: auto, bar, json or none")
 	f.BoolVar(&fl.trim, "trim", false, "trim the oldest committed records when the log gets full")
 	f.BoolVar(&fl.takeover, "takeover", false, "fence a live writer of the log and take its place")
 	f.BoolVarP(&fl.verbose, "verbose", "v", false, "also show where the time has gone, and the slowest appends")
@@ -100,7 +100,7 @@ func (fl *appendFlags) check() error {
 	if err := ui.CheckMetricsAddress(fl.metrics); err != nil {
 		return err
 	}
-	return ui.OneOf("progress", fl.progress, progressAuto, progressBar, progressJSON, progressNone)
+	return ui.OneOf("progress", fl.progress, ProgressAuto, ProgressBar, ProgressJSON, ProgressNone)
 }
 
 func (fl *appendFlags) options() replog.Options {
@@ -152,7 +152,7 @@ func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in i
 	w, err := a.OpenLog(ctx, ui.LogOpenOf(api, daemons, "log append", replog.OpenRequest{Log: name, Takeover: fl.takeover}, fl.options()))
 	if err != nil {
 		if ctx.Err() != nil && !fl.framed { // report what is committed: nothing
-			none := appendSummary{Log: name, Replicas: []writtenReplica{}}
+			none := AppendSummary{Log: name, Replicas: []writtenReplica{}}
 			err = errors.Join(err, a.ShowValue(none, none.rows))
 		}
 		return err
@@ -193,7 +193,7 @@ func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in i
 }
 
 // appendFailed adds to an error how much is committed, and what to do next.
-func appendFailed(name string, err error, s *appendSummary) error {
+func appendFailed(name string, err error, s *AppendSummary) error {
 	switch {
 	case err == nil:
 		return nil

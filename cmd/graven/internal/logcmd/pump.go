@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"bufio"
@@ -266,9 +266,9 @@ func (p *pump) committed() (records, bytes int64, commit uint64) {
 	return p.records, p.bytes, p.commit
 }
 
-// appendSummary is the result of `log append`. Latencies are from submit to
+// AppendSummary is the result of `log append`. Latencies are from submit to
 // commit, of the records that were committed.
-type appendSummary struct {
+type AppendSummary struct {
 	Log              string  `json:"name"`
 	Complete         bool    `json:"complete"`
 	Records          int64   `json:"records"`
@@ -290,12 +290,12 @@ type appendSummary struct {
 	lacking string // why the others don't
 }
 
-func (p *pump) summary(name string, complete bool) appendSummary {
+func (p *pump) summary(name string, complete bool) AppendSummary {
 	trim, written := p.w.TrimLSN(), writtenReplicas(p.w.Routes())
 	lacking, members := p.w.Lacking(p.w.Commit())
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := appendSummary{
+	s := AppendSummary{
 		Log: name, Complete: complete, Records: p.records, Bytes: p.bytes, CommitLSN: p.commit, TrimLSN: trim,
 		Seconds:     p.elapsed.Seconds(),
 		P50Seconds:  p.latency.Quantile(0.50).Seconds(),
@@ -312,7 +312,7 @@ func (p *pump) summary(name string, complete bool) appendSummary {
 	return s
 }
 
-func (s *appendSummary) rows(t *ui.Table) {
+func (s *AppendSummary) rows(t *ui.Table) {
 	what := "committed"
 	if !s.Complete {
 		what = "committed before it stopped"

@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"encoding/json"
@@ -15,10 +15,10 @@ import (
 
 // Values of --progress.
 const (
-	progressAuto = "auto" // a bar on a terminal, else nothing
-	progressBar  = "bar"
-	progressJSON = "json"
-	progressNone = "none"
+	ProgressAuto = "auto" // a bar on a terminal, else nothing
+	ProgressBar  = "bar"
+	ProgressJSON = "json"
+	ProgressNone = "none"
 )
 
 // barDelay is how long an append runs before it gets a bar.
@@ -39,13 +39,13 @@ type progress struct {
 // newProgress begins to show progress on out; stop ends it.
 func newProgress(out io.Writer, how string, total int64, p *pump) *progress {
 	s := &progress{p: p, out: out, total: total, done: make(chan struct{})}
-	if how == progressAuto && ui.IsTerminal(out) {
-		how = progressBar
+	if how == ProgressAuto && ui.IsTerminal(out) {
+		how = ProgressBar
 	}
 	switch how {
-	case progressBar:
+	case ProgressBar:
 		s.ended.Go(s.bar)
-	case progressJSON:
+	case ProgressJSON:
 		s.ended.Go(s.lines)
 		return s // its lines have the number of complete replicas
 	}
@@ -76,8 +76,8 @@ func (s *progress) stop() {
 	s.ended.Wait()
 }
 
-// progressLine is one line of --progress json.
-type progressLine struct {
+// ProgressLine is one line of --progress json.
+type ProgressLine struct {
 	Records   int64  `json:"committed_records"`
 	Bytes     int64  `json:"committed_bytes"`
 	CommitLSN uint64 `json:"commit_lsn"`
@@ -87,9 +87,9 @@ type progressLine struct {
 // lines writes a line each time that more is committed.
 func (s *progress) lines() {
 	enc := json.NewEncoder(s.out)
-	var last progressLine
+	var last ProgressLine
 	write := func() {
-		var l progressLine
+		var l ProgressLine
 		l.Records, l.Bytes, l.CommitLSN = s.p.committed()
 		lacking, members := s.p.w.Lacking(last.CommitLSN)
 		l.Copies = members - len(lacking)

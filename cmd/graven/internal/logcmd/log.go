@@ -1,4 +1,4 @@
-package main
+package logcmd
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-func newLog(a *ui.App) *cobra.Command {
+func New(a *ui.App) *cobra.Command {
 	return ui.Group("log", "Create, fill, read and check replicated logs", "",
 		newLogCreate(a), newLogLs(a), newLogShow(a), newLogAppend(a), newLogRead(a), newLogTail(a), newLogTrim(a), newLogVerify(a), newLogRecover(a), newLogReplace(a), newLogSet(a), newLogRm(a))
 }
