@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -108,7 +109,7 @@ func BenchmarkLog(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	host, err := benchHost(&ui.App{Streams: ui.Streams{Err: os.Stderr}}, ui.TransportFlags{Via: string(verbs.Auto)})
+	host, err := benchcmd.Host(&ui.App{Streams: ui.Streams{Err: os.Stderr}}, ui.TransportFlags{Via: string(verbs.Auto)})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/internal/disk"
@@ -39,7 +40,7 @@ func TestBenchVolumeEndToEnd(t *testing.T) {
 	}
 	checkEmpty(t, dir)
 	var text bytes.Buffer
-	if err := (&ui.App{Streams: ui.Streams{Out: &text}}).ShowTable(func(t *ui.Table) { benchVolumeRows(t, r) }); err != nil {
+	if err := (&ui.App{Streams: ui.Streams{Out: &text}}).ShowTable(func(t *ui.Table) { benchcmd.VolumeRows(t, r) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"volume/(log+null)", "write by qemu-img", "uncached read", "sequential write", "nbdkit file", "≥0.8x", "after its SIGKILL"} {

@@ -243,3 +243,5 @@ func unitSocket(volume string) string {
 }
 
 func readDisks(in io.Reader) (domainDisks, error) { return parseDisks(in, unitSocket) }
+
+const minVolumeRing = 64 << 20

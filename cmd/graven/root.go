@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
+	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
@@ -42,7 +43,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	addGroup(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
 	addGroup(root, "Look at a cluster", newStatus(a), newEvents(a), newWatch(a), newDoctor(a), newSupport(a))
 	addGroup(root, "Run a cluster", newDev(a), newServer(a), newAgent(a, volumes.tend), newCSI(a, newCSIController(volumes)), newDaemon(a), newOperator(a), newPool(a), newStoreCommand(a, volumes.catalogs()), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
-	root.AddCommand(newBench(a), newVersion(a), newPackageFiles(a), newLibvirtHook(a, Sockets{OfUnit: unitSocket, IsPrivate: isPrivate, Share: shareSocket}))
+	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), newLibvirtHook(a, Sockets{OfUnit: unitSocket, IsPrivate: isPrivate, Share: shareSocket}))
 	ui.ReadDecimal(root)
 	complete(a, root)
 	root.Version = a.Build.String()

@@ -1,4 +1,4 @@
-package main
+package benchcmd
 
 import (
 	"bytes"
@@ -33,7 +33,7 @@ func TestBenchWrongUsage(t *testing.T) {
 		{"api --daemons 2", "--daemons is 2: must be 3 to"},
 	} {
 		var out, errs bytes.Buffer
-		status := cmdtest.Command(newBench).Run(t.Context(), append([]string{"bench"}, strings.Fields(tt.args)...), ui.Streams{Out: &out, Err: &errs})
+		status := cmdtest.Command(New).Run(t.Context(), append([]string{"bench"}, strings.Fields(tt.args)...), ui.Streams{Out: &out, Err: &errs})
 		if status != ui.ExitUsage || !strings.Contains(errs.String(), tt.want) {
 			t.Errorf("bench %s: exit status %d, said %q; want %q", tt.args, status, errs.String(), tt.want)
 		}

@@ -1,4 +1,4 @@
-package main
+package benchcmd
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ const (
 	maxBenchBlock = 1 << 20
 )
 
-func newBench(a *ui.App) *cobra.Command {
+func New(a *ui.App) *cobra.Command {
 	return ui.Group("bench", "Measure logs, volumes, pools and the API on this machine",
 		"Measure logs, volumes, pools and the API on this machine.",
 		newBenchLog(a), newBenchFailover(a), newBenchVolume(a), newBenchFabric(a), newBenchPMem(a), newBenchAPI(a), newBenchServe(a))
@@ -64,7 +64,7 @@ and system time of all processes involved.`,
 			o.Endpoints = a.Endpoints
 		}
 		var err error
-		if o.Host, err = benchHost(a, w); err != nil {
+		if o.Host, err = Host(a, w); err != nil {
 			return err
 		}
 		r, err := bench.Log(cmd.Context(), o)
@@ -92,7 +92,7 @@ answer after an fdatasync, which blocks that arrive together share.`,
 			return err
 		}
 		var err error
-		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
+		if o.Host, err = Host(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.Fabric(cmd.Context(), o)
@@ -187,8 +187,8 @@ func newBenchServe(a *ui.App) *cobra.Command {
 	return cmd
 }
 
-// benchHost is what benchmarks use of this program. w is how records travel.
-func benchHost(a *ui.App, w ui.TransportFlags) (bench.Host, error) {
+// Host is what benchmarks use of this program. w is how records travel.
+func Host(a *ui.App, w ui.TransportFlags) (bench.Host, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return bench.Host{}, fmt.Errorf("find this program: %w", err)

@@ -1,4 +1,4 @@
-package main
+package benchcmd
 
 import (
 	"github.com/spf13/cobra"
@@ -33,7 +33,7 @@ together.`,
 			return err
 		}
 		var err error
-		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
+		if o.Host, err = Host(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.API(cmd.Context(), o)

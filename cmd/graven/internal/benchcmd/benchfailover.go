@@ -1,4 +1,4 @@
-package main
+package benchcmd
 
 import (
 	"fmt"
@@ -37,7 +37,7 @@ and removes it afterwards.`,
 			return err
 		}
 		var err error
-		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
+		if o.Host, err = Host(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.Failover(cmd.Context(), o)

@@ -1,4 +1,4 @@
-package main
+package benchcmd
 
 import (
 	"time"
@@ -54,7 +54,7 @@ Programs that are not installed are reported as missing.`,
 			return err
 		}
 		var err error
-		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
+		if o.Host, err = Host(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.PMem(cmd.Context(), o)

@@ -1,4 +1,4 @@
-package main
+package benchcmd
 
 import (
 	"fmt"
@@ -61,14 +61,14 @@ The programs fio, nbdkit and qemu-img must be installed.`,
 			return err
 		}
 		var err error
-		if o.Host, err = benchHost(a, ui.TransportFlags{}); err != nil {
+		if o.Host, err = Host(a, ui.TransportFlags{}); err != nil {
 			return err
 		}
 		r, err := bench.Volume(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
-		return a.ShowValue(r, func(t *ui.Table) { benchVolumeRows(t, r) })
+		return a.ShowValue(r, func(t *ui.Table) { VolumeRows(t, r) })
 	}
 	return cmd
 }
@@ -93,7 +93,7 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	return nil
 }
 
-func benchVolumeRows(t *ui.Table, r *bench.VolumeResult) {
+func VolumeRows(t *ui.Table, r *bench.VolumeResult) {
 	fmt.Fprintf(t, "4 KiB blocks, 1 MiB in sequence; a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
 		ui.HumanSize(r.Size), ui.HumanSize(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
 	t.Row("MEDIA", "WHAT", "DEPTH", "", "OPS/S", "P50", "P99.9", "LONGEST", "CPU/OP", "AIM")
