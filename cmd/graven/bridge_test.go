@@ -1,6 +1,8 @@
 package main
 
 import (
+	"time"
+
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
@@ -15,3 +17,5 @@ var (
 	squeezed   = cmdtest.Squeezed
 	problem    = cmdtest.Problem
 )
+
+var at = time.Date(2026, 11, 3, 10, 0, 0, 0, time.UTC) // for the tests of snapshots

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
@@ -130,12 +131,12 @@ func (d *doctor) daemon(of *openapi.Daemon, err error) {
 	check := "daemon " + of.DaemonID
 	switch {
 	case err == nil:
-		d.ok(check, "answers at %s", daemonAddress(of))
+		d.ok(check, "answers at %s", clustercmd.DaemonAddress(of))
 	case of.State == openapi.DaemonDown:
-		d.fail(check, fmt.Errorf("is down, and does not answer at %s: %w", daemonAddress(of), err),
+		d.fail(check, fmt.Errorf("is down, and does not answer at %s: %w", clustercmd.DaemonAddress(of), err),
 			"start its agent; if its host is permanently lost, give it up with `graven daemon rm "+of.DaemonID+" --lost`")
 	default:
-		d.fail(check, fmt.Errorf("can't be used at %s: %w", daemonAddress(of), err),
+		d.fail(check, fmt.Errorf("can't be used at %s: %w", clustercmd.DaemonAddress(of), err),
 			"start its agent if it does not run; or correct its --advertise, its certificate, or the network and firewall between this host and it")
 	}
 }
@@ -147,7 +148,7 @@ var otherDaemon = regexp.MustCompile(`\bdaemon ([a-z0-9][a-z0-9._-]*)`)
 func greet(ctx context.Context, dial replog.Dialer, of *openapi.Daemon, cluster format.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, doctorPatience)
 	defer cancel()
-	s, _, err := dial(ctx, daemonAddress(of), rdmaio.Hello{Cluster: cluster, Replica: format.ID(uuid.New()), ReadOnly: true, Daemon: of.DaemonID}, rdmaio.Events{})
+	s, _, err := dial(ctx, clustercmd.DaemonAddress(of), rdmaio.Hello{Cluster: cluster, Replica: format.ID(uuid.New()), ReadOnly: true, Daemon: of.DaemonID}, rdmaio.Events{})
 	switch {
 	case err == nil:
 		return s.Close()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
@@ -81,7 +82,7 @@ func (b *bundle) collectStatus(ctx context.Context, api *openapi.ClientWithRespo
 	b.addJSON("status.json", rsp.Body, nil)
 	s, err := ui.Decoded[openapi.Status](rsp.Body)
 	var text bytes.Buffer
-	err = errors.Join(err, (&ui.App{Streams: ui.Streams{Out: &text}}).ShowTable(func(t *ui.Table) { statusRows(t, &s, ui.ServerTime(rsp.HTTPResponse), true) }))
+	err = errors.Join(err, (&ui.App{Streams: ui.Streams{Out: &text}}).ShowTable(func(t *ui.Table) { clustercmd.StatusRows(t, &s, ui.ServerTime(rsp.HTTPResponse), true) }))
 	b.add("status.txt", text.Bytes(), err)
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
@@ -50,23 +51,23 @@ func TestStoreDiskIsShown(t *testing.T) {
 		}
 		return squeezed(out.String())
 	}
-	details := shown(func(t *ui.Table) { daemonDetails(t, &d) })
+	details := shown(func(t *ui.Table) { clustercmd.DaemonDetails(t, &d) })
 	for _, want := range []string{"\nstore disk /srv/store, ext4\nstore size 8 GiB\nstore free 2 GiB\ncopies 3, 6 GiB\ndamaged objects 1\n"} {
 		if !strings.Contains(details, want) {
 			t.Errorf("%s\nlacks %q", details, want)
 		}
 	}
-	if list := shown(func(t *ui.Table) { daemonRows(t, []openapi.Daemon{d, {DaemonID: "d2"}}) }); !strings.Contains(list, " 0 2 GiB of 8 GiB 3 ") || !strings.Contains(list, " 0 - - ") {
+	if list := shown(func(t *ui.Table) { clustercmd.DaemonRows(t, []openapi.Daemon{d, {DaemonID: "d2"}}) }); !strings.Contains(list, " 0 2 GiB of 8 GiB 3 ") || !strings.Contains(list, " 0 - - ") {
 		t.Errorf("listed as %s", list)
 	}
 	d.Store.Unreachable, d.Store.UnlistedCount, d.Store.UnlistedBytes = "d2 can't connect to 10.0.0.1:7073: i/o timeout", 2, 5<<30
 	d.Store.Unlisted = []openapi.UnlistedCopy{{CopyID: "c1", VolumeID: "v1", Bytes: 4 << 30}}
-	if got := shown(func(t *ui.Table) { daemonDetails(t, &d) }); !strings.Contains(got, "\nstore disk's address d2 can't connect to 10.0.0.1:7073: i/o timeout\n") ||
+	if got := shown(func(t *ui.Table) { clustercmd.DaemonDetails(t, &d) }); !strings.Contains(got, "\nstore disk's address d2 can't connect to 10.0.0.1:7073: i/o timeout\n") ||
 		!strings.Contains(got, "\nunlisted copies 2, 5 GiB, which no volume lists\n") || !strings.Contains(got, "c1 of volume v1, 4 GiB\n") {
 		t.Errorf("cut off, with copies that no volume lists: %s", got)
 	}
 	d.Store.Error = "input/output error"
-	if got := shown(func(t *ui.Table) { daemonDetails(t, &d) }) + diskText(d.Store); !strings.Contains(got, "\nstore disk's error input/output error\n") || !strings.HasSuffix(got, "failed") {
+	if got := shown(func(t *ui.Table) { clustercmd.DaemonDetails(t, &d) }) + diskText(d.Store); !strings.Contains(got, "\nstore disk's error input/output error\n") || !strings.HasSuffix(got, "failed") {
 		t.Errorf("with an error: %s", got)
 	}
 }

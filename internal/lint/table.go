@@ -33,6 +33,9 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/logcmd", Imports: []string{
 			".", "cmd/graven/internal/ui", "internal/bench", "openapi", "pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/verbs", "replog", "replog/control", "replog/core",
 		}},
+		{Path: "cmd/graven/internal/clustercmd", Imports: []string{
+			"apiclient", "cmd/graven/internal/ui", "internal/release", "openapi",
+		}},
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
 			"cmd/graven/internal/ui", "identity", "openapi",
 		}},

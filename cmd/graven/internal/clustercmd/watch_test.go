@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"bytes"
@@ -96,7 +96,7 @@ func TestWatchResumes(t *testing.T) {
 		}
 		return out.Write(b)
 	})
-	if status := cmdtest.Command(newWatch).Run(ctx, []string{"watch", "--api", web.URL}, ui.Streams{Out: until, Err: &errs}); status != 0 {
+	if status := cmdtest.Command(NewWatch).Run(ctx, []string{"watch", "--api", web.URL}, ui.Streams{Out: until, Err: &errs}); status != 0 {
 		t.Errorf("exit status %d\n%s", status, errs.String())
 	}
 	s.mu.Lock()
@@ -224,7 +224,7 @@ func TestWatchOperatorsAsJSON(t *testing.T) {
 func TestWatchWithoutAPI(t *testing.T) {
 	t.Parallel()
 	var out, errs bytes.Buffer
-	if status := cmdtest.Command(newWatch).Run(context.Background(), []string{"watch", "--api", "127.0.0.1:1"}, ui.Streams{Out: &out, Err: &errs}); status != 1 {
+	if status := cmdtest.Command(NewWatch).Run(context.Background(), []string{"watch", "--api", "127.0.0.1:1"}, ui.Streams{Out: &out, Err: &errs}); status != 1 {
 		t.Errorf("exit status %d\n%s", status, errs.String())
 	}
 }

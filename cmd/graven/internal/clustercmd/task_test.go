@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"bytes"
@@ -82,7 +82,7 @@ func (s *taskServer) graven(t *testing.T, args ...string) (status int, stdout, s
 	web := httptest.NewServer(s)
 	defer web.Close()
 	var out, errs bytes.Buffer
-	status = cmdtest.Command(newOperator).Run(context.Background(), append([]string{"operator", "--api", web.URL}, args...), ui.Streams{Out: &out, Err: &errs})
+	status = cmdtest.Command(NewOperator).Run(context.Background(), append([]string{"operator", "--api", web.URL}, args...), ui.Streams{Out: &out, Err: &errs})
 	return status, out.String(), errs.String()
 }
 
@@ -95,7 +95,7 @@ func (s *taskServer) wasAsked(t *testing.T, want ...string) {
 	}
 }
 
-var at = time.Date(2026, 11, 3, 10, 0, 0, 0, time.UTC) //nolint:gochecknoglobals // A constant in all but its type.
+var at = time.Date(2026, 11, 3, 10, 0, 0, 0, time.UTC) // read-only
 
 func someTasks() *taskServer {
 	return &taskServer{
@@ -385,7 +385,7 @@ func TestOperatorsWithoutAPI(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"ls"}, {"show", "a"}, {"cancel", "a"}, {"pause"}, {"resume"}, {"limits"}, {"limits", "--cluster", "7"}} {
 		var out, errs bytes.Buffer
-		status := cmdtest.Command(newOperator).Run(context.Background(), append([]string{"operator", "--api", "127.0.0.1:1"}, args...), ui.Streams{Out: &out, Err: &errs})
+		status := cmdtest.Command(NewOperator).Run(context.Background(), append([]string{"operator", "--api", "127.0.0.1:1"}, args...), ui.Streams{Out: &out, Err: &errs})
 		if status != 1 || out.Len() != 0 || !strings.Contains(errs.String(), "hint: start a cluster with `graven dev`") {
 			t.Errorf("%v: exit status %d, shown %q\n%s", args, status, out.String(), errs.String())
 		}

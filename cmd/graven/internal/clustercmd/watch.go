@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-func newWatch(a *ui.App) *cobra.Command {
+func NewWatch(a *ui.App) *cobra.Command {
 	since := int64(-1)
 	cmd := &cobra.Command{
 		Use:   "watch",

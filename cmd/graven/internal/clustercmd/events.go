@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-func newEvents(a *ui.App) *cobra.Command {
+func NewEvents(a *ui.App) *cobra.Command {
 	return ui.Group("events", "Show the journal: what has happened in the cluster",
 		`Show the journal: which writer got which epoch, and what was taken over,
 replaced, drained, deleted or refused, by whom and from where. Entries are kept

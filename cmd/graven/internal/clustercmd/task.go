@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-func newOperator(a *ui.App) *cobra.Command {
+func NewOperator(a *ui.App) *cobra.Command {
 	return ui.Group("operator", "Show and control the tasks of the control plane",
 		`Show and control tasks: work that the control plane schedules on its own, such
 as replacing, recovering and scrubbing replicas. In the API they are called

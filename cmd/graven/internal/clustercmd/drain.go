@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"context"
@@ -79,7 +79,7 @@ func showDaemon(a *ui.App, body []byte) error {
 	if err != nil {
 		return err
 	}
-	return a.Show(body, func(t *ui.Table) { daemonDetails(t, &d) })
+	return a.Show(body, func(t *ui.Table) { DaemonDetails(t, &d) })
 }
 
 // undrained is how many answers in a row must show that a daemon does not drain: a server may be
@@ -131,7 +131,7 @@ func (w *drainWait) look(ctx context.Context, body []byte) (done bool, err error
 		}
 		return false, w.Ended(fmt.Errorf("daemon %s was undrained", w.daemon))
 	case d.ReservedBytes == 0 && volumesOn(&d) == 0:
-		return true, errors.Join(w.Ended(nil), w.App.Show(body, func(t *ui.Table) { daemonDetails(t, &d) }))
+		return true, errors.Join(w.Ended(nil), w.App.Show(body, func(t *ui.Table) { DaemonDetails(t, &d) }))
 	}
 	w.up = 0
 	w.Progress(w.left(ctx, &d))

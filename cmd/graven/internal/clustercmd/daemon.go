@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-func newDaemon(a *ui.App) *cobra.Command {
+func NewDaemon(a *ui.App) *cobra.Command {
 	return ui.Group("daemon", "Show, drain and remove replica daemons", "",
 		newDaemonLs(a), newDaemonShow(a), newDaemonDrain(a), newDaemonUndrain(a), newDaemonRm(a))
 }
@@ -69,12 +69,12 @@ func newDaemonLs(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.Show(body, func(t *ui.Table) { daemonRows(t, list.Items) })
+		return a.Show(body, func(t *ui.Table) { DaemonRows(t, list.Items) })
 	}
 	return cmd
 }
 
-func daemonRows(t *ui.Table, daemons []openapi.Daemon) {
+func DaemonRows(t *ui.Table, daemons []openapi.Daemon) {
 	t.Row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "STORE FREE", "COPIES", "ADDRESS", "LABELS", "VERSION")
 	for _, d := range daemons {
 		copies := ""
@@ -82,7 +82,7 @@ func daemonRows(t *ui.Table, daemons []openapi.Daemon) {
 			copies = strconv.Itoa(int(d.Store.CopyCount))
 		}
 		t.Row(d.DaemonID, daemonState(&d), d.Media, ui.HumanSize(d.CapacityBytes), ui.HumanSize(d.FreeBytes), d.ReplicaCount, storeDiskText(d.Store), copies,
-			daemonAddress(&d), ui.LabelText(d.Labels), release.Number(d.Version))
+			DaemonAddress(&d), ui.LabelText(d.Labels), release.Number(d.Version))
 	}
 }
 
@@ -94,7 +94,7 @@ func daemonState(d *openapi.Daemon) string {
 	return string(d.State)
 }
 
-func daemonAddress(d *openapi.Daemon) string {
+func DaemonAddress(d *openapi.Daemon) string {
 	if d.TCPAddr == "" {
 		return ""
 	}
@@ -120,12 +120,12 @@ func newDaemonShow(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Show(rsp.Body, func(t *ui.Table) { daemonDetails(t, &d) })
+			return a.Show(rsp.Body, func(t *ui.Table) { DaemonDetails(t, &d) })
 		},
 	}
 }
 
-func daemonDetails(t *ui.Table, d *openapi.Daemon) {
+func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 	t.Row("daemon", d.DaemonID)
 	t.Row("state", d.State)
 	if d.DownSince != nil {
@@ -133,7 +133,7 @@ func daemonDetails(t *ui.Table, d *openapi.Daemon) {
 	}
 	t.Row("last seen", t.Stamp(d.LastSeen))
 	t.Row("health", strings.TrimSpace(string(d.Health.State)+" "+d.Health.Reason))
-	t.Row("address", daemonAddress(d))
+	t.Row("address", DaemonAddress(d))
 	t.Row("transports", transportText(d))
 	t.Row("pool", d.PoolID)
 	t.Row("media", d.Media)

@@ -1,4 +1,4 @@
-package main
+package clustercmd
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-func newStatus(a *ui.App) *cobra.Command {
+func NewStatus(a *ui.App) *cobra.Command {
 	var each bool
 	cmd := &cobra.Command{
 		Use:   "status",
@@ -44,7 +44,7 @@ of its complete copies can be read). Other alarms do not change the exit status.
 			if !cmd.Flags().Changed("alarms") {
 				each = !ui.IsTerminal(a.Out) // scripts look for these lines
 			}
-			return errors.Join(a.Show(rsp.Body, func(t *ui.Table) { statusRows(t, &s, ui.ServerTime(rsp.HTTPResponse), each) }), serves(&s))
+			return errors.Join(a.Show(rsp.Body, func(t *ui.Table) { StatusRows(t, &s, ui.ServerTime(rsp.HTTPResponse), each) }), serves(&s))
 		},
 	}
 	cmd.Flags().BoolVar(&each, "alarms", false, "also list each alarm (default unless the output is a terminal)")
@@ -67,8 +67,8 @@ func serves(s *openapi.Status) error {
 	return nil
 }
 
-// statusRows shows a status, and with each all its alarms. A server of an older release knows no causes, so its alarms are always listed.
-func statusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
+// StatusRows shows a status, and with each all its alarms. A server of an older release knows no causes, so its alarms are always listed.
+func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	incidentRows(t, s, now)
 	ready := "ready"
 	if !s.Ready {
