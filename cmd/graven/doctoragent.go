@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/pmemlog"
@@ -119,7 +120,7 @@ func (d *doctor) pool(ctx context.Context, fl *agentFlags) (inUse bool) {
 		d.space("space for the pool", fl.dir, int64(fl.pool), lacking, "make room, or set a smaller --pool-size")
 		return false
 	}
-	switch v, err := viewPool(ctx, path); {
+	switch v, err := poolcmd.ViewPool(ctx, path); {
 	case errors.Is(err, pmemlog.ErrLocked):
 		inUse = true
 		d.ok("pool", "%s is in use by a running agent", path)
@@ -128,7 +129,7 @@ func (d *doctor) pool(ctx context.Context, fl *agentFlags) (inUse bool) {
 		return false
 	default:
 		d.readPool(v, fl)
-		v.close()
+		v.Close()
 	}
 	d.medium(path, fl)
 	d.room(path)
@@ -136,20 +137,20 @@ func (d *doctor) pool(ctx context.Context, fl *agentFlags) (inUse bool) {
 }
 
 // readPool checks whether the agent could use its pool.
-func (d *doctor) readPool(v *poolView, fl *agentFlags) {
+func (d *doctor) readPool(v *poolcmd.View, fl *agentFlags) {
 	switch id := v.Identity; {
 	case v.Refused != nil:
-		d.fail("pool", v.Refused, "see `graven pool check "+ui.ShellWord(v.path)+"`")
+		d.fail("pool", v.Refused, "see `graven pool check "+ui.ShellWord(v.Path)+"`")
 	case fl.id == "" && id.Daemon == "":
-		d.unnamed("the pool " + v.path)
+		d.unnamed("the pool " + v.Path)
 	case fl.id != "" && id.Daemon != "" && id.Daemon != fl.id:
-		d.add(checkFailed, "pool", fmt.Sprintf("%s belongs to daemon %s, not to %s", v.path, id.Daemon, fl.id), "correct --id, or name another folder for this daemon")
+		d.add(checkFailed, "pool", fmt.Sprintf("%s belongs to daemon %s, not to %s", v.Path, id.Daemon, fl.id), "correct --id, or name another folder for this daemon")
 	case fl.sized && int64(fl.pool) < id.Size:
-		d.add(checkWarning, "pool", fmt.Sprintf("%s has %s, more than --pool-size, and can't shrink", v.path, ui.HumanSize(id.Size)), "set --pool-size to its size")
+		d.add(checkWarning, "pool", fmt.Sprintf("%s has %s, more than --pool-size, and can't shrink", v.Path, ui.HumanSize(id.Size)), "set --pool-size to its size")
 	case fl.sized && int64(fl.pool) > id.Size:
-		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.path, ui.HumanSize(id.Size), ui.HumanSize(fl.pool))
+		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.Path, ui.HumanSize(id.Size), ui.HumanSize(fl.pool))
 	default:
-		d.ok("pool", "%s can be used, %s free of %s", v.path, ui.HumanSize(v.Space.Free), ui.HumanSize(id.Size))
+		d.ok("pool", "%s can be used, %s free of %s", v.Path, ui.HumanSize(v.Space.Free), ui.HumanSize(id.Size))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/openapi"
@@ -109,10 +110,10 @@ func (h idleSite) awaitNames(daemon string, want ...string) {
 }
 
 // stored returns what `store ls` lists, by ID.
-func (h idleSite) stored(place string) map[string]storedVolume {
+func (h idleSite) stored(place string) map[string]poolcmd.StoredVolume {
 	h.t.Helper()
-	all := map[string]storedVolume{}
-	for _, v := range shown[struct{ Items []storedVolume }](h.site, "store", "ls", place).Items {
+	all := map[string]poolcmd.StoredVolume{}
+	for _, v := range shown[struct{ Items []poolcmd.StoredVolume }](h.site, "store", "ls", place).Items {
 		all[v.VolumeID] = v
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/openapi"
@@ -78,8 +79,8 @@ func (a *app) readCatalog(ctx context.Context, api *openapi.ClientWithResponses,
 }
 
 // catalogs returns the functions that `store ls` needs.
-func (a *app) catalogs() Catalogs {
-	return Catalogs{Known: knownVolumes, Read: func(ctx context.Context, api *openapi.ClientWithResponses, known *openapi.VolumeList, place string) (*adoption.Catalog, error) {
+func (a *app) catalogs() poolcmd.Catalogs {
+	return poolcmd.Catalogs{Known: knownVolumes, Read: func(ctx context.Context, api *openapi.ClientWithResponses, known *openapi.VolumeList, place string) (*adoption.Catalog, error) {
 		c, _, err := a.readCatalog(ctx, api, known, place)
 		if errors.Is(err, errIsDisk) {
 			err = nil

@@ -36,6 +36,9 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/clustercmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/ui", "internal/release", "openapi",
 		}},
+		{Path: "cmd/graven/internal/poolcmd", Imports: []string{
+			"agent", "cmd/graven/internal/ui", "internal/adoption", "openapi", "pmemlog", "pmemlog/format", "store", "volume/copies",
+		}},
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
 			"cmd/graven/internal/ui", "identity", "openapi",
 		}},

@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"path/filepath"
@@ -9,7 +9,7 @@ import (
 	"github.com/gravenio/graven/volume/copies"
 )
 
-func newStoreCommand(a *ui.App, catalogs Catalogs) *cobra.Command {
+func NewStore(a *ui.App, catalogs Catalogs) *cobra.Command {
 	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a, catalogs), newStoreRelease(a), newStoreRemove(a))
 }
 

@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"encoding/json"
@@ -15,7 +15,7 @@ import (
 
 func TestStoreFormat(t *testing.T) {
 	t.Parallel()
-	graven := cmdtest.Command(func(a *ui.App) *cobra.Command { return newStoreCommand(a, Catalogs{}) })
+	graven := cmdtest.Command(func(a *ui.App) *cobra.Command { return NewStore(a, Catalogs{}) })
 	dir := t.TempDir()
 	out, errs, status := graven.Output(t, "store", "format", dir, "-o", "json")
 	var made storeDisk

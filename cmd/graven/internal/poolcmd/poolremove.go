@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"context"
@@ -66,9 +66,9 @@ ID, so that the replica can't be created again without its data.`,
 func givenUpReplica(ctx context.Context, a *ui.App, path, text string) (pmemlog.Region, pmemlog.Kind, error) {
 	var r pmemlog.Region
 	var kind pmemlog.Kind
-	err := withPool(ctx, path, func(v *poolView) error {
+	err := withPool(ctx, path, func(v *View) error {
 		if v.Refused != nil {
-			return ui.WithHint(fmt.Errorf("%s: can't delete from this pool: %w", v.path, v.Refused), "check the pool with `graven pool check %s`", path)
+			return ui.WithHint(fmt.Errorf("%s: can't delete from this pool: %w", v.Path, v.Refused), "check the pool with `graven pool check %s`", path)
 		}
 		kind = v.Identity.Kind
 		var err error
@@ -85,9 +85,9 @@ func givenUpReplica(ctx context.Context, a *ui.App, path, text string) (pmemlog.
 	return r, kind, err
 }
 
-func givenUpText(v *poolView, view *pmemlog.ReplicaView) string {
+func givenUpText(v *View, view *pmemlog.ReplicaView) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Replica %s of log %s in pool %s:\n", view.Replica, view.Log, v.path)
+	fmt.Fprintf(&b, "Replica %s of log %s in pool %s:\n", view.Replica, view.Log, v.Path)
 	switch {
 	case view.Scanned:
 		fmt.Fprintf(&b, "  %s, LSN %d to %d, the last one of epoch %d\n",

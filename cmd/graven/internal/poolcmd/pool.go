@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ import (
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
-func newPool(a *ui.App) *cobra.Command {
+func New(a *ui.App) *cobra.Command {
 	return ui.Group("pool", "Create, inspect and check pools, without a server", `Create, inspect and check pools, and read their data, without a server.
 
 PATH is the pool's file, a block device, or the folder of an agent (its --dir).
@@ -27,16 +27,16 @@ Stop the agent first. Only format and remove change a pool.`,
 		newPoolFormat(a), newPoolInfo(a), newPoolCheck(a), newPoolDump(a), newPoolExport(a), newPoolRemove(a))
 }
 
-// poolView is a pool that is open for reading.
-type poolView struct {
+// View is a pool that is open for reading.
+type View struct {
 	*pmemlog.Inspection
-	path string
+	Path string
 	node string // what it lies in
 	bare *pmemlog.ReadOnly
 }
 
-// viewPool opens a pool for reading, and reads its superblock and directory.
-func viewPool(ctx context.Context, path string) (*poolView, error) {
+// ViewPool opens a pool for reading, and reads its superblock and directory.
+func ViewPool(ctx context.Context, path string) (*View, error) {
 	path, err := poolPath(path)
 	if err != nil {
 		return nil, err
@@ -49,26 +49,26 @@ func viewPool(ctx context.Context, path string) (*poolView, error) {
 	if err != nil {
 		return nil, errors.Join(poolFailed(path, err), m.Close())
 	}
-	return &poolView{Inspection: i, path: path, node: m.Node(), bare: m}, nil
+	return &View{Inspection: i, Path: path, node: m.Node(), bare: m}, nil
 }
 
 // usable returns why the replicas in the pool can't be found.
-func (v *poolView) usable() error {
+func (v *View) usable() error {
 	if v.Known {
 		return nil
 	}
-	return ui.WithHint(fmt.Errorf("%s: %w", v.path, v.Refused), "check the pool with `graven pool check %s`", v.path)
+	return ui.WithHint(fmt.Errorf("%s: %w", v.Path, v.Refused), "check the pool with `graven pool check %s`", v.Path)
 }
 
-func (v *poolView) close() { _ = v.bare.Close() }
+func (v *View) Close() { _ = v.bare.Close() }
 
 // withPool opens the pool at path for reading and calls do, if the pool is usable.
-func withPool(ctx context.Context, path string, do func(v *poolView) error) error {
-	v, err := viewPool(ctx, path)
+func withPool(ctx context.Context, path string, do func(v *View) error) error {
+	v, err := ViewPool(ctx, path)
 	if err != nil {
 		return err
 	}
-	defer v.close()
+	defer v.Close()
 	if err := v.usable(); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ type wanted struct {
 }
 
 // find returns the replicas with an ID that begins with text.
-func (v *poolView) find(ctx context.Context, text string, w wanted) ([]pmemlog.Region, error) {
+func (v *View) find(ctx context.Context, text string, w wanted) ([]pmemlog.Region, error) {
 	var found []pmemlog.Region
 	add := func(r pmemlog.Region) {
 		if begins(r.Replica, text) || w.logs && begins(r.Log, text) {
@@ -156,12 +156,12 @@ func (v *poolView) find(ctx context.Context, text string, w wanted) ([]pmemlog.R
 	return nil, v.notFound(text, w.logs)
 }
 
-func (v *poolView) notFound(text string, logs bool) error {
+func (v *View) notFound(text string, logs bool) error {
 	what := "replica"
 	if logs {
 		what = "replica or log"
 	}
-	err := fmt.Errorf("%s has no %s %s", v.path, what, text)
+	err := fmt.Errorf("%s has no %s %s", v.Path, what, text)
 	if len(v.Regions) == 0 {
 		return ui.WithHint(err, "the pool is empty")
 	}
@@ -169,13 +169,13 @@ func (v *poolView) notFound(text string, logs bool) error {
 }
 
 // findOne is like find, but fails if there are several.
-func (v *poolView) findOne(ctx context.Context, text string, w wanted) (pmemlog.Region, error) {
+func (v *View) findOne(ctx context.Context, text string, w wanted) (pmemlog.Region, error) {
 	found, err := v.find(ctx, text, w)
 	if err != nil {
 		return pmemlog.Region{}, err
 	}
 	if len(found) > 1 {
-		return pmemlog.Region{}, ui.WithHint(fmt.Errorf("%s matches %d replicas in %s", text, len(found), v.path), "name one of %s", replicaList(found))
+		return pmemlog.Region{}, ui.WithHint(fmt.Errorf("%s matches %d replicas in %s", text, len(found), v.Path), "name one of %s", replicaList(found))
 	}
 	return found[0], nil
 }

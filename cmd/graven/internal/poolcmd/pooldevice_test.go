@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"bytes"
@@ -42,7 +42,7 @@ func TestPoolFormatOnADevice(t *testing.T) {
 		{[]string{"--overwrite"}, ui.ExitFailed, []string{"exists already", "is on this medium"}},
 	} {
 		var said bytes.Buffer
-		status := cmdtest.Command(newPool).Run(t.Context(), append([]string{"pool", "format", dev}, tt.args...), ui.Streams{Out: &said, Err: &said})
+		status := cmdtest.Command(New).Run(t.Context(), append([]string{"pool", "format", dev}, tt.args...), ui.Streams{Out: &said, Err: &said})
 		if status != tt.status {
 			t.Errorf("pool format %v: exit status %d, want %d", tt.args, status, tt.status)
 		}

@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"errors"
@@ -57,7 +57,7 @@ is used.`,
 		if err := o.make(); err != nil {
 			return err
 		}
-		return withPool(cmd.Context(), o.path, func(v *poolView) error {
+		return withPool(cmd.Context(), o.path, func(v *View) error {
 			info := v.info()
 			return a.ShowValue(info, info.identityRows)
 		})

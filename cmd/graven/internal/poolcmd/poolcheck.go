@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"context"
@@ -32,13 +32,13 @@ run.`,
 	}
 	cmd.Flags().StringVar(&replica, "replica", "", "check only the replica with this `ID`, or the start of one")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		v, err := viewPool(cmd.Context(), args[0])
+		v, err := ViewPool(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		defer v.close()
+		defer v.Close()
 		c := &poolChecker{App: a, v: v}
-		c.result.Path, c.result.Findings = v.path, []poolFinding{}
+		c.result.Path, c.result.Findings = v.Path, []poolFinding{}
 		if err := c.run(cmd.Context(), replica); err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ const (
 // takes long.
 type poolChecker struct {
 	*ui.App
-	v      *poolView
+	v      *View
 	result poolCheck
 }
 

@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"cmp"
@@ -26,7 +26,7 @@ headers.`,
 	}
 	cmd.Flags().BoolVar(&noScan, "no-scan", false, "read only headers: don't show where replicas end, or whether records are lost")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return withPool(cmd.Context(), args[0], func(v *poolView) error {
+		return withPool(cmd.Context(), args[0], func(v *View) error {
 			info := v.info()
 			if err := info.addReplicas(cmd.Context(), v, noScan); err != nil {
 				return err
@@ -108,10 +108,10 @@ func poolState(v *pmemlog.ReplicaView) string {
 }
 
 // info returns the pool without its replicas.
-func (v *poolView) info() *poolInfo {
+func (v *View) info() *poolInfo {
 	id := v.Identity
 	i := &poolInfo{
-		Path: v.path, PoolID: id.Pool.String(), ClusterID: idText(id.Cluster), DaemonID: id.Daemon,
+		Path: v.Path, PoolID: id.Pool.String(), ClusterID: idText(id.Cluster), DaemonID: id.Daemon,
 		Incarnation: id.Incarnation, Confirmed: id.Confirmed, Media: id.Kind.String(), LiesIn: v.node,
 		Size: id.Size, Free: v.Space.Free, LargestFree: v.Space.Largest, LargestRing: v.Space.LargestCapacity(),
 		Entries: v.Entries, FreeEntries: v.Space.Entries, Removed: v.Removed, Replicas: []poolReplica{},
@@ -119,11 +119,11 @@ func (v *poolView) info() *poolInfo {
 	if v.Refused != nil {
 		i.Refused = v.Refused.Error()
 	}
-	i.Volatile = pmemlog.Forgets(v.path, "/sys", pmemlog.DurabilityAuto)
+	i.Volatile = pmemlog.Forgets(v.Path, "/sys", pmemlog.DurabilityAuto)
 	return i
 }
 
-func (i *poolInfo) addReplicas(ctx context.Context, v *poolView, noScan bool) error {
+func (i *poolInfo) addReplicas(ctx context.Context, v *View, noScan bool) error {
 	for _, r := range v.Regions {
 		var view pmemlog.ReplicaView
 		if noScan {

@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"bytes"
@@ -39,7 +39,7 @@ func TestPoolExportOfAnAmbiguousLog(t *testing.T) {
 	dir := twoReplicas(t)
 	for _, text := range []string{format.ID{3}.String(), "A"} {
 		var out, errs bytes.Buffer
-		if code := cmdtest.Command(newPool).Run(t.Context(), []string{"pool", "export", dir, text}, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitFailed {
+		if code := cmdtest.Command(New).Run(t.Context(), []string{"pool", "export", dir, text}, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitFailed {
 			t.Errorf("%s: status %d", text, code)
 		}
 		if got := errs.String(); out.Len() > 0 || !strings.Contains(got, "matches 2 replicas in") || !strings.Contains(got, format.ID{0xa2}.String()) {
@@ -47,7 +47,7 @@ func TestPoolExportOfAnAmbiguousLog(t *testing.T) {
 		}
 	}
 	var errs bytes.Buffer
-	if code := cmdtest.Command(newPool).Run(t.Context(), []string{"pool", "export", dir, "a1"}, ui.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &errs}); code != ui.ExitOK {
+	if code := cmdtest.Command(New).Run(t.Context(), []string{"pool", "export", dir, "a1"}, ui.Streams{In: strings.NewReader(""), Out: io.Discard, Err: &errs}); code != ui.ExitOK {
 		t.Errorf("the beginning of one ID: status %d: %s", code, errs.String())
 	}
 }
@@ -69,7 +69,7 @@ func TestPoolRemoveFromPersistentMemory(t *testing.T) {
 	}
 	var out, errs bytes.Buffer
 	args := []string{"pool", "remove", path, "a1", "--yes", "--durability", "msync"}
-	if code := cmdtest.Command(newPool).Run(t.Context(), args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitOK || !strings.Contains(out.String(), "removed replica a1") {
+	if code := cmdtest.Command(New).Run(t.Context(), args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs}); code != ui.ExitOK || !strings.Contains(out.String(), "removed replica a1") {
 		t.Errorf("status %d: %s%s", code, out.String(), errs.String())
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"bufio"
@@ -49,7 +49,7 @@ each record, beyond for each record beyond the end, and end.`,
 	f.Uint64Var(&fl.records, "records", 0, "list at most `N` records (default all)")
 	f.BoolVar(&fl.payload, "payload", false, fmt.Sprintf("show the first %d bytes of each payload", previewBytes))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return withPool(cmd.Context(), args[0], func(v *poolView) error {
+		return withPool(cmd.Context(), args[0], func(v *View) error {
 			regions := v.Regions
 			if len(args) > 1 {
 				var err error
@@ -80,7 +80,7 @@ type dumper interface {
 	end(e *dumpEnd)
 }
 
-func dump(ctx context.Context, a *ui.App, v *poolView, r pmemlog.Region, fl poolDumpFlags, out *bufio.Writer, first bool) error {
+func dump(ctx context.Context, a *ui.App, v *View, r pmemlog.Region, fl poolDumpFlags, out *bufio.Writer, first bool) error {
 	var d dumper = &dumpText{out: out, first: first}
 	if a.Output == ui.OutputJSON {
 		d = dumpJSON{json.NewEncoder(out)}

@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"cmp"
@@ -66,7 +66,7 @@ command then lists all volumes there, and works without a cluster.`,
 			if err != nil {
 				return err
 			}
-			items := []storedVolume{}
+			items := []StoredVolume{}
 			for _, v := range c.Volumes() {
 				if place != store.ClusterStore || !v.Known || v.Unfinished {
 					items = append(items, storedVolumeOf(c, v, asked))
@@ -77,8 +77,8 @@ command then lists all volumes there, and works without a cluster.`,
 	}
 }
 
-// storedVolume is an item in the output of `store ls`.
-type storedVolume struct {
+// StoredVolume is an item in the output of `store ls`.
+type StoredVolume struct {
 	VolumeID    string    `json:"volume_id"`
 	Name        string    `json:"name,omitempty"`
 	State       string    `json:"state,omitempty"`
@@ -94,8 +94,8 @@ type storedVolume struct {
 }
 
 // storedVolumeOf returns a volume's item. asked says that the cluster has said which volumes it knows.
-func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) storedVolume {
-	out := storedVolume{
+func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) StoredVolume {
+	out := StoredVolume{
 		VolumeID: v.ID, Name: v.Name, SizeBytes: v.Size, StoredBytes: v.Bytes, Snapshots: v.Snapshots, Checkpoint: v.Time, Segments: v.Segments, Missing: v.Missing, Daemons: v.Daemons,
 	}
 	if o := v.Origin; o != nil {
@@ -117,7 +117,7 @@ func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) storedV
 	return out
 }
 
-func storedRows(t *ui.Table, items []storedVolume) {
+func storedRows(t *ui.Table, items []StoredVolume) {
 	t.Row("VOLUME ID", "NAME", "STATE", "SIZE", "STORED", "SNAPSHOTS", "CLONED FROM", "COPIES ON", "PROBLEM")
 	for i := range items {
 		v := &items[i]

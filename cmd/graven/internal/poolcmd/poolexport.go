@@ -1,4 +1,4 @@
-package main
+package poolcmd
 
 import (
 	"bufio"
@@ -45,7 +45,7 @@ what is missing.`,
 	f.StringVar(&fl.out, "out", "", "write to this new `FILE` instead")
 	f.BoolVar(&fl.damaged, "damaged", false, "write what is readable, even if records are missing")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return withPool(cmd.Context(), args[0], func(v *poolView) error {
+		return withPool(cmd.Context(), args[0], func(v *View) error {
 			r, err := v.findOne(cmd.Context(), args[1], wanted{logs: true, space: true})
 			if err != nil {
 				return err
@@ -56,7 +56,7 @@ what is missing.`,
 	return cmd
 }
 
-func exportReplica(ctx context.Context, a *ui.App, v *poolView, r pmemlog.Region, fl poolExportFlags) error {
+func exportReplica(ctx context.Context, a *ui.App, v *View, r pmemlog.Region, fl poolExportFlags) error {
 	o := pmemlog.ExportOptions{From: fl.from, Doubtful: fl.damaged}
 	var res pmemlog.Exported
 	write := func(out io.Writer) error {
