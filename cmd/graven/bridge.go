@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/settings"
@@ -242,6 +243,43 @@ func unitSocket(volume string) string {
 	return path
 }
 
-func readDisks(in io.Reader) (domainDisks, error) { return parseDisks(in, unitSocket) }
-
 const minVolumeRing = 64 << 20
+
+type domainDisks struct{ impatient map[string]bool }
+
+func readDisks(in io.Reader) (domainDisks, error) {
+	d, err := hypervisor.ReadDisks(in, unitSocket)
+	return domainDisks{d.Impatient}, err
+}
+
+type hookState struct{}
+
+var hookFolder hookState // read-only
+
+func (hookState) use(volume string) (hypervisor.VolumeUse, error) {
+	return hypervisor.HookFolder.Use(volume)
+}
+
+func virsh(ctx context.Context, command, domain string, args ...string) ([]byte, error) {
+	return hypervisor.Virsh(ctx, command, domain, args...)
+}
+
+// monitor is hypervisor.Monitor.
+type monitor struct {
+	call     func(ctx context.Context, command string, arguments map[string]any, result any) error
+	exchange func(ctx context.Context, request []byte) (*hypervisor.Reply, error)
+	close    func()
+}
+
+func dialMonitor(ctx context.Context, path string) (*monitor, error) {
+	m, err := hypervisor.DialMonitor(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	return &monitor{m.Call, m.Exchange, m.Close}, nil
+}
+
+func domainMonitor(domain string) *monitor {
+	m := hypervisor.DomainMonitor(domain)
+	return &monitor{m.Call, m.Exchange, m.Close}
+}

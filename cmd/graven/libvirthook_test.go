@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
@@ -385,8 +386,8 @@ func TestReadDisks(t *testing.T) {
 		strings.Replace(v1, "nbd", "gluster", 1):                                  "",
 		"<metadata>" + v1 + "</metadata>":                                         "",
 	} {
-		if d, err := parseDisks(strings.NewReader(xml), unitSocket); err != nil || strings.Join(d.volumes, " ") != want {
-			t.Errorf("%s: %q, %v, want %q", xml, d.volumes, err, want)
+		if d, err := hypervisor.ReadDisks(strings.NewReader(xml), unitSocket); err != nil || strings.Join(d.Volumes, " ") != want {
+			t.Errorf("%s: %q, %v, want %q", xml, d.Volumes, err, want)
 		}
 	}
 }
@@ -395,8 +396,8 @@ func FuzzReadDisks(f *testing.F) {
 	f.Add("<disk><source protocol='nbd' name='v1'><host socket='/run/graven-v1/v1.sock'/><reconnect delay='1'/></source></disk>")
 	f.Add("<source protocol='nbd'><host socket='/run/graven-../a/../a.sock'/></source>")
 	f.Fuzz(func(t *testing.T, xml string) {
-		d, _ := parseDisks(strings.NewReader(xml), unitSocket)
-		for _, name := range d.volumes {
+		d, _ := hypervisor.ReadDisks(strings.NewReader(xml), unitSocket)
+		for _, name := range d.Volumes {
 			if strings.Contains(name, "/") {
 				t.Errorf("%q would name a file outside the hook's folder", name)
 			}

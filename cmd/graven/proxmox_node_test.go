@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/disk"
 )
@@ -291,12 +292,12 @@ func (n *proxmoxNode) startVM(vmid int, volid string, more ...string) *proxmoxVM
 
 // qmp connects for each command, as Proxmox does.
 func (vm *proxmoxVM) qmp(command string, arguments map[string]any, result any) error {
-	m, err := dialMonitor(vm.node.t.Context(), vm.file+".qmp")
+	m, err := hypervisor.DialMonitor(vm.node.t.Context(), vm.file+".qmp")
 	if err != nil {
 		return err
 	}
-	defer m.close()
-	return m.call(vm.node.t.Context(), command, arguments, result)
+	defer m.Close()
+	return m.Call(vm.node.t.Context(), command, arguments, result)
 }
 
 // try runs a command of qemu-io on the guest's device, and reports whether it has succeeded. QEMU prints the result itself.

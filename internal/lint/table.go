@@ -45,6 +45,9 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/benchcmd", Imports: []string{
 			".", "agent", "cmd/graven/internal/ui", "internal/bench", "openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
 		}},
+		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
+			"cmd/graven/internal/ui", "internal/settings", "openapi",
+		}},
 		{Path: "cmd/graven/internal/ui", Imports: []string{
 			".", "agent", "apiclient", "identity", "internal/settings", "internal/textfile", "openapi", "pmemlog", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/core", "volume/kernel",
 		}, Tests: []string{"pmemlog/format"}},

@@ -1,4 +1,4 @@
-package main
+package hypervisor
 
 import (
 	"bytes"
@@ -42,11 +42,11 @@ type libvirtHook struct {
 	*ui.App
 	domain  string
 	root    string // the folder with etc and run
-	state   hookState
+	state   HookState
 	sockets Sockets
 }
 
-func newLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
+func NewLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
 	var root string
 	cmd := &cobra.Command{
 		Use:    "libvirt-hook DOMAIN OPERATION",
@@ -58,18 +58,18 @@ func newLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := context.WithTimeout(cmd.Context(), hookTime)
 		defer cancel()
-		h := libvirtHook{a, args[0], root, hookState(filepath.Join(root, string(hookFolder))), sockets}
+		h := libvirtHook{a, args[0], root, HookState(filepath.Join(root, string(HookFolder))), sockets}
 		if args[1] == "release" {
 			return h.release(ctx)
 		}
-		disks, err := parseDisks(a.In, sockets.OfUnit)
+		disks, err := ReadDisks(a.In, sockets.OfUnit)
 		switch {
-		case err != nil || len(disks.volumes) == 0:
+		case err != nil || len(disks.Volumes) == 0:
 			return err
 		case args[1] == "migrate": // libvirt may still give up without a release, so the join waits for the next step
-			return h.state.expect(disks.volumes[0])
+			return h.state.expect(disks.Volumes[0])
 		case args[1] == "prepare":
-			return h.prepare(ctx, disks.volumes)
+			return h.prepare(ctx, disks.Volumes)
 		}
 		return nil
 	}
@@ -80,14 +80,14 @@ func newLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
 func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 	migrates := h.state.expected(volumes[0], filepath.Join(h.root, "etc/libvirt/qemu", h.domain+".xml"))
 	for _, name := range volumes {
-		if used, err := h.state.use(name); err == nil && used.Domain != h.domain {
+		if used, err := h.state.Use(name); err == nil && used.Domain != h.domain {
 			return ui.WithHint(fmt.Errorf("volume %s is used by domain %s on this host", name, used.Domain), "stop that domain, or give this one a clone")
 		}
 		entry, err := h.list(ctx, name, migrates)
 		if err != nil {
 			return err
 		}
-		if err := h.state.begin(name, volumeUse{h.domain, entry}); err != nil {
+		if err := h.state.begin(name, VolumeUse{h.domain, entry}); err != nil {
 			return err
 		}
 		if err := ui.Systemctl(ctx, "start", name); err != nil {

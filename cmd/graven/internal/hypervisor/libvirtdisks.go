@@ -1,4 +1,4 @@
-package main
+package hypervisor
 
 import (
 	"encoding/xml"
@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// domainDisks are the volumes that a domain uses at the sockets of their units.
-type domainDisks struct {
-	volumes   []string
-	impatient map[string]bool // by volume: QEMU fails requests while it is not connected
+// DomainDisks are the volumes that a domain uses at the sockets of their units.
+type DomainDisks struct {
+	Volumes   []string
+	Impatient map[string]bool // by volume: QEMU fails requests while it is not connected
 }
 
-// parseDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an overlay.
-func parseDisks(in io.Reader, unitSocket func(volume string) string) (domainDisks, error) {
-	d := domainDisks{impatient: map[string]bool{}}
+// ReadDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an overlay.
+func ReadDisks(in io.Reader, unitSocket func(volume string) string) (DomainDisks, error) {
+	d := DomainDisks{Impatient: map[string]bool{}}
 	for text := xml.NewDecoder(io.LimitReader(in, maxDomain)); ; {
 		token, err := text.Token()
 		if errors.Is(err, io.EOF) {
@@ -30,8 +30,8 @@ func parseDisks(in io.Reader, unitSocket func(volume string) string) (domainDisk
 		case xml.Name{Local: "source"}:
 			var s diskSource
 			err = text.DecodeElement(&s, &e)
-			if name := s.volume(unitSocket); name != "" && !slices.Contains(d.volumes, name) {
-				d.volumes, d.impatient[name] = append(d.volumes, name), s.Reconnect.Delay == "" || s.Reconnect.Delay == "0"
+			if name := s.volume(unitSocket); name != "" && !slices.Contains(d.Volumes, name) {
+				d.Volumes, d.Impatient[name] = append(d.Volumes, name), s.Reconnect.Delay == "" || s.Reconnect.Delay == "0"
 			}
 		}
 		if err != nil {

@@ -1,4 +1,4 @@
-package main
+package hypervisor
 
 import (
 	"cmp"
@@ -15,21 +15,22 @@ import (
 // monitorTime is how long a command of QEMU's monitor may take.
 const monitorTime = 30 * time.Second
 
-// monitor sends commands to QEMU, in its machine protocol (QMP).
-type monitor struct {
-	exchange func(ctx context.Context, request []byte) (*qmpReply, error)
-	close    func()
+// Monitor sends commands to QEMU, in its machine protocol (QMP).
+type Monitor struct {
+	Exchange func(ctx context.Context, request []byte) (*Reply, error)
+	Close    func()
 }
 
-type qmpReply struct {
+// Reply is the response to a command.
+type Reply struct {
 	Return json.RawMessage `json:"return"`
 	Error  *struct {
 		Desc string `json:"desc"`
 	} `json:"error"`
 }
 
-// call decodes the command's result into result, unless that is nil.
-func (m *monitor) call(ctx context.Context, command string, arguments map[string]any, result any) error {
+// Call decodes the command's result into result, unless that is nil.
+func (m *Monitor) Call(ctx context.Context, command string, arguments map[string]any, result any) error {
 	request, err := json.Marshal(struct {
 		Execute   string         `json:"execute"`
 		Arguments map[string]any `json:"arguments,omitempty"`
@@ -39,7 +40,7 @@ func (m *monitor) call(ctx context.Context, command string, arguments map[string
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, monitorTime, fmt.Errorf("no answer within %v", monitorTime))
 	defer cancel()
-	r, err := m.exchange(ctx, request)
+	r, err := m.Exchange(ctx, request)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return fmt.Errorf("QEMU's %s: %w", command, context.Cause(ctx))
@@ -53,46 +54,46 @@ func (m *monitor) call(ctx context.Context, command string, arguments map[string
 	return json.Unmarshal(r.Return, result)
 }
 
-// dialMonitor connects to a unix socket of QEMU's option -qmp.
-func dialMonitor(ctx context.Context, path string) (*monitor, error) {
+// DialMonitor connects to a unix socket of QEMU's option -qmp.
+func DialMonitor(ctx context.Context, path string) (*Monitor, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", path)
 	if err != nil {
 		return nil, err
 	}
 	in := json.NewDecoder(conn)
-	m := &monitor{close: func() { _ = conn.Close() }}
-	m.exchange = func(ctx context.Context, request []byte) (*qmpReply, error) {
-		defer context.AfterFunc(ctx, m.close)()
+	m := &Monitor{Close: func() { _ = conn.Close() }}
+	m.Exchange = func(ctx context.Context, request []byte) (*Reply, error) {
+		defer context.AfterFunc(ctx, m.Close)()
 		_, err := conn.Write(append(request, '\n'))
 		for err == nil {
-			var r qmpReply
+			var r Reply
 			if err = in.Decode(&r); err == nil && (r.Return != nil || r.Error != nil) { // and not the greeting, or an event
 				return &r, nil
 			}
 		}
 		return nil, err
 	}
-	if err := m.call(ctx, "qmp_capabilities", nil, nil); err != nil {
-		m.close()
+	if err := m.Call(ctx, "qmp_capabilities", nil, nil); err != nil {
+		m.Close()
 		return nil, err
 	}
 	return m, nil
 }
 
-// domainMonitor is the monitor of a guest that libvirt runs.
-func domainMonitor(domain string) *monitor {
-	return &monitor{close: func() {}, exchange: func(ctx context.Context, request []byte) (*qmpReply, error) {
-		out, err := virsh(ctx, "qemu-monitor-command", domain, "--cmd", string(request))
+// DomainMonitor is the monitor of a guest that libvirt runs.
+func DomainMonitor(domain string) *Monitor {
+	return &Monitor{Close: func() {}, Exchange: func(ctx context.Context, request []byte) (*Reply, error) {
+		out, err := Virsh(ctx, "qemu-monitor-command", domain, "--cmd", string(request))
 		if err != nil {
 			return nil, err
 		}
-		var r qmpReply
+		var r Reply
 		return &r, json.Unmarshal(out, &r)
 	}}
 }
 
-// virsh runs a command for a domain, and returns what it prints.
-func virsh(ctx context.Context, command, domain string, args ...string) ([]byte, error) {
+// Virsh runs a command for a domain, and returns what it prints.
+func Virsh(ctx context.Context, command, domain string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, monitorTime)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "virsh", append([]string{command, "--domain=" + domain}, args...)...).Output()

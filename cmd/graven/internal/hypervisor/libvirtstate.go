@@ -1,4 +1,4 @@
-package main
+package hypervisor
 
 import (
 	"encoding/json"
@@ -10,24 +10,24 @@ import (
 	"time"
 )
 
-// hookState is a folder in which the hook for libvirt notes which domain uses a volume. It is empty after a restart of the host.
-type hookState string
+// HookState is a folder in which the hook for libvirt notes which domain uses a volume. It is empty after a restart of the host.
+type HookState string
 
 const (
-	hookFolder hookState = "/run/graven/libvirt"
+	HookFolder HookState = "/run/graven/libvirt"
 	// migrateTime is how long after libvirt has announced a migration the start of a domain is its target's.
 	migrateTime = 15 * time.Second
 )
 
-// volumeUse is the use of a volume by a domain.
-type volumeUse struct {
+// VolumeUse is the use of a volume by a domain.
+type VolumeUse struct {
 	Domain string `json:"domain"`
 	Entry  string `json:"entry_id,omitempty"` // in the volume's list of hosts
 }
 
-func (s hookState) file(volume, kind string) string { return filepath.Join(string(s), volume+"."+kind) }
+func (s HookState) file(volume, kind string) string { return filepath.Join(string(s), volume+"."+kind) }
 
-func (s hookState) write(volume, kind string, content []byte) error {
+func (s HookState) write(volume, kind string, content []byte) error {
 	if err := os.MkdirAll(string(s), 0o700); err != nil {
 		return err
 	}
@@ -35,11 +35,11 @@ func (s hookState) write(volume, kind string, content []byte) error {
 }
 
 // expect notes that a domain with this volume is about to migrate here.
-func (s hookState) expect(volume string) error { return s.write(volume, "incoming", nil) }
+func (s HookState) expect(volume string) error { return s.write(volume, "incoming", nil) }
 
 // expected reports that once. An offline migration is announced like a live one, but starts nothing: it only writes the file with the domain's
 // definition, which a live one does after the start.
-func (s hookState) expected(volume, definition string) bool {
+func (s HookState) expected(volume, definition string) bool {
 	announced, err := os.Stat(s.file(volume, "incoming"))
 	if err != nil || os.Remove(s.file(volume, "incoming")) != nil || time.Since(announced.ModTime()) > migrateTime {
 		return false
@@ -59,7 +59,7 @@ func qemuUser() string {
 }
 
 // begin notes a use, and has the volume's unit open its socket for the user that libvirt runs QEMU as.
-func (s hookState) begin(volume string, u volumeUse) error {
+func (s HookState) begin(volume string, u VolumeUse) error {
 	b, err := json.Marshal(u)
 	if err != nil {
 		return err
@@ -71,11 +71,11 @@ func (s hookState) begin(volume string, u volumeUse) error {
 	return errors.Join(s.write(volume, "json", b), s.write(volume, "env", env))
 }
 
-func (s hookState) end(volume string) error {
+func (s HookState) end(volume string) error {
 	return errors.Join(os.RemoveAll(s.file(volume, "env")), os.RemoveAll(s.file(volume, "json")))
 }
 
-func (s hookState) use(volume string) (u volumeUse, err error) {
+func (s HookState) Use(volume string) (u VolumeUse, err error) {
 	b, err := os.ReadFile(s.file(volume, "json"))
 	if err == nil {
 		err = json.Unmarshal(b, &u)
@@ -84,12 +84,12 @@ func (s hookState) use(volume string) (u volumeUse, err error) {
 }
 
 // uses returns those of a domain, by volume.
-func (s hookState) uses(domain string) map[string]volumeUse {
-	all := map[string]volumeUse{}
+func (s HookState) uses(domain string) map[string]VolumeUse {
+	all := map[string]VolumeUse{}
 	files, _ := os.ReadDir(string(s)) // there is no folder before the first use
 	for _, f := range files {
 		if volume, ok := strings.CutSuffix(f.Name(), ".json"); ok {
-			if u, err := s.use(volume); err == nil && u.Domain == domain {
+			if u, err := s.Use(volume); err == nil && u.Domain == domain {
 				all[volume] = u
 			}
 		}
