@@ -14,6 +14,7 @@ import (
 
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
+	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/settings"
@@ -145,7 +146,8 @@ func (a *app) serveMetrics(address string, metrics ...prometheus.Collector) (sto
 }
 
 func (a *app) serveCSI(ctx context.Context, fl csiFlags, o csi.Options) error {
-	return serveCSI(ctx, a.App, fl, o)
+	fl.flags.Cluster = fl.cluster
+	return servicecmd.ServeCSI(ctx, a.App, fl.flags, o)
 }
 
 type table struct{ w *ui.Table }
@@ -282,4 +284,18 @@ func dialMonitor(ctx context.Context, path string) (*monitor, error) {
 func domainMonitor(domain string) *monitor {
 	m := hypervisor.DomainMonitor(domain)
 	return &monitor{m.Call, m.Exchange, m.Close}
+}
+
+// csiFlags is servicecmd.CSIFlags. register points cluster at the flag.
+type csiFlags struct {
+	flags   servicecmd.CSIFlags
+	cluster string
+}
+
+func (fl *csiFlags) register(f *pflag.FlagSet) {
+	fl.flags.Register(f)
+	fl.cluster = fl.flags.Cluster
+	into := pflag.NewFlagSet("", pflag.ContinueOnError)
+	into.StringVar(&fl.cluster, "cluster", fl.cluster, "")
+	f.Lookup("cluster").Value = into.Lookup("cluster").Value
 }

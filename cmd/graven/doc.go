@@ -2,6 +2,9 @@
 // development cluster on one machine, the client commands, and commands that inspect a pool
 // without a server.
 //
+// This package builds the command tree, and has the shell completion. The commands are in the
+// packages below internal, by noun, and share code through package ui.
+//
 // # What it promises
 //
 // Exit status 0 means success, 1 failure, and 2 a wrong command line. After a failure, stderr has
@@ -11,16 +14,11 @@
 // # What it assumes
 //
 // Settings come from the command line, GRAVEN_* variables and a config file, in this order of
-// precedence. Only this package uses signals, the environment and os.Exit; it passes options to the
-// other packages.
+// precedence. Only this package and those below it use signals, the environment and os.Exit; they
+// pass options to the other packages.
 //
 // # Concurrency
 //
 // A process runs one command. The first SIGINT or SIGTERM ends it in order, a second SIGINT
 // immediately.
-//
-// # On the medium
-//
-// `graven dev` has a folder with etcd/, one folder for each agent's pool (d1/, d2/, ...), logs/, and
-// dev.lock, which the process and its agents lock while one of them runs.
 package main

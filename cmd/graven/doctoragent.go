@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
+	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/pmemlog"
@@ -20,7 +21,7 @@ import (
 )
 
 func newDoctorAgent(a *ui.App, all *bool) *cobra.Command {
-	fl := newAgentFlags()
+	fl := servicecmd.NewAgentFlags()
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Check what an agent needs",
@@ -31,13 +32,13 @@ server with its clock, and the addresses of the other daemons.`,
   graven doctor agent --dir /var/lib/graven --listen 10.0.0.1:7071 -v`,
 		Args: ui.Exactly(),
 	}
-	fl.register(cmd.Flags())
+	fl.Register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		ctx, d := cmd.Context(), &doctor{App: a}
-		fl.sized = cmd.Flags().Changed("pool-size")
+		fl.Sized = cmd.Flags().Changed("pool-size")
 		d.openFiles(serverFiles)
 		d.daemonCertificate(&fl)
-		if _, err := fl.options(a); err != nil {
+		if _, err := fl.Options(a); err != nil {
 			d.fail("settings", err, "see `graven agent --help`")
 			d.add(checkUnchecked, "pool", "the settings can't be used", "")
 			return d.show(*all)
@@ -50,15 +51,15 @@ server with its clock, and the addresses of the other daemons.`,
 			}
 			return ""
 		}
-		d.port("--listen", fl.listen, running)
-		if fl.store.dir != "" {
-			d.storeDisk(fl.dir, &fl.store)
+		d.port("--listen", fl.Listen, running)
+		if fl.Store.Dir != "" {
+			d.storeDisk(fl.Dir, &fl.Store)
 		}
-		if fl.store.listen != "" {
-			d.port("--store-listen", fl.store.listen, running)
+		if fl.Store.Listen != "" {
+			d.port("--store-listen", fl.Store.Listen, running)
 		}
-		if fl.metrics != "" {
-			d.port("--metrics-listen", fl.metrics, running)
+		if fl.Metrics != "" {
+			d.port("--metrics-listen", fl.Metrics, running)
 		}
 		d.agentRDMA(ctx, &fl, cmd.Flags().Changed("listen"))
 		d.cluster(ctx)
@@ -68,56 +69,56 @@ server with its clock, and the addresses of the other daemons.`,
 }
 
 // daemonCertificate checks the certificate for the address that writers use, and for the daemon's ID.
-func (d *doctor) daemonCertificate(fl *agentFlags) {
-	host := fl.advertise
+func (d *doctor) daemonCertificate(fl *servicecmd.AgentFlags) {
+	host := fl.Advertise
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
 	if host == "" {
-		host = namedHost(fl.listen)
+		host = namedHost(fl.Listen)
 	}
 	cert := d.certificate("certificate", d.Files, host)
-	if cert == nil || fl.id == "" {
+	if cert == nil || fl.ID == "" {
 		return
 	}
 	const check = "name in the certificate"
 	switch p, err := identity.OfCertificate(cert); {
 	case err != nil:
-		d.fail(check, ui.TrimIdentityError(err), "issue it with `graven ca issue daemon "+fl.id+"`")
-	case p.Name != fl.id || !p.Is(identity.RoleDaemon):
-		d.add(checkFailed, check, fmt.Sprintf("it belongs to %s, not to daemon %s", p, fl.id), "issue it with `graven ca issue daemon "+fl.id+"`")
+		d.fail(check, ui.TrimIdentityError(err), "issue it with `graven ca issue daemon "+fl.ID+"`")
+	case p.Name != fl.ID || !p.Is(identity.RoleDaemon):
+		d.add(checkFailed, check, fmt.Sprintf("it belongs to %s, not to daemon %s", p, fl.ID), "issue it with `graven ca issue daemon "+fl.ID+"`")
 	default:
 		d.ok(check, "%s", p)
 	}
 }
 
 // pool checks the agent's pool, and reports whether an agent uses it.
-func (d *doctor) pool(ctx context.Context, fl *agentFlags) (inUse bool) {
-	if fl.media == agent.MediaVolatile {
+func (d *doctor) pool(ctx context.Context, fl *servicecmd.AgentFlags) (inUse bool) {
+	if fl.Media == agent.MediaVolatile {
 		d.ok("pool", "in memory: lost when the agent ends")
 		return false
 	}
-	path := fl.path
+	path := fl.Path
 	if path == "" {
-		path = filepath.Join(fl.dir, agent.PoolFile)
+		path = filepath.Join(fl.Dir, agent.PoolFile)
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		if fl.path != "" {
-			d.fail("pool", err, "check that its device exists and its file system is mounted, or create it with `graven pool format "+ui.ShellWord(path)+" --media "+fl.media+"`")
+		if fl.Path != "" {
+			d.fail("pool", err, "check that its device exists and its file system is mounted, or create it with `graven pool format "+ui.ShellWord(path)+" --media "+fl.Media+"`")
 			return false
 		}
-		if fl.id == "" {
+		if fl.ID == "" {
 			d.unnamed("a new pool")
 		} else {
 			d.ok("pool", "the agent will create %s", path)
-			d.creates = fl.id
+			d.creates = fl.ID
 		}
-		d.medium(existing(fl.dir), fl)
+		d.medium(existing(fl.Dir), fl)
 		lacking := checkWarning // the file of a pool is sparse
-		if fl.media == agent.MediaPmem {
+		if fl.Media == agent.MediaPmem {
 			lacking = checkFailed
 		}
-		d.space("space for the pool", fl.dir, int64(fl.pool), lacking, "make room, or set a smaller --pool-size")
+		d.space("space for the pool", fl.Dir, int64(fl.Pool), lacking, "make room, or set a smaller --pool-size")
 		return false
 	}
 	switch v, err := poolcmd.ViewPool(ctx, path); {
@@ -137,18 +138,18 @@ func (d *doctor) pool(ctx context.Context, fl *agentFlags) (inUse bool) {
 }
 
 // readPool checks whether the agent could use its pool.
-func (d *doctor) readPool(v *poolcmd.View, fl *agentFlags) {
+func (d *doctor) readPool(v *poolcmd.View, fl *servicecmd.AgentFlags) {
 	switch id := v.Identity; {
 	case v.Refused != nil:
 		d.fail("pool", v.Refused, "see `graven pool check "+ui.ShellWord(v.Path)+"`")
-	case fl.id == "" && id.Daemon == "":
+	case fl.ID == "" && id.Daemon == "":
 		d.unnamed("the pool " + v.Path)
-	case fl.id != "" && id.Daemon != "" && id.Daemon != fl.id:
-		d.add(checkFailed, "pool", fmt.Sprintf("%s belongs to daemon %s, not to %s", v.Path, id.Daemon, fl.id), "correct --id, or name another folder for this daemon")
-	case fl.sized && int64(fl.pool) < id.Size:
+	case fl.ID != "" && id.Daemon != "" && id.Daemon != fl.ID:
+		d.add(checkFailed, "pool", fmt.Sprintf("%s belongs to daemon %s, not to %s", v.Path, id.Daemon, fl.ID), "correct --id, or name another folder for this daemon")
+	case fl.Sized && int64(fl.Pool) < id.Size:
 		d.add(checkWarning, "pool", fmt.Sprintf("%s has %s, more than --pool-size, and can't shrink", v.Path, ui.HumanSize(id.Size)), "set --pool-size to its size")
-	case fl.sized && int64(fl.pool) > id.Size:
-		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.Path, ui.HumanSize(id.Size), ui.HumanSize(fl.pool))
+	case fl.Sized && int64(fl.Pool) > id.Size:
+		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.Path, ui.HumanSize(id.Size), ui.HumanSize(fl.Pool))
 	default:
 		d.ok("pool", "%s can be used, %s free of %s", v.Path, ui.HumanSize(v.Space.Free), ui.HumanSize(id.Size))
 	}
@@ -160,12 +161,12 @@ func (d *doctor) unnamed(pool string) {
 }
 
 // medium checks whether the data survives a restart of the machine.
-func (d *doctor) medium(path string, fl *agentFlags) {
-	if why := pmemlog.Forgets(path, "/sys", pmemlog.Durability(fl.durability)); why != "" {
+func (d *doctor) medium(path string, fl *servicecmd.AgentFlags) {
+	if why := pmemlog.Forgets(path, "/sys", pmemlog.Durability(fl.Durability)); why != "" {
 		d.add(checkWarning, "medium", "all data is lost when the machine restarts: "+why, "put the pool on a disk or persistent memory, or keep only logs that may be lost")
 		return
 	}
-	d.ok("medium", "%s: %s", fl.media, ui.DurabilityText(fl.media, fl.durability))
+	d.ok("medium", "%s: %s", fl.Media, ui.DurabilityText(fl.Media, fl.Durability))
 }
 
 // room checks whether the pool's file, which is sparse, can grow to its size.
@@ -187,16 +188,16 @@ func (d *doctor) room(path string) {
 }
 
 // agentRDMA checks RDMA if the pool's medium allows it. listening is set if --listen was given.
-func (d *doctor) agentRDMA(ctx context.Context, fl *agentFlags, listening bool) {
-	if fl.media == agent.MediaFile && fl.rdma.addr == "" {
-		d.ok("RDMA", "not used: a network card can't write to medium %s", fl.media)
+func (d *doctor) agentRDMA(ctx context.Context, fl *servicecmd.AgentFlags, listening bool) {
+	if fl.Media == agent.MediaFile && fl.RDMA.Addr == "" {
+		d.ok("RDMA", "not used: a network card can't write to medium %s", fl.Media)
 		return
 	}
-	o := fl.rdmaOptions()
+	o := fl.RDMAOptions()
 	if listening {
-		o.Listen = fl.listen
+		o.Listen = fl.Listen
 	}
-	d.rdma(agent.CheckRDMA(ctx, o), fl.rdma.addr != "")
+	d.rdma(agent.CheckRDMA(ctx, o), fl.RDMA.Addr != "")
 }
 
 // existing is the folder, or its next parent that exists.
@@ -210,18 +211,18 @@ func existing(dir string) string {
 }
 
 // storeDisk checks the agent's disk for copies of volumes.
-func (d *doctor) storeDisk(dir string, fl *storeDiskFlags) {
+func (d *doctor) storeDisk(dir string, fl *servicecmd.StoreDiskFlags) {
 	const check = "store disk"
-	if agent.CreatesStore(dir, fl.dir) {
-		d.ok(check, "the agent will create %s", fl.dir)
+	if agent.CreatesStore(dir, fl.Dir) {
+		d.ok(check, "the agent will create %s", fl.Dir)
 		return
 	}
-	switch err := copies.Examine(fl.dir, copies.Options{Size: uint64(fl.size)}); {
+	switch err := copies.Examine(fl.Dir, copies.Options{Size: uint64(fl.Size)}); {
 	case errors.Is(err, copies.ErrInUse):
-		d.ok(check, "%s is in use by a running agent", fl.dir)
+		d.ok(check, "%s is in use by a running agent", fl.Dir)
 	case err != nil:
 		d.fail(check, err, "")
 	default:
-		d.ok(check, "%s", fl.dir)
+		d.ok(check, "%s", fl.Dir)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -74,7 +75,7 @@ func (d *doctor) clock(of, header string, sent, received time.Time) {
 // server itself, or "".
 func (d *doctor) port(flag, address string, running func() string) {
 	check := "port of " + flag
-	ln, err := listenTCP(flag, address)
+	ln, err := servicecmd.ListenTCP(flag, address)
 	if err == nil {
 		_ = ln.Close()
 		d.ok(check, "%s is free", address)

@@ -14,13 +14,14 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
 
 func newDoctorServer(a *ui.App, all *bool) *cobra.Command {
-	var fl serverFlags
+	var fl servicecmd.ServerFlags
 	cmd := &cobra.Command{
 		Use:   "server",
 		Short: "Check what an API server needs",
@@ -31,25 +32,25 @@ with its version, health and clock.`,
   graven doctor server --etcd-endpoints http://10.0.0.1:2379 -v`,
 		Args: ui.Exactly(),
 	}
-	fl.register(cmd.Flags())
+	fl.Register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		ctx, d := cmd.Context(), &doctor{App: a}
 		d.openFiles(serverFiles)
-		d.certificate("certificate", a.Files, namedHost(fl.listen))
-		d.certificate("certificate for etcd", fl.who.etcdTLS, "")
-		_, dial, err := fl.options(a, slog.New(slog.DiscardHandler))
+		d.certificate("certificate", a.Files, namedHost(fl.Listen))
+		d.certificate("certificate for etcd", fl.Identity.EtcdTLS, "")
+		_, dial, err := fl.Options(a, slog.New(slog.DiscardHandler))
 		if err != nil {
 			d.fail("settings", err, "see `graven server --help`")
 			d.add(checkUnchecked, "etcd", "the settings can't be used", "")
 			return d.show(*all)
 		}
 		d.ok("settings", "can be used")
-		for _, e := range fl.endpoints {
+		for _, e := range fl.Endpoints {
 			d.etcd(ctx, e, dial)
 		}
-		d.port("--listen", fl.listen, func() string { return d.servesAPI(ctx, fl.listen) })
-		if fl.audit != "" {
-			d.auditFolder(filepath.Dir(fl.audit))
+		d.port("--listen", fl.Listen, func() string { return d.servesAPI(ctx, fl.Listen) })
+		if fl.Audit != "" {
+			d.auditFolder(filepath.Dir(fl.Audit))
 		}
 		return d.show(*all)
 	}

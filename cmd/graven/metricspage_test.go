@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/disk"
@@ -76,9 +77,9 @@ func TestMetricsPage(t *testing.T) {
 		}
 	}
 	dir, ofServer, ofAgent := t.TempDir(), prometheus.NewRegistry(), prometheus.NewRegistry()
-	ca, err := openDevTLS(dir)
+	ca, err := servicecmd.OpenDevTLS(dir)
 	check(err)
-	files, err := ca.party("server", identity.RoleViewer)
+	files, err := ca.Party("server", identity.RoleViewer)
 	check(err)
 	own, err := (&ui.Credentials{Files: files}).TLS(true, nil)
 	check(err)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/identity"
 )
 
@@ -17,14 +18,14 @@ import (
 // their own clock is behind by as much.
 func madeAt(t *testing.T, dir string, ahead time.Duration) {
 	t.Helper()
-	ca, err := openDevTLS(dir)
+	ca, err := servicecmd.OpenDevTLS(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, roles := range map[string][]identity.Role{
 		"admin": {identity.RoleAdmin}, "etcd": nil, "server": nil, "d1": {identity.RoleDaemon},
 	} {
-		if _, err := ca.party(name, roles...); err != nil {
+		if _, err := ca.Party(name, roles...); err != nil {
 			t.Fatal(err)
 		}
 	}

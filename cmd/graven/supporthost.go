@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/settings"
@@ -48,7 +49,7 @@ func (b *bundle) collectHost(ctx context.Context) {
 	}
 	b.add("logs/units.log", units, err)
 	logs := b.logs
-	if dev := DevLogs(); len(logs) == 0 && isFolder(dev) {
+	if dev := servicecmd.DevLogs(); len(logs) == 0 && isFolder(dev) {
 		logs = []string{dev}
 	}
 	for _, path := range logs {

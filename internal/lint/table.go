@@ -30,6 +30,9 @@ type Package struct {
 func Table() []Package {
 	return []Package{
 		{Path: "cmd/graven", Imports: []string{Everything}},
+		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
+			"agent", "apiclient", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity", "internal/subprocess", "pmemlog", "rdmaio/tcp", "server", "store", "volume/kernel", "volume/objects",
+		}},
 		{Path: "cmd/graven/internal/logcmd", Imports: []string{
 			".", "cmd/graven/internal/ui", "internal/bench", "openapi", "pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/verbs", "replog", "replog/control", "replog/core",
 		}},

@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"crypto/tls"
@@ -16,29 +16,29 @@ import (
 // defaultRate is how many requests a second each client may send.
 const defaultRate = 1000
 
-// identityFlags are the server's flags for authentication and limits.
-type identityFlags struct {
+// IdentityFlags are the server's flags for authentication and limits.
+type IdentityFlags struct {
 	tokens   string
 	jwt      identity.JWTOptions
-	etcdTLS  identity.Files
+	EtcdTLS  identity.Files
 	hosts    []string
 	origins  []string
 	rate     int
 	insecure bool
 
-	etcdLoaded *identity.TLS // nil until etcd has read etcdTLS, or without
+	etcdLoaded *identity.TLS // nil until etcd has read EtcdTLS, or without
 }
 
-func (fl *identityFlags) flags(f *pflag.FlagSet) {
+func (fl *IdentityFlags) flags(f *pflag.FlagSet) {
 	f.StringVar(&fl.tokens, "tokens", "", "`FILE` with the hashes of valid tokens; see `graven token`")
 	f.StringVar(&fl.jwt.Keys, "jwt-keys", "", "`FILE` with public keys (JSON Web Key Set) that verify JSON Web Tokens")
 	f.StringVar(&fl.jwt.Issuer, "jwt-issuer", "", "required issuer (iss) of JSON Web Tokens")
 	f.StringVar(&fl.jwt.Audience, "jwt-audience", "", "required audience (aud) of JSON Web Tokens")
 	f.StringVar(&fl.jwt.RolesClaim, "jwt-roles-claim", "graven_roles", "claim with the client's roles")
 	f.StringVar(&fl.jwt.GroupsClaim, "jwt-groups-claim", "graven_groups", "claim with the client's groups")
-	f.StringVar(&fl.etcdTLS.CA, "etcd-ca", "", "PEM `FILE` with the certificate authority of etcd")
-	f.StringVar(&fl.etcdTLS.Cert, "etcd-cert", "", "PEM `FILE` with the client certificate for etcd")
-	f.StringVar(&fl.etcdTLS.Key, "etcd-key", "", "PEM `FILE` with the private key of --etcd-cert")
+	f.StringVar(&fl.EtcdTLS.CA, "etcd-ca", "", "PEM `FILE` with the certificate authority of etcd")
+	f.StringVar(&fl.EtcdTLS.Cert, "etcd-cert", "", "PEM `FILE` with the client certificate for etcd")
+	f.StringVar(&fl.EtcdTLS.Key, "etcd-key", "", "PEM `FILE` with the private key of --etcd-cert")
 	f.StringSliceVar(&fl.hosts, "hosts", nil, "host names and addresses at which browsers may use the server (default any)")
 	originsFlag(f, &fl.origins)
 	f.IntVar(&fl.rate, "rate-limit", defaultRate, "requests a second that each client may send; 0 for no limit")
@@ -47,7 +47,7 @@ func (fl *identityFlags) flags(f *pflag.FlagSet) {
 
 // options returns the server's options. Without a certificate, tokens or JSON Web Tokens, clients are
 // not authenticated.
-func (fl *identityFlags) options(a *ui.App, log *slog.Logger) (server.Options, error) {
+func (fl *IdentityFlags) options(a *ui.App, log *slog.Logger) (server.Options, error) {
 	o := server.Options{Logger: log, Version: a.Build.Version, Hosts: fl.hosts, Origins: fl.origins, RateLimit: fl.rate}
 	if fl.rate < 0 {
 		return o, ui.Usagef("--rate-limit is %d: must be 0 or more", fl.rate)
@@ -89,12 +89,12 @@ func (fl *identityFlags) options(a *ui.App, log *slog.Logger) (server.Options, e
 }
 
 // etcd returns the options for the connection to etcd.
-func (fl *identityFlags) etcd(log *slog.Logger) (store.DialOptions, error) {
+func (fl *IdentityFlags) etcd(log *slog.Logger) (store.DialOptions, error) {
 	o := store.DialOptions{Logger: log}
-	if fl.etcdTLS.Empty() {
+	if fl.EtcdTLS.Empty() {
 		return o, nil
 	}
-	t, err := identity.Load(fl.etcdTLS, log)
+	t, err := identity.Load(fl.EtcdTLS, log)
 	if err != nil {
 		return o, ui.WithHint(ui.TrimIdentityError(err), "check --etcd-ca, --etcd-cert and --etcd-key")
 	}

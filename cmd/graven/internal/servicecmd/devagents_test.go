@@ -1,6 +1,7 @@
-package main
+package servicecmd
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -22,7 +23,9 @@ func TestLastLine(t *testing.T) {
 	if got := lastLine(name); got != "" {
 		t.Errorf("of no file: %q", got)
 	}
-	writeFile(t, name, strings.Repeat("level=INFO\n", 4000)+"error: first\nhint: x\nerror: pool is locked\nhint: y\n")
+	if err := os.WriteFile(name, []byte(strings.Repeat("level=INFO\n", 4000)+"error: first\nhint: x\nerror: pool is locked\nhint: y\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	if got := lastLine(name); got != "pool is locked" {
 		t.Errorf("got %q", got)
 	}

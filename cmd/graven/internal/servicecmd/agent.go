@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"context"
@@ -17,43 +17,43 @@ import (
 	"github.com/gravenio/graven/rdmaio/tcp"
 )
 
-// agentFlags are the flags of `graven agent`.
-type agentFlags struct {
-	id, dir, path, listen, advertise, media, durability, metrics, level string
+// AgentFlags are the flags of `graven agent`.
+type AgentFlags struct {
+	ID, Dir, Path, Listen, Advertise, Media, Durability, Metrics, level string
 	labels                                                              []string
-	pool, recovered, scrubRate, createRate                              ui.Size
-	store                                                               storeDiskFlags
+	Pool, recovered, scrubRate, createRate                              ui.Size
+	Store                                                               StoreDiskFlags
 	ttl, scrubEvery                                                     time.Duration
 	spin                                                                ui.SpinFlags
-	rdma                                                                rdmaFlags
-	insecure, untried, sized                                            bool // sized: --pool-size is set
+	RDMA                                                                RDMAFlags
+	insecure, untried, Sized                                            bool // sized: --pool-size is set
 }
 
-// newAgentFlags returns the flags with their defaults.
-func newAgentFlags() agentFlags {
-	return agentFlags{pool: agent.DefaultPoolSize, recovered: agent.DefaultRecoverBytes, scrubRate: agent.DefaultScrubRate, createRate: agent.DefaultCreateRate}
+// NewAgentFlags returns the flags with their defaults.
+func NewAgentFlags() AgentFlags {
+	return AgentFlags{Pool: agent.DefaultPoolSize, recovered: agent.DefaultRecoverBytes, scrubRate: agent.DefaultScrubRate, createRate: agent.DefaultCreateRate}
 }
 
-// register adds the flags. All are settings.
-func (fl *agentFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&fl.id, "id", "", "`ID` of the daemon: a-z, 0-9, '.', '_' and '-' (default the one in the pool)")
-	f.StringVar(&fl.dir, "dir", "", "`FOLDER` for the agent's pool and state")
-	f.StringVar(&fl.path, "pool", "", "`PATH` of an existing pool: a file, a block device or a device-dax (default a file in --dir, which is created)")
-	f.StringVar(&fl.listen, "listen", "127.0.0.1:0", "`HOST:PORT` to serve writers on; port 0 picks a free port")
-	f.StringVar(&fl.advertise, "advertise", "", "`HOST` or HOST:PORT at which writers connect (default that of --listen)")
+// Register adds the flags. All are settings.
+func (fl *AgentFlags) Register(f *pflag.FlagSet) {
+	f.StringVar(&fl.ID, "id", "", "`ID` of the daemon: a-z, 0-9, '.', '_' and '-' (default the one in the pool)")
+	f.StringVar(&fl.Dir, "dir", "", "`FOLDER` for the agent's pool and state")
+	f.StringVar(&fl.Path, "pool", "", "`PATH` of an existing pool: a file, a block device or a device-dax (default a file in --dir, which is created)")
+	f.StringVar(&fl.Listen, "listen", "127.0.0.1:0", "`HOST:PORT` to serve writers on; port 0 picks a free port")
+	f.StringVar(&fl.Advertise, "advertise", "", "`HOST` or HOST:PORT at which writers connect (default that of --listen)")
 	f.BoolVar(&fl.untried, "advertise-untried", false, "register the --advertise address even if this host can't connect to it")
 	f.StringArrayVar(&fl.labels, ui.LabelName, nil, "label of the daemon, `KEY=VALUE`; repeatable; host (default this machine's name), rack and zone are failure domains")
-	f.StringVar(&fl.media, "media", agent.MediaFile, "`MEDIUM` of the pool: file, pmem (persistent memory) or volatile (memory, for tests)")
-	ui.DurabilityFlag(f, &fl.durability)
-	f.Var(&fl.pool, "pool-size", "size of the pool; a smaller one grows to it, a larger one stays; its file is sparse until it is used")
+	f.StringVar(&fl.Media, "media", agent.MediaFile, "`MEDIUM` of the pool: file, pmem (persistent memory) or volatile (memory, for tests)")
+	ui.DurabilityFlag(f, &fl.Durability)
+	f.Var(&fl.Pool, "pool-size", "size of the pool; a smaller one grows to it, a larger one stays; its file is sparse until it is used")
 	f.Var(&fl.recovered, "recover-bytes", "largest log this agent recovers on its own; uses that much RAM while it does")
 	ui.DurationVar(f, &fl.scrubEvery, "scrub-every", agent.DefaultScrubEvery, "start a scrub after this time without one; the control plane normally requests them earlier; 0 for never")
 	f.Var(&fl.scrubRate, "scrub-rate", "read rate of a scrub, in bytes a second")
 	f.Var(&fl.createRate, "create-rate", "write rate of a new log's replica until a writer needs it, in bytes a second")
-	fl.store.register(f)
+	fl.Store.register(f)
 	ui.DurationVar(f, &fl.ttl, "ttl", 0, "lease to request, in whole seconds (default the server's)")
-	f.StringVar(&fl.metrics, "metrics-listen", "", "`HOST:PORT` to serve /metrics and /healthz on (default none)")
-	f.StringVar(&fl.rdma.addr, "rdma-addr", "", "IP `ADDRESS` of the network card for RDMA (default the card that receives the connection)")
+	f.StringVar(&fl.Metrics, "metrics-listen", "", "`HOST:PORT` to serve /metrics and /healthz on (default none)")
+	f.StringVar(&fl.RDMA.Addr, "rdma-addr", "", "IP `ADDRESS` of the network card for RDMA (default the card that receives the connection)")
 	fl.spin.Register(f)
 	insecureFlag(f, &fl.insecure)
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
@@ -64,8 +64,8 @@ func (fl *agentFlags) register(f *pflag.FlagSet) {
 // the given writer name.
 type RepairCopies func(ctx context.Context, writer, volumeID string, log *slog.Logger) error
 
-func newAgent(a *ui.App, repair RepairCopies) *cobra.Command {
-	fl := newAgentFlags()
+func NewAgent(a *ui.App, repair RepairCopies) *cobra.Command {
+	fl := NewAgentFlags()
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run a replica daemon that serves one pool",
@@ -91,20 +91,20 @@ later, the agent still serves its pool.`,
 		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
-	fl.register(f)
-	f.BoolVar(&fl.rdma.check, "check-rdma", false, "check whether writers can use RDMA here, and exit; fails if they can't")
+	fl.Register(f)
+	f.BoolVar(&fl.RDMA.check, "check-rdma", false, "check whether writers can use RDMA here, and exit; fails if they can't")
 	ui.AsSettings(f)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if fl.rdma.check {
+		if fl.RDMA.check {
 			return checkRDMA(cmd.Context(), a, &fl, f.Changed("listen"))
 		}
-		fl.sized = f.Changed("pool-size")
-		o, err := fl.options(a)
+		fl.Sized = f.Changed("pool-size")
+		o, err := fl.Options(a)
 		if err != nil {
 			return err
 		}
 		o.Tend = func(ctx context.Context, volumeID string) error {
-			return repair(ctx, "agent "+fl.id, volumeID, o.Logger)
+			return repair(ctx, "agent "+fl.ID, volumeID, o.Logger)
 		}
 		defer watchExpiry(cmd.Context(), a.Loaded)()
 		return asFlag(agent.Serve(cmd.Context(), o))
@@ -133,26 +133,26 @@ var idPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
 
 const minScrubRate = 64 << 10 // bytes a second
 
-func (fl *agentFlags) options(a *ui.App) (agent.Options, error) {
+func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 	var o agent.Options
 	labels, err := ui.ParseLabels(fl.labels)
 	if err != nil {
 		return o, err
 	}
-	if err := ui.CheckPoolMedia(fl.media, fl.durability); err != nil {
+	if err := ui.CheckPoolMedia(fl.Media, fl.Durability); err != nil {
 		return o, err
 	}
-	if fl.media != agent.MediaVolatile && fl.dir == "" {
+	if fl.Media != agent.MediaVolatile && fl.Dir == "" {
 		return o, ui.Usagef("--dir is missing: name the folder of the pool")
 	}
-	if fl.media == agent.MediaVolatile && fl.path != "" {
-		return o, ui.Usagef("--pool is %q: a volatile pool is in memory and has no path", fl.path)
+	if fl.Media == agent.MediaVolatile && fl.Path != "" {
+		return o, ui.Usagef("--pool is %q: a volatile pool is in memory and has no path", fl.Path)
 	}
-	if fl.id == "" && fl.media == agent.MediaVolatile {
+	if fl.ID == "" && fl.Media == agent.MediaVolatile {
 		return o, ui.Usagef("--id is missing: a volatile pool does not store it")
 	}
-	if fl.id != "" && !idPattern.MatchString(fl.id) {
-		return o, ui.Usagef("--id is %q: must be 1 to 63 of a-z, 0-9, '.', '_' and '-', the first one a letter or digit", fl.id)
+	if fl.ID != "" && !idPattern.MatchString(fl.ID) {
+		return o, ui.Usagef("--id is %q: must be 1 to 63 of a-z, 0-9, '.', '_' and '-', the first one a letter or digit", fl.ID)
 	}
 	if err := fl.checkExposed(a.Files.Cert != ""); err != nil {
 		return o, err
@@ -162,14 +162,14 @@ func (fl *agentFlags) options(a *ui.App) (agent.Options, error) {
 			return o, err
 		}
 	}
-	at, err := fl.rdma.parse()
+	at, err := fl.RDMA.parse()
 	if err != nil {
 		return o, err
 	}
 	if err := fl.spin.Check(); err != nil {
 		return o, err
 	}
-	if fl.pool < 1 {
+	if fl.Pool < 1 {
 		return o, ui.Usagef("--pool-size must be positive")
 	}
 	if fl.recovered < 1 {
@@ -199,39 +199,39 @@ func (fl *agentFlags) options(a *ui.App) (agent.Options, error) {
 	api.Logger = log
 	o = agent.Options{
 		Endpoints: endpoints, API: api,
-		ID: fl.id, Dir: fl.dir, Pool: fl.path, Media: fl.media, Durability: pmemlog.Durability(fl.durability), PoolSize: int64(fl.pool),
-		Listen: fl.listen, Advertise: fl.advertise, AdvertiseUntried: fl.untried, MetricsListen: fl.metrics,
+		ID: fl.ID, Dir: fl.Dir, Pool: fl.Path, Media: fl.Media, Durability: pmemlog.Durability(fl.Durability), PoolSize: int64(fl.Pool),
+		Listen: fl.Listen, Advertise: fl.Advertise, AdvertiseUntried: fl.untried, MetricsListen: fl.Metrics,
 		LeaseTTL: fl.ttl, Labels: labels, Version: a.Build.Version, Logger: log, OnListening: ui.NotifyReady,
 		RDMAAddr: at, RDMASpin: fl.spin.RDMA, TCP: tcp.Options{Spin: fl.spin.TCP},
 		RecoverBytes: int64(fl.recovered), ScrubEvery: fl.scrubEvery, ScrubRate: int64(fl.scrubRate),
 		CreateRate: int64(fl.createRate),
 	}
-	fl.store.set(&o)
-	if !fl.sized {
+	fl.Store.set(&o)
+	if !fl.Sized {
 		o.PoolSize = 0 // the default is for new pools only
 	}
 	return o, fl.secure(a, &o)
 }
 
 // checkExposed refuses addresses at which other machines could connect without authentication.
-func (fl *agentFlags) checkExposed(secured bool) error {
-	if err := checkExposed("--listen", fl.listen, secured, fl.insecure); err != nil {
+func (fl *AgentFlags) checkExposed(secured bool) error {
+	if err := checkExposed("--listen", fl.Listen, secured, fl.insecure); err != nil {
 		return err
 	}
-	if fl.store.listen != "" {
-		if err := checkExposed("--store-listen", fl.store.listen, secured, fl.insecure); err != nil {
+	if fl.Store.Listen != "" {
+		if err := checkExposed("--store-listen", fl.Store.Listen, secured, fl.insecure); err != nil {
 			return err
 		}
 	}
-	if fl.metrics == "" {
+	if fl.Metrics == "" {
 		return nil
 	}
-	return checkExposed("--metrics-listen", fl.metrics, secured, fl.insecure)
+	return checkExposed("--metrics-listen", fl.Metrics, secured, fl.insecure)
 }
 
 // secure turns TLS on if the agent has a certificate. Writers authenticate with the key in their
 // grant; clients that read metrics need a certificate of the authorities.
-func (fl *agentFlags) secure(a *ui.App, o *agent.Options) error {
+func (fl *AgentFlags) secure(a *ui.App, o *agent.Options) error {
 	t, err := a.TLS(false, o.Logger)
 	if err != nil || t == nil || a.Files.Cert == "" {
 		return err
@@ -241,7 +241,7 @@ func (fl *agentFlags) secure(a *ui.App, o *agent.Options) error {
 	}
 	o.CertificateExpires = func() time.Time { return t.Expiry().At }
 	o.DialTLS = func(_, host string) (*tls.Config, error) { return t.Client(host), nil }
-	if fl.metrics == "" {
+	if fl.Metrics == "" {
 		return nil
 	}
 	if o.MetricsTLS, err = t.Server(tls.RequireAndVerifyClientCert); err != nil {

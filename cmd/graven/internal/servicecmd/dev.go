@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"cmp"
@@ -41,7 +41,7 @@ type devFlags struct {
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
 
-func newDev(a *ui.App) *cobra.Command {
+func NewDev(a *ui.App) *cobra.Command {
 	fl := devFlags{pool: agent.DefaultPoolSize}
 	cmd := &cobra.Command{
 		Use:   "dev",
@@ -151,7 +151,7 @@ type dev struct {
 	agents []*devAgent
 
 	// With --tls.
-	ca        *devTLS
+	ca        *DevTLS
 	etcdFiles identity.Files
 	who       *identity.Authenticator
 	serving   *tls.Config
@@ -168,7 +168,7 @@ func runDev(ctx context.Context, a *ui.App, fl devFlags) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.folder.close()) }()
-	if d.ln, err = listenTCP("--api", fl.api); err != nil {
+	if d.ln, err = ListenTCP("--api", fl.api); err != nil {
 		return err
 	}
 	defer d.ln.Close()

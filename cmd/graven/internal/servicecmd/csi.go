@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"bytes"
@@ -22,24 +22,24 @@ import (
 	"github.com/gravenio/graven/volume/kernel"
 )
 
-func newCSI(a *ui.App, controller *cobra.Command) *cobra.Command {
+func NewCSI(a *ui.App, controller *cobra.Command) *cobra.Command {
 	return ui.Group("csi", "Run the driver for Kubernetes", "", controller, newCSINode(a))
 }
 
-// csiFlags are those of both parts of the driver.
-type csiFlags struct{ endpoint, cluster string }
+// CSIFlags are those of both parts of the driver.
+type CSIFlags struct{ endpoint, Cluster string }
 
 var labelValue = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
 
-func (fl *csiFlags) register(f *pflag.FlagSet) {
+func (fl *CSIFlags) Register(f *pflag.FlagSet) {
 	f.StringVar(&fl.endpoint, "endpoint", "/csi/csi.sock", "`PATH` of the unix socket for Kubernetes")
-	f.StringVar(&fl.cluster, "cluster", "graven", "`NAME` of the Graven cluster in the nodes' topology")
+	f.StringVar(&fl.Cluster, "cluster", "graven", "`NAME` of the Graven cluster in the nodes' topology")
 }
 
-// serveCSI answers Kubernetes until ctx ends.
-func serveCSI(ctx context.Context, a *ui.App, fl csiFlags, o csi.Options) (err error) {
-	if !labelValue.MatchString(fl.cluster) {
-		return ui.Usagef("--cluster is %.80q: must be up to 63 letters, digits and ._-", fl.cluster)
+// ServeCSI answers Kubernetes until ctx ends.
+func ServeCSI(ctx context.Context, a *ui.App, fl CSIFlags, o csi.Options) (err error) {
+	if !labelValue.MatchString(fl.Cluster) {
+		return ui.Usagef("--cluster is %.80q: must be up to 63 letters, digits and ._-", fl.Cluster)
 	}
 	path := strings.TrimPrefix(fl.endpoint, "unix://")
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
@@ -55,9 +55,9 @@ func serveCSI(ctx context.Context, a *ui.App, fl csiFlags, o csi.Options) (err e
 }
 
 func newCSINode(a *ui.App) *cobra.Command {
-	var fl csiFlags
+	var fl CSIFlags
 	var host string
-	var disks hostDisks
+	var disks HostDisks
 	cmd := &cobra.Command{
 		Use:   "node",
 		Short: "Attach and mount volumes for the pods of this node",
@@ -68,7 +68,7 @@ services of the host, so the host needs Graven's package and its
 		Args:    ui.Exactly(),
 	}
 	f := cmd.Flags()
-	fl.register(f)
+	fl.Register(f)
 	ui.HostnameFlag(f, &host)
 	f.StringSliceVar(&disks.drivers, "driver", []string{kernel.NBD, kernel.Ublk}, "the kernel's `DRIVERS` to try, in this order; before Linux 6.16, only nbd can grow a disk that is in use")
 	f.BoolVar(&disks.enter, "in-container", false, "attach disks with the host's graven, in the namespaces of process 1")
@@ -78,18 +78,18 @@ services of the host, so the host needs Graven's package and its
 		if err := cmp.Or(ui.CheckDrivers(disks.drivers), badHost, err); err != nil {
 			return err
 		}
-		return serveCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.cluster, Disks: disks, Mounts: csi.Linux{}}})
+		return ServeCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.Cluster, Disks: disks, Mounts: csi.Linux{}}})
 	}
 	return cmd
 }
 
-// hostDisks runs `graven volume attach` and `detach`.
-type hostDisks struct {
+// HostDisks runs `graven volume attach` and `detach`.
+type HostDisks struct {
 	drivers []string
 	enter   bool
 }
 
-func (h hostDisks) Attach(ctx context.Context, volume string) (string, int64, error) {
+func (h HostDisks) Attach(ctx context.Context, volume string) (string, int64, error) {
 	var disk struct {
 		Device string `json:"device"`
 		Size   uint64 `json:"size_bytes"`
@@ -98,11 +98,11 @@ func (h hostDisks) Attach(ctx context.Context, volume string) (string, int64, er
 	return disk.Device, int64(disk.Size), err
 }
 
-func (h hostDisks) Detach(ctx context.Context, volume string) error {
+func (h HostDisks) Detach(ctx context.Context, volume string) error {
 	return h.run(ctx, &struct{}{}, "detach", volume)
 }
 
-func (h hostDisks) run(ctx context.Context, answer any, args ...string) error {
+func (h HostDisks) run(ctx context.Context, answer any, args ...string) error {
 	program := []string{"graven"}
 	if h.enter {
 		program = []string{"nsenter", "--target", "1", "--mount", "--net", "--", "graven"}

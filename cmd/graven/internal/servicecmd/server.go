@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"context"
@@ -22,23 +22,23 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// serverFlags are the flags of `graven server`.
-type serverFlags struct {
-	endpoints                     []string
-	listen, level, audit, volumes string
+// ServerFlags are the flags of `graven server`.
+type ServerFlags struct {
+	Endpoints                     []string
+	Listen, level, Audit, volumes string
 	ttl                           time.Duration
 	downgrade                     bool
 	full                          percent
-	who                           identityFlags
+	Identity                      IdentityFlags
 }
 
-// register adds the flags. All are settings.
-func (fl *serverFlags) register(f *pflag.FlagSet) {
-	f.StringSliceVar(&fl.endpoints, "etcd-endpoints", nil, "`URLS` of etcd, separated by commas")
-	f.StringVar(&fl.listen, "listen", ui.DefaultAPI, "`HOST:PORT` to serve the API on")
+// Register adds the flags. All are settings.
+func (fl *ServerFlags) Register(f *pflag.FlagSet) {
+	f.StringSliceVar(&fl.Endpoints, "etcd-endpoints", nil, "`URLS` of etcd, separated by commas")
+	f.StringVar(&fl.Listen, "listen", ui.DefaultAPI, "`HOST:PORT` to serve the API on")
 	ui.DurationVar(f, &fl.ttl, "ttl", 10*time.Second, "default lease of daemons and writers")
-	fl.who.flags(f)
-	f.StringVar(&fl.audit, "audit-log", "", "append audit records, as JSON lines, to this `FILE` (default the server's log)")
+	fl.Identity.flags(f)
+	f.StringVar(&fl.Audit, "audit-log", "", "append audit records, as JSON lines, to this `FILE` (default the server's log)")
 	f.StringVar(&fl.volumes, "volume-store", "", "`FOLDER`, S3 URL or cluster:// where clients create volumes unless they name another store")
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
 	fullFlag(f, &fl.full)
@@ -55,8 +55,8 @@ func downgradeFlag(f *pflag.FlagSet, allow *bool) {
 	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for releases 0.4.0 to 0.6.0; releases before 0.4.0, which destroy clones, are then not refused either")
 }
 
-func newServer(a *ui.App) *cobra.Command {
-	var fl serverFlags
+func NewServer(a *ui.App) *cobra.Command {
+	var fl ServerFlags
 	cmd := &cobra.Command{
 		Use:   "server",
 		Short: "Run an API server, with its state in etcd",
@@ -76,47 +76,47 @@ rights.`,
     --listen 10.0.0.9:7070 --tokens tokens`,
 		Args: ui.Exactly(),
 	}
-	fl.register(cmd.Flags())
+	fl.Register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		log, err := ui.NewLogger(a.LogTo(), fl.level)
 		if err != nil {
 			return err
 		}
-		o, dial, err := fl.options(a, log)
+		o, dial, err := fl.Options(a, log)
 		if err != nil {
 			return err
 		}
-		records, endAudit, err := openAudit(fl.audit, log)
+		records, endAudit, err := openAudit(fl.Audit, log)
 		if err != nil {
 			return err
 		}
 		defer endAudit()
 		o.Audit = records
-		ln, err := listenTCP("--listen", fl.listen)
+		ln, err := ListenTCP("--listen", fl.Listen)
 		if err != nil {
 			return err
 		}
-		defer watchExpiry(cmd.Context(), a.Loaded, fl.who.etcdLoaded)()
-		return serveExternal(cmd.Context(), fl.endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, FullPercent: int(fl.full), AllowDowngrade: fl.downgrade}, o)
+		defer watchExpiry(cmd.Context(), a.Loaded, fl.Identity.etcdLoaded)()
+		return serveExternal(cmd.Context(), fl.Endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, FullPercent: int(fl.full), AllowDowngrade: fl.downgrade}, o)
 	}
 	return cmd
 }
 
-// options checks the flags, and reads the files that they name. It opens no connection.
-func (fl *serverFlags) options(a *ui.App, log *slog.Logger) (o server.Options, dial store.DialOptions, err error) {
-	if len(fl.endpoints) == 0 {
+// Options checks the flags, and reads the files that they name. It opens no connection.
+func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, dial store.DialOptions, err error) {
+	if len(fl.Endpoints) == 0 {
 		return o, dial, ui.Usagef("--etcd-endpoints is missing; `graven dev` runs a cluster without an external etcd")
 	}
 	if err := checkTTL(fl.ttl); err != nil {
 		return o, dial, err
 	}
-	if err := checkExposed("--listen", fl.listen, a.Files.Cert != "", fl.who.insecure); err != nil {
+	if err := checkExposed("--listen", fl.Listen, a.Files.Cert != "", fl.Identity.insecure); err != nil {
 		return o, dial, err
 	}
-	if o, err = fl.who.options(a, log); err != nil {
+	if o, err = fl.Identity.options(a, log); err != nil {
 		return o, dial, err
 	}
-	if dial, err = fl.who.etcd(log); err != nil {
+	if dial, err = fl.Identity.etcd(log); err != nil {
 		return o, dial, err
 	}
 	o.VolumeStore, err = volumeStore(fl.volumes)
@@ -191,8 +191,8 @@ func checkTTL(ttl time.Duration) error {
 	return nil
 }
 
-// listenTCP listens on an address. Its error names the port if another program uses it.
-func listenTCP(flag, address string) (net.Listener, error) {
+// ListenTCP listens on an address. Its error names the port if another program uses it.
+func ListenTCP(flag, address string) (net.Listener, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, ui.Usagef("%s is %q: must be HOST:PORT", flag, address)
 	}

@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"strings"
@@ -17,7 +17,7 @@ func TestDevListensWhereClientsLook(t *testing.T) {
 	} {
 		a, root := &ui.App{Streams: ui.Streams{Err: t.Output()}}, &cobra.Command{Use: "graven"}
 		a.InitRoot(root)
-		cmd := newDev(a)
+		cmd := NewDev(a)
 		root.AddCommand(cmd)
 		if err := cmd.ParseFlags(nil); err != nil {
 			t.Fatal(err)
@@ -36,7 +36,7 @@ func TestDevListensWhereClientsLook(t *testing.T) {
 // memory, unless it says so.
 func TestDevSuggestsNoFolderInMemory(t *testing.T) {
 	t.Parallel()
-	for line := range strings.Lines(newDev(&ui.App{}).Example) {
+	for line := range strings.Lines(NewDev(&ui.App{}).Example) {
 		if strings.Contains(line, "/tmp") || strings.Contains(line, "/dev/shm") && !strings.Contains(line, "volatile") {
 			t.Error(line)
 		}

@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"bytes"
@@ -15,7 +15,9 @@ func TestAuditFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "audit.log")
-	writeFile(t, path, "before\n")
+	if err := os.WriteFile(path, []byte("before\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	var spare bytes.Buffer
 	log, end, err := openAudit(path, slog.New(slog.NewTextHandler(&spare, nil)))
 	if err != nil {

@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"bytes"
@@ -24,11 +24,11 @@ import (
 // TestNoScrubs: 0 turns an agent's own scrubs off, as it does with `graven operator limits`.
 func TestNoScrubs(t *testing.T) {
 	t.Parallel()
-	fl := agentFlags{
-		id: "d1", dir: "d1", media: agent.MediaFile, durability: string(pmemlog.DurabilityAuto), listen: "127.0.0.1:0", level: "info",
-		pool: 1, recovered: 1, scrubRate: minScrubRate, createRate: minScrubRate,
+	fl := AgentFlags{
+		ID: "d1", Dir: "d1", Media: agent.MediaFile, Durability: string(pmemlog.DurabilityAuto), Listen: "127.0.0.1:0", level: "info",
+		Pool: 1, recovered: 1, scrubRate: minScrubRate, createRate: minScrubRate,
 	}
-	o, err := fl.options(&ui.App{Endpoints: "http://127.0.0.1:1", Streams: ui.Streams{Err: io.Discard}})
+	o, err := fl.Options(&ui.App{Endpoints: "http://127.0.0.1:1", Streams: ui.Streams{Err: io.Discard}})
 	if err != nil || o.ScrubEvery >= 0 {
 		t.Errorf("--scrub-every 0 makes agents scrub every %v, %v", o.ScrubEvery, err)
 	}
@@ -42,7 +42,7 @@ func TestFailedFirstStartLeavesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	agentCommand := cmdtest.Command(func(a *ui.App) *cobra.Command { return newAgent(a, nil) })
+	agentCommand := cmdtest.Command(func(a *ui.App) *cobra.Command { return NewAgent(a, nil) })
 	busy := taken.Addr().String()
 	for want, args := range map[string][]string{
 		"--id":                         {},

@@ -1,4 +1,4 @@
-package main
+package servicecmd
 
 import (
 	"crypto/tls"
@@ -19,26 +19,26 @@ import (
 // it is renewed.
 const devRenew = 30 * 24 * time.Hour
 
-// devTLS is the certificate authority of a development cluster.
-type devTLS struct {
+// DevTLS is the certificate authority of a development cluster.
+type DevTLS struct {
 	dir string
 	ca  *identity.Authority
 }
 
-// openDevTLS opens the authority, and creates it first if necessary.
-func openDevTLS(dir string) (*devTLS, error) {
+// OpenDevTLS opens the authority, and creates it first if necessary.
+func OpenDevTLS(dir string) (*DevTLS, error) {
 	if _, err := os.Stat(filepath.Join(dir, authcmd.CACertName)); errors.Is(err, fs.ErrNotExist) {
 		if err := authcmd.MakeAuthority(dir, "graven dev", identity.DefaultAuthorityValidity); err != nil {
 			return nil, err
 		}
 	}
 	ca, err := authcmd.OpenAuthority(dir)
-	return &devTLS{dir, ca}, err
+	return &DevTLS{dir, ca}, err
 }
 
-// party returns the files of the certificate with this name and these roles. It creates them if
+// Party returns the files of the certificate with this name and these roles. It creates them if
 // they don't exist, or will expire soon.
-func (d *devTLS) party(name string, roles ...identity.Role) (identity.Files, error) {
+func (d *DevTLS) Party(name string, roles ...identity.Role) (identity.Files, error) {
 	f := identity.Files{
 		CA: filepath.Join(d.dir, authcmd.CACertName), Cert: filepath.Join(d.dir, name+".crt"), Key: filepath.Join(d.dir, name+".key"),
 	}
@@ -71,19 +71,19 @@ func (d *dev) secure() error {
 	if !d.tls {
 		return nil
 	}
-	ca, err := openDevTLS(filepath.Join(d.folder.path, "tls"))
+	ca, err := OpenDevTLS(filepath.Join(d.folder.path, "tls"))
 	if err != nil {
 		return err
 	}
 	d.ca = ca
-	admin, err := ca.party("admin", identity.RoleAdmin)
+	admin, err := ca.Party("admin", identity.RoleAdmin)
 	if err != nil {
 		return err
 	}
-	if d.etcdFiles, err = ca.party("etcd"); err != nil {
+	if d.etcdFiles, err = ca.Party("etcd"); err != nil {
 		return err
 	}
-	own, err := ca.party("server")
+	own, err := ca.Party("server")
 	if err != nil {
 		return err
 	}
@@ -124,6 +124,6 @@ func (d *dev) agentTLS(id string) ([]string, error) {
 	if d.ca == nil {
 		return nil, nil
 	}
-	f, err := d.ca.party(id, identity.RoleDaemon)
+	f, err := d.ca.Party(id, identity.RoleDaemon)
 	return []string{"--tls-ca", f.CA, "--tls-cert", f.Cert, "--tls-key", f.Key}, err
 }
