@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/cmd/graven/internal/doctorcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -43,7 +44,7 @@ func TestDoctorDaemons(t *testing.T) {
 		t.Fatal(err)
 	}
 	d1.JSON200.DaemonID = "d3"
-	err = greet(t.Context(), reach.Options(replog.Options{}).Dial, d1.JSON200, format.ID(uuid.MustParse(s.JSON200.ClusterID)))
+	err = doctorcmd.Greet(t.Context(), reach.Options(replog.Options{}).Dial, d1.JSON200, format.ID(uuid.MustParse(s.JSON200.ClusterID)))
 	if err == nil || err.Error() != "daemon d1 answers there" {
 		t.Errorf("d1 at the address of d3: %v", err)
 	}

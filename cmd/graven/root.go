@@ -6,6 +6,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
+	"github.com/gravenio/graven/cmd/graven/internal/doctorcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
@@ -45,7 +46,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	volumes.follow(root)
 	addGroup(root, "Volumes", newVolume(volumes))
 	addGroup(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
-	addGroup(root, "Look at a cluster", clustercmd.NewStatus(a), clustercmd.NewEvents(a), clustercmd.NewWatch(a), newDoctor(a), newSupport(a))
+	addGroup(root, "Look at a cluster", clustercmd.NewStatus(a), clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))
 	addGroup(root, "Run a cluster", servicecmd.NewDev(a), servicecmd.NewServer(a), servicecmd.NewAgent(a, volumes.tend), servicecmd.NewCSI(a, newCSIController(volumes)), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a, volumes.catalogs()), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
 	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a, hypervisor.Sockets{OfUnit: unitSocket, IsPrivate: isPrivate, Share: shareSocket}))
 	ui.ReadDecimal(root)

@@ -30,6 +30,9 @@ type Package struct {
 func Table() []Package {
 	return []Package{
 		{Path: "cmd/graven", Imports: []string{Everything}},
+		{Path: "cmd/graven/internal/doctorcmd", Imports: []string{
+			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity", "internal/release", "internal/settings", "internal/textfile", "openapi", "pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
+		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
 			"agent", "apiclient", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity", "internal/subprocess", "pmemlog", "rdmaio/tcp", "server", "store", "volume/kernel", "volume/objects",
 		}},

@@ -1,4 +1,4 @@
-package main
+package doctorcmd
 
 import (
 	"cmp"
@@ -88,7 +88,7 @@ func (d *doctor) show(all bool) error {
 	return err
 }
 
-func newDoctor(a *ui.App) *cobra.Command {
+func New(a *ui.App) *cobra.Command {
 	var all bool
 	var w ui.TransportFlags
 	cmd := &cobra.Command{

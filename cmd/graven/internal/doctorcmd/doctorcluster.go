@@ -1,4 +1,4 @@
-package main
+package doctorcmd
 
 import (
 	"context"
@@ -118,7 +118,7 @@ func (d *doctor) daemons(ctx context.Context, api *openapi.ClientWithResponses, 
 		wg.Go(func() {
 			turns <- struct{}{}
 			defer func() { <-turns }()
-			errs[i] = greet(ctx, dial, &list.Items[i], format.ID(id))
+			errs[i] = Greet(ctx, dial, &list.Items[i], format.ID(id))
 		})
 	}
 	wg.Wait()
@@ -144,8 +144,8 @@ func (d *doctor) daemon(of *openapi.Daemon, err error) {
 // otherDaemon matches the daemon that a refusal names.
 var otherDaemon = regexp.MustCompile(`\bdaemon ([a-z0-9][a-z0-9._-]*)`)
 
-// greet asks a daemon for a replica that does not exist. Its refusal proves that it answers.
-func greet(ctx context.Context, dial replog.Dialer, of *openapi.Daemon, cluster format.ID) error {
+// Greet asks a daemon for a replica that does not exist. Its refusal proves that it answers.
+func Greet(ctx context.Context, dial replog.Dialer, of *openapi.Daemon, cluster format.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, doctorPatience)
 	defer cancel()
 	s, _, err := dial(ctx, clustercmd.DaemonAddress(of), rdmaio.Hello{Cluster: cluster, Replica: format.ID(uuid.New()), ReadOnly: true, Daemon: of.DaemonID}, rdmaio.Events{})

@@ -1,4 +1,4 @@
-package main
+package doctorcmd
 
 import (
 	"archive/tar"
@@ -25,7 +25,7 @@ type supportFlags struct {
 	metrics  []string
 }
 
-func newSupport(a *ui.App) *cobra.Command {
+func NewSupport(a *ui.App) *cobra.Command {
 	fl := supportFlags{since: 24 * time.Hour}
 	cmd := &cobra.Command{
 		Use:   "support [FILE]",

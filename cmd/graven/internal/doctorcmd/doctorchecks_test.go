@@ -1,4 +1,4 @@
-package main
+package doctorcmd
 
 import (
 	"context"
@@ -67,7 +67,7 @@ func TestDoctorNamesTheCauseWithoutEtcd(t *testing.T) {
 	ca := t.TempDir()
 	cmdtest.Command(authcmd.NewCA).Must(t, "ca", "init", "--dir", ca)
 	cmdtest.Command(authcmd.NewCA).Must(t, "ca", "issue", "client", "c1", "--dir", ca, "--out", ca)
-	out, errs, status := cmdtest.Command(newDoctor).Output(t, "doctor", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", web.URL,
+	out, errs, status := cmdtest.Command(New).Output(t, "doctor", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", web.URL,
 		"--etcd-ca", filepath.Join(ca, "ca.crt"), "--etcd-cert", filepath.Join(ca, "c1.crt"), "--etcd-key", filepath.Join(ca, "c1.key"))
 	if status != ui.ExitFailed || !strings.Contains(out, "unknown authority; set --etcd-ca") {
 		t.Errorf("exit status %d:\n%s%s", status, out, errs)
