@@ -12,21 +12,21 @@ import (
 	"strings"
 )
 
-// lister is a file that is compiled into cmd/graven, and makes the program print its commands and
-// flags. Help would leave out the hidden ones, and mixes defaults with prose.
-const lister = "tools/compat/_lister/lister.go"
+// lister is a folder with files that are compiled into cmd/graven, and make the program print its
+// commands and flags. Help would leave out the hidden ones, and mixes defaults with prose.
+const lister = "tools/compat/_lister"
 
 // compareCommands compares the commands, and their flags with types, shorthands, defaults and settings.
 func compareCommands(released, current source) (changes []string, err error) {
-	file := filepath.Join(released.dir, lister)
-	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) { // before 0.7.0
-		file = filepath.Join(current.dir, lister)
+	folder, root := filepath.Join(released.dir, lister), "root.go"
+	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) { // before 0.7.0
+		folder, root = filepath.Join(current.dir, lister), "root06.go"
 	}
-	before, err := released.commands(file)
+	before, err := released.commands(folder, root)
 	if err != nil {
 		return nil, err
 	}
-	after, err := current.commands(filepath.Join(current.dir, lister))
+	after, err := current.commands(filepath.Join(current.dir, lister), "root.go")
 	if err != nil {
 		return nil, err
 	}
@@ -52,13 +52,16 @@ func lostFacts(before, after []string) (changes []string) {
 }
 
 // commands runs the source's program with the lister, and returns the lines that it prints.
-func (s source) commands(lister string) ([]string, error) {
+func (s source) commands(lister, root string) ([]string, error) {
 	work, err := os.MkdirTemp("", "compat")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(work)
-	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(s.dir, "cmd/graven/zz_lister.go"): lister}})
+	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{
+		filepath.Join(s.dir, "cmd/graven/zz_lister.go"): filepath.Join(lister, "lister.go"),
+		filepath.Join(s.dir, "cmd/graven/zz_root.go"):   filepath.Join(lister, root),
+	}})
 	if err != nil {
 		return nil, err
 	}

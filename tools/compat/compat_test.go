@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -129,6 +130,29 @@ func rename() { _ = map[string]any{"former": 1, "now": 2} }
 		{"{ result;", "{", `cmd.show: member "name" removed`},
 		{"type result", "// ", "cmd.result: no type"},
 	})
+}
+
+// Another new type with the same members must not hide what a moved type has lost.
+func TestJSONOfAMovedType(t *testing.T) {
+	t.Parallel()
+	tree := func(files map[string]string) source {
+		dir := t.TempDir()
+		for name, code := range files {
+			name = filepath.Join(dir, name)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, []byte(strings.ReplaceAll(code, "'", "`")), 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return source{dir: dir}
+	}
+	const both = `struct { Name string 'json:"name"'; Size int 'json:"size"' }`
+	got, err := compareJSON(
+		tree(map[string]string{"cmd/g/a.go": "package main; type disk " + both + "; type log " + both}),
+		tree(map[string]string{"cmd/g/internal/a/a.go": `package a; type Disk struct { Name string 'json:"name"' }; type Log ` + both}),
+	)
+	if want := []string{`JSON: cmd/g.disk: member "size" removed`}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("%q, %v; want %q", got, err, want)
+	}
 }
 
 func TestLostFacts(t *testing.T) {

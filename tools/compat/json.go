@@ -19,7 +19,20 @@ import (
 // object is a struct with json tags, or a map[string]any that a command prints: the output of a command, a file, or a record in etcd.
 type object struct {
 	name    string   // FOLDER.TYPE, or FOLDER.FUNCTION for a map, or a struct without a name
+	key     string   // identifies the object across releases
 	members []string // quoted; without quotes, an embedded type that has no object
+}
+
+// newObject gives the objects of a program the same key in all its internal packages, exported or
+// not. A type that moves among them is thus still compared with itself.
+func newObject(dir, name string, members []string) object {
+	o := object{name: dir + "." + name, members: members}
+	o.key = o.name
+	if strings.HasPrefix(dir, "cmd") {
+		program, _, _ := strings.Cut(dir, "/internal/")
+		o.key = program + "." + strings.ToLower(name)
+	}
+	return o
 }
 
 // compareJSON compares the JSON that the contract does not describe, such as the output of
@@ -39,8 +52,8 @@ func compareJSON(released, current source) (changes []string, err error) {
 		lost, named := old.members, false
 		for _, o := range after {
 			lacking := missing(old.members, o.members)
-			isNew := !slices.ContainsFunc(before, func(b object) bool { return b.name == o.name })
-			if o.name == old.name && len(lacking) <= len(lost) || isNew && len(lacking) == 0 {
+			isNew := !slices.ContainsFunc(before, func(b object) bool { return b.key == o.key })
+			if o.key == old.key && len(lacking) <= len(lost) || isNew && len(lacking) == 0 {
 				lost, named = lacking, true
 			}
 		}
@@ -134,11 +147,11 @@ func objectsIn(dir string, file *ast.File) (all []object) {
 			name = n.Name.Name
 		case *ast.StructType:
 			if members := membersOf(dir, n); len(members) > 0 {
-				all = append(all, object{dir + "." + name, members})
+				all = append(all, newObject(dir, name, members))
 			}
 		case *ast.CompositeLit:
 			if keys := keysOf(n); len(keys) > 0 && strings.HasPrefix(dir, "cmd") {
-				all = append(all, object{dir + "." + name, keys})
+				all = append(all, newObject(dir, name, keys))
 			}
 		}
 		return true

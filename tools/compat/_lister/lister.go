@@ -1,11 +1,10 @@
 // This file is compiled into cmd/graven by ../commands.go. The program then prints what scripts may
-// rely on, one fact a line, and exits.
+// rely on, one fact a line, and exits. root.go or root06.go connects it with the program.
 
 package main
 
 import (
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -13,7 +12,7 @@ import (
 )
 
 func init() {
-	listFacts(newRoot(&app{streams: streams{out: io.Discard, err: io.Discard}}), "")
+	listFacts(listedRoot(), "")
 	os.Exit(0)
 }
 
@@ -34,7 +33,7 @@ func listFacts(c *cobra.Command, parent string) {
 			} else {
 				fmt.Printf("%s: takes the next argument as its value\n", flag)
 			}
-			if isSetting(f) {
+			if listedAsSetting(f) {
 				fmt.Printf("%s: can be set by a variable or the config file\n", flag)
 			}
 		}

@@ -1,0 +1,16 @@
+// This file replaces root.go for the releases before 0.7.0, which have no lister.
+
+package main
+
+import (
+	"io"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+func listedRoot() *cobra.Command {
+	return newRoot(&app{streams: streams{out: io.Discard, err: io.Discard}})
+}
+
+func listedAsSetting(f *pflag.Flag) bool { return isSetting(f) }
