@@ -24,6 +24,7 @@ const (
 	caKeyName  = "ca.key"
 )
 
+// NewCA returns the command `graven ca`.
 func NewCA(a *ui.App) *cobra.Command {
 	return ui.Group("ca", "Make certificates, without a certificate authority of your own",
 		`Make certificates, without a certificate authority of your own. URIs in a
@@ -72,6 +73,7 @@ func MakeAuthority(dir, name string, validity time.Duration) error {
 	return writePair(filepath.Join(dir, CACertName), filepath.Join(dir, caKeyName), files, false)
 }
 
+// OpenAuthority reads the certificate authority in a folder.
 func OpenAuthority(dir string) (*identity.Authority, error) {
 	var files identity.PEM
 	for name, to := range map[string]*[]byte{CACertName: &files.Cert, caKeyName: &files.Key} {
@@ -210,6 +212,7 @@ func (fl *issueFlags) request(kind, name string) (identity.Request, error) {
 	return r, nil
 }
 
+// IssueTo issues a certificate, and writes it and its key to files.
 func IssueTo(ca *identity.Authority, r identity.Request, cert, key string, renew bool) error {
 	p, err := ca.Issue(r)
 	if err != nil {

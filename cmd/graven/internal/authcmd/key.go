@@ -15,6 +15,7 @@ import (
 // keyPoll is the interval between checks of the keys while daemons store a new one.
 const keyPoll = 200 * time.Millisecond
 
+// NewKey returns the command `graven key`.
 func NewKey(a *ui.App) *cobra.Command {
 	return ui.Group("key", "Show and rotate the keys that sign grants",
 		`Show and rotate the keys that sign grants. A grant allows a writer to write a

@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/identity"
 )
 
+// NewToken returns the command `graven token`.
 func NewToken(a *ui.App) *cobra.Command {
 	return ui.Group("token", "Create and revoke tokens for the API",
 		`Create and revoke tokens for the API, for clients without a certificate. A

@@ -27,6 +27,7 @@ const (
 	maxBenchBlock = 1 << 20
 )
 
+// New returns the command `graven bench`.
 func New(a *ui.App) *cobra.Command {
 	return ui.Group("bench", "Measure logs, volumes, pools and the API on this machine",
 		"Measure logs, volumes, pools and the API on this machine.",

@@ -93,6 +93,7 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	return nil
 }
 
+// VolumeRows prints the result of `bench volume`.
 func VolumeRows(t *ui.Table, r *bench.VolumeResult) {
 	fmt.Fprintf(t, "4 KiB blocks, 1 MiB in sequence; a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
 		ui.HumanSize(r.Size), ui.HumanSize(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))

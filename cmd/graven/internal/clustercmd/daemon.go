@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// NewDaemon returns the command `graven daemon`.
 func NewDaemon(a *ui.App) *cobra.Command {
 	return ui.Group("daemon", "Show, drain and remove replica daemons", "",
 		newDaemonLs(a), newDaemonShow(a), newDaemonDrain(a), newDaemonUndrain(a), newDaemonRm(a))
@@ -74,6 +75,7 @@ func newDaemonLs(a *ui.App) *cobra.Command {
 	return cmd
 }
 
+// DaemonRows prints a list of daemons.
 func DaemonRows(t *ui.Table, daemons []openapi.Daemon) {
 	t.Row("DAEMON", "STATE", "MEDIA", "CAPACITY", "FREE", "REPLICAS", "STORE FREE", "COPIES", "ADDRESS", "LABELS", "VERSION")
 	for _, d := range daemons {
@@ -94,6 +96,7 @@ func daemonState(d *openapi.Daemon) string {
 	return string(d.State)
 }
 
+// DaemonAddress returns the address at which writers connect to the daemon.
 func DaemonAddress(d *openapi.Daemon) string {
 	if d.TCPAddr == "" {
 		return ""
@@ -125,6 +128,7 @@ func newDaemonShow(a *ui.App) *cobra.Command {
 	}
 }
 
+// DaemonDetails prints one daemon.
 func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 	t.Row("daemon", d.DaemonID)
 	t.Row("state", d.State)

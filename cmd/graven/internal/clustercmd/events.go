@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// NewEvents returns the command `graven events`.
 func NewEvents(a *ui.App) *cobra.Command {
 	return ui.Group("events", "Show the journal: what has happened in the cluster",
 		`Show the journal: which writer got which epoch, and what was taken over,

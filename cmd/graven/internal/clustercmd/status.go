@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// NewStatus returns the command `graven status`.
 func NewStatus(a *ui.App) *cobra.Command {
 	var each bool
 	cmd := &cobra.Command{

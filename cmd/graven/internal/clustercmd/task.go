@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// NewOperator returns the command `graven operator`.
 func NewOperator(a *ui.App) *cobra.Command {
 	return ui.Group("operator", "Show and control the tasks of the control plane",
 		`Show and control tasks: work that the control plane schedules on its own, such

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// NewWatch returns the command `graven watch`.
 func NewWatch(a *ui.App) *cobra.Command {
 	since := int64(-1)
 	cmd := &cobra.Command{

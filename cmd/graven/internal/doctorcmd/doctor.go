@@ -88,6 +88,7 @@ func (d *doctor) show(all bool) error {
 	return err
 }
 
+// New returns the command `graven doctor`.
 func New(a *ui.App) *cobra.Command {
 	var all bool
 	var w ui.TransportFlags

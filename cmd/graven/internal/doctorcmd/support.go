@@ -25,6 +25,7 @@ type supportFlags struct {
 	metrics  []string
 }
 
+// NewSupport returns the command `graven support`.
 func NewSupport(a *ui.App) *cobra.Command {
 	fl := supportFlags{since: 24 * time.Hour}
 	cmd := &cobra.Command{

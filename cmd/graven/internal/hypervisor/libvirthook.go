@@ -46,6 +46,7 @@ type libvirtHook struct {
 	sockets Sockets
 }
 
+// NewLibvirtHook returns the hidden command `graven libvirt-hook`.
 func NewLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
 	var root string
 	cmd := &cobra.Command{

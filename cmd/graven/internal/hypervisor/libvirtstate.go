@@ -14,6 +14,7 @@ import (
 type HookState string
 
 const (
+	// HookFolder is the state of the installed hook.
 	HookFolder HookState = "/run/graven/libvirt"
 	// migrateTime is how long after libvirt has announced a migration the start of a domain is its target's.
 	migrateTime = 15 * time.Second
@@ -75,6 +76,7 @@ func (s HookState) end(volume string) error {
 	return errors.Join(os.RemoveAll(s.file(volume, "env")), os.RemoveAll(s.file(volume, "json")))
 }
 
+// Use returns the record of the domain that uses the volume.
 func (s HookState) Use(volume string) (u VolumeUse, err error) {
 	b, err := os.ReadFile(s.file(volume, "json"))
 	if err == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// New returns the command `graven log`.
 func New(a *ui.App) *cobra.Command {
 	return ui.Group("log", "Create, fill, read and check replicated logs", "",
 		newLogCreate(a), newLogLs(a), newLogShow(a), newLogAppend(a), newLogRead(a), newLogTail(a), newLogTrim(a), newLogVerify(a), newLogRecover(a), newLogReplace(a), newLogSet(a), newLogRm(a))

@@ -7,6 +7,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+// NewPlace returns the command `graven place`.
 func NewPlace(a *ui.App) *cobra.Command {
 	var r ui.PlacementFlags
 	replicas := int32(3)

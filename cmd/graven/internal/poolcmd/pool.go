@@ -19,6 +19,7 @@ import (
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
+// New returns the command `graven pool`.
 func New(a *ui.App) *cobra.Command {
 	return ui.Group("pool", "Create, inspect and check pools, without a server", `Create, inspect and check pools, and read their data, without a server.
 
@@ -60,6 +61,7 @@ func (v *View) usable() error {
 	return ui.WithHint(fmt.Errorf("%s: %w", v.Path, v.Refused), "check the pool with `graven pool check %s`", v.Path)
 }
 
+// Close releases the pool.
 func (v *View) Close() { _ = v.bare.Close() }
 
 // withPool opens the pool at path for reading and calls do, if the pool is usable.

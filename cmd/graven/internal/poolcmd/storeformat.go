@@ -9,6 +9,7 @@ import (
 	"github.com/gravenio/graven/volume/copies"
 )
 
+// NewStore returns the command `graven store`.
 func NewStore(a *ui.App, catalogs Catalogs) *cobra.Command {
 	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a, catalogs), newStoreRelease(a), newStoreRemove(a))
 }

@@ -64,6 +64,7 @@ func (fl *AgentFlags) Register(f *pflag.FlagSet) {
 // the given writer name.
 type RepairCopies func(ctx context.Context, writer, volumeID string, log *slog.Logger) error
 
+// NewAgent returns the command `graven agent`.
 func NewAgent(a *ui.App, repair RepairCopies) *cobra.Command {
 	fl := NewAgentFlags()
 	cmd := &cobra.Command{
@@ -133,6 +134,7 @@ var idPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
 
 const minScrubRate = 64 << 10 // bytes a second
 
+// Options checks the flags, and reads the files that they name.
 func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 	var o agent.Options
 	labels, err := ui.ParseLabels(fl.labels)

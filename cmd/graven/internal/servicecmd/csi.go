@@ -22,6 +22,7 @@ import (
 	"github.com/gravenio/graven/volume/kernel"
 )
 
+// NewCSI returns the command `graven csi`, with the given subcommand for the controller.
 func NewCSI(a *ui.App, controller *cobra.Command) *cobra.Command {
 	return ui.Group("csi", "Run the driver for Kubernetes", "", controller, newCSINode(a))
 }
@@ -31,6 +32,7 @@ type CSIFlags struct{ endpoint, Cluster string }
 
 var labelValue = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
 
+// Register adds the flags.
 func (fl *CSIFlags) Register(f *pflag.FlagSet) {
 	f.StringVar(&fl.endpoint, "endpoint", "/csi/csi.sock", "`PATH` of the unix socket for Kubernetes")
 	f.StringVar(&fl.Cluster, "cluster", "graven", "`NAME` of the Graven cluster in the nodes' topology")
@@ -89,6 +91,7 @@ type HostDisks struct {
 	enter   bool
 }
 
+// Attach attaches the volume to this host, and returns the device and its size.
 func (h HostDisks) Attach(ctx context.Context, volume string) (string, int64, error) {
 	var disk struct {
 		Device string `json:"device"`
@@ -98,6 +101,7 @@ func (h HostDisks) Attach(ctx context.Context, volume string) (string, int64, er
 	return disk.Device, int64(disk.Size), err
 }
 
+// Detach detaches the volume from this host.
 func (h HostDisks) Detach(ctx context.Context, volume string) error {
 	return h.run(ctx, &struct{}{}, "detach", volume)
 }

@@ -41,6 +41,7 @@ type devFlags struct {
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
 
+// NewDev returns the command `graven dev`.
 func NewDev(a *ui.App) *cobra.Command {
 	fl := devFlags{pool: agent.DefaultPoolSize}
 	cmd := &cobra.Command{

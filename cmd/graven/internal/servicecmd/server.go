@@ -55,6 +55,7 @@ func downgradeFlag(f *pflag.FlagSet, allow *bool) {
 	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for releases 0.4.0 to 0.6.0; releases before 0.4.0, which destroy clones, are then not refused either")
 }
 
+// NewServer returns the command `graven server`.
 func NewServer(a *ui.App) *cobra.Command {
 	var fl ServerFlags
 	cmd := &cobra.Command{
