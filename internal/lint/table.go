@@ -54,6 +54,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
 			"cmd/graven/internal/ui", "internal/settings", "openapi",
 		}},
+		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
 		{Path: "cmd/graven/internal/ui", Imports: []string{
 			".", "agent", "apiclient", "identity", "internal/settings", "internal/textfile", "openapi", "pmemlog", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/core", "volume/kernel",
 		}, Tests: []string{"pmemlog/format"}},
@@ -138,7 +139,6 @@ func Table() []Package {
 		{Path: "internal/textfile", Pure: true},
 		{Path: "openapi"},
 		{Path: "web"},
-		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
 		{Path: "internal/disktest", Harness: true},
 		{Path: "internal/vmtest", Harness: true},
 		{Path: "internal/fleet", Imports: []string{"internal/subprocess"}, Harness: true},
