@@ -39,8 +39,8 @@ func complete(a *ui.App, root *cobra.Command) {
 	})
 }
 
-// completeArgs completes the first argument of a command, which its usage calls first, and all if it takes several. Further
-// arguments are files.
+// completeArgs completes the first argument of a command, which its usage calls first, and all if
+// it takes several. Further arguments are files.
 func completeArgs(a *ui.App, c *cobra.Command, first string) cobra.CompletionFunc {
 	if first == "PATH" || first == "FOLDER" {
 		return nil
@@ -77,7 +77,8 @@ func completeArgs(a *ui.App, c *cobra.Command, first string) cobra.CompletionFun
 	}
 }
 
-// completeFlag returns nil for a flag with any other value than a name or one of a few words.
+// completeFlag completes a flag that takes a name or one of a few words. It returns nil for any
+// other flag.
 func completeFlag(a *ui.App, c *cobra.Command, f *pflag.Flag) cobra.CompletionFunc {
 	if values := flagValues(c, f.Name); values != nil {
 		return cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)
@@ -183,8 +184,8 @@ func completeNames(a *ui.App, list func(ctx context.Context, api *openapi.Client
 	}
 }
 
-// keepAtSigns makes bash take VOLUME@SNAPSHOT for one word: usually, an @ begins a new one, for the names of hosts. The script of npm does
-// the same.
+// keepAtSigns makes bash treat VOLUME@SNAPSHOT as one word. By default, an @ begins a new word, so
+// that bash can complete host names. The script of npm does the same.
 func keepAtSigns(root *cobra.Command) {
 	bash, _, err := root.Find([]string{"completion", "bash"})
 	if err != nil || bash.RunE == nil {
@@ -203,7 +204,8 @@ func keepAtSigns(root *cobra.Command) {
 // completer has the completion functions for snapshots.
 type completer struct{ app *ui.App }
 
-// completeSnapshots completes VOLUME@SNAPSHOT: first the volume, and after the @ its snapshots. A new snapshot has a new name.
+// completeSnapshots completes VOLUME@SNAPSHOT: first the volume, and after the @ its snapshots. A
+// new snapshot has a new name.
 func (c completer) completeSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	if strings.Contains(begun, "@") && cmd.Name() == "create" {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -211,7 +213,7 @@ func (c completer) completeSnapshots(cmd *cobra.Command, args []string, begun st
 	return c.completeOldSnapshots(cmd, args, begun)
 }
 
-// completeOldSnapshots is completeSnapshots for one that exists.
+// completeOldSnapshots is completeSnapshots for a snapshot that exists.
 func (c completer) completeOldSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	volume, snapshot, named := strings.Cut(begun, "@")
 	names, directive := completeNames(c.app, func(ctx context.Context, api *openapi.ClientWithResponses) []string {

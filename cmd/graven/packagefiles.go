@@ -58,7 +58,8 @@ func writeInto(dir, name string, content []byte) error {
 	return os.WriteFile(path, content, 0o644)
 }
 
-// manPages writes a page for each command. Their date is that of the sources, so that a package can be built again.
+// manPages writes a page for each command. The pages have the commit's date, so that packages are
+// reproducible.
 func manPages(dir string, root *cobra.Command) error {
 	made, err := time.Parse(time.RFC3339, date)
 	if err != nil {
@@ -88,7 +89,8 @@ func manPages(dir string, root *cobra.Command) error {
 	return failed
 }
 
-// settingsFile writes a file with each setting of a command as a comment, except for those that are set.
+// settingsFile writes a file with all settings of a command. Settings that are not in set are
+// commented out.
 func settingsFile(out *bytes.Buffer, root *cobra.Command, name string, set map[string]string) error {
 	cmd, _, err := root.Find([]string{name})
 	if err != nil {

@@ -188,7 +188,7 @@ func newBenchServe(a *ui.App) *cobra.Command {
 	return cmd
 }
 
-// Host is what benchmarks use of this program. w is how records travel.
+// Host returns the parts of this program that benchmarks use. w chooses the transport of records.
 func Host(a *ui.App, w ui.TransportFlags) (bench.Host, error) {
 	self, err := os.Executable()
 	if err != nil {

@@ -104,7 +104,7 @@ func VolumeRows(t *ui.Table, r *bench.VolumeResult) {
 			what += " by " + i.Client
 		}
 		for _, f := range i.Subjects {
-			t.Row(i.Media, what, i.Depth, f.Name, rate(f.Rate), spellKnown(f.P50), spellKnown(f.P999), spellKnown(f.Max), spellKnown(f.CPU), "")
+			t.Row(i.Media, what, i.Depth, f.Name, rate(f.Rate), measuredText(f.P50), measuredText(f.P999), measuredText(f.Max), measuredText(f.CPU), "")
 		}
 		aim := strconv.FormatFloat(i.Ratio.Aim, 'g', 2, 64) + "x"
 		if i.Ratio.Time {
@@ -119,8 +119,8 @@ func VolumeRows(t *ui.Table, r *bench.VolumeResult) {
 	}
 }
 
-// spellKnown is spell, and nothing for what was not measured.
-func spellKnown(s float64) string {
+// measuredText formats seconds. It returns "" for 0, which means not measured.
+func measuredText(s float64) string {
 	if s == 0 {
 		return ""
 	}

@@ -161,15 +161,15 @@ func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 
 // transportText lists the transports by which writers reach the daemon.
 func transportText(d *openapi.Daemon) string {
-	var ways []string
+	var transports []string
 	for _, w := range d.Transports {
 		text := string(w)
 		if w == openapi.TransportVerbs && d.RNICAddr != "" {
 			text += " at " + d.RNICAddr
 		}
-		ways = append(ways, text)
+		transports = append(transports, text)
 	}
-	return strings.Join(ways, ", ")
+	return strings.Join(transports, ", ")
 }
 
 // auditTime is how long `daemon rm --lost` waits for other daemons to check their copies.

@@ -95,8 +95,8 @@ type drainWait struct {
 	up int // answers in a row that showed it as not draining
 }
 
-// run shows the daemon when no space is reserved on it, and no volume has a copy there. It goes on after errors of the API, since
-// the control plane works without this command.
+// run shows the daemon when no space is reserved on it, and no volume has a copy there. It goes on
+// after errors of the API, since the control plane works without this command.
 func (w *drainWait) run(ctx context.Context) error {
 	for {
 		rsp, err := ui.Checked(w.api.GetDaemonWithResponse(ctx, w.daemon))
@@ -146,7 +146,7 @@ func volumesOn(d *openapi.Daemon) int32 {
 	return d.Store.VolumeCount
 }
 
-// left says what still has to move.
+// left lists the replicas and copies that still have to move.
 func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
 	text := fmt.Sprintf("%s: %s left; %s", w.daemon, ui.HumanSize(d.ReservedBytes), w.operators(ctx))
 	switch n := volumesOn(d); {
@@ -158,7 +158,7 @@ func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
 	return text
 }
 
-// noDisk says why copies can't move if there are not two other daemons that can have them.
+// noDisk says why copies can't move if fewer than two other daemons have a usable store disk.
 func (w *drainWait) noDisk(ctx context.Context) string {
 	body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		return w.api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{State: ui.Optional(openapi.DaemonUp), Limit: limit, Continue: from})
@@ -179,7 +179,7 @@ func (w *drainWait) noDisk(ctx context.Context) string {
 	return fmt.Sprintf(", which needs two other daemons with a store disk, and there are %d: start one on another host with --store-dir", n)
 }
 
-// operators counts the tasks, and says what those that wait are waiting for.
+// operators counts the tasks, and says what the waiting tasks are waiting for.
 func (w *drainWait) operators(ctx context.Context) string {
 	limit := int32(ui.PageSize)
 	rsp, err := ui.Checked(w.api.ListOperatorsWithResponse(ctx, &openapi.ListOperatorsParams{Daemon: &w.daemon, Limit: &limit}))

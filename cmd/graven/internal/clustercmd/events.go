@@ -110,7 +110,7 @@ func listEvents(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses
 	})
 }
 
-// journalText is an entry as a line.
+// journalText formats a journal entry as one line.
 func journalText(j *openapi.JournalEntry) string {
 	return "journal " + journalSubject(j) + " " + string(j.Kind) + ": " + journalDetail(j)
 }

@@ -14,7 +14,7 @@ import (
 // troubleshootingPage has an anchor for each kind of alarm.
 const troubleshootingPage = "docs/operate/troubleshooting.md"
 
-// incidentRows shows what is wrong, or that nothing is.
+// incidentRows shows the incidents, or that there are none.
 func incidentRows(t *ui.Table, s *openapi.Status, now time.Time) {
 	if s.Summary != "" && (len(s.Incidents) == 0 || s.Incidents[0].Severity == openapi.SeverityInfo) {
 		t.Row(ui.Printable(s.Summary) + "\n")

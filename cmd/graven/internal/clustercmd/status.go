@@ -68,7 +68,8 @@ func serves(s *openapi.Status) error {
 	return nil
 }
 
-// StatusRows shows a status, and with each all its alarms. A server of an older release knows no causes, so its alarms are always listed.
+// StatusRows shows a status. With each, it also lists all alarms. A server of an older release
+// reports no causes, so its alarms are always listed.
 func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	incidentRows(t, s, now)
 	ready := "ready"

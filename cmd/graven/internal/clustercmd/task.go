@@ -86,7 +86,7 @@ func taskNote(o *openapi.OperatorStatus) string {
 	return o.Error
 }
 
-// taskLine is a task as a line.
+// taskLine formats a task as one line.
 func taskLine(o *openapi.OperatorStatus) string {
 	text := fmt.Sprintf("task %s %s (%s)", o.OperatorID, o.State, o.Reason)
 	for _, f := range [][2]string{{" of log ", cmp.Or(o.LogName, o.LogID)}, {" on ", o.DaemonID}, {" to ", o.To}, {": ", taskNote(o)}} {

@@ -52,12 +52,12 @@ type watcher struct {
 	api    *openapi.ClientWithResponses
 	events *apiclient.Events
 	rev    int64
-	shown  map[string]shownLine // the last one for each object that exists
+	shown  map[string]shownLine // the last line for each object that exists
 	names  knownNames
 }
 
-// shownLine is the last line about an object. over is set for a task that has ended: that it is
-// deleted hours later is not shown.
+// shownLine is the last line about an object. over is set for a task that has ended, so that the
+// task's deletion hours later is not shown.
 type shownLine struct {
 	text string
 	over bool
@@ -206,14 +206,14 @@ func (w *watcher) print(e openapi.Event) error {
 	}
 	at := time.Now()
 	if e.Journal != nil {
-		at = e.Journal.At // it may be an old one
+		at = e.Journal.At // the entry may be old
 	}
 	_, err := fmt.Fprintf(w.app.Out, "%s  %-6d  %s\n", ui.StampIn(at, w.app.Zone()), e.Revision, text)
 	return err
 }
 
-// isNew reports whether the line differs from the last one about the same object. It does not store
-// journal entries: each comes once, and a long watch would store them all.
+// isNew reports whether the line differs from the last line about the same object. It does not
+// store journal entries: each entry comes once, and a long watch would store them all.
 func (w *watcher) isNew(e *openapi.Event, text string) bool {
 	if e.Kind == openapi.EventJournal {
 		return true

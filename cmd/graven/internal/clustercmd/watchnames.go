@@ -7,7 +7,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// knownNames knows what users call the objects whose IDs the API's events have.
+// knownNames maps the IDs in the API's events to the names that users know.
 type knownNames map[string]string
 
 // maxNames bounds knownNames, since logs come and go during a long watch.

@@ -51,7 +51,7 @@ func (d *doctor) add(state, check, found, remedy string) {
 	d.checks = append(d.checks, doctorCheck{check, state, found, remedy})
 }
 
-// fail adds a failed check. The remedy is the error's own hint, or else the given one.
+// fail adds a failed check. The error's own hint, if it has one, replaces the given remedy.
 func (d *doctor) fail(check string, err error, remedy string) {
 	var hint *ui.HintError
 	var problem *openapi.ProblemError
@@ -67,7 +67,7 @@ func (d *doctor) fail(check string, err error, remedy string) {
 	d.add(checkFailed, check, err.Error()+d.Origin(err), remedy)
 }
 
-// show prints the report. Without all, the table has only what is not ok.
+// show prints the report. Without all, the table omits the checks that are ok.
 func (d *doctor) show(all bool) error {
 	failed := 0
 	for _, c := range d.checks {

@@ -11,8 +11,8 @@ import (
 	"github.com/gravenio/graven/identity"
 )
 
-// certificate checks a certificate with its key and authority. If host is set, clients connect to it and
-// need its name in the certificate. It returns the certificate, or nil.
+// certificate checks a certificate with its key and authority. If host is set, clients connect to
+// it and need its name in the certificate. It returns the certificate, or nil.
 func (d *doctor) certificate(check string, f identity.Files, host string) *x509.Certificate {
 	if f.Empty() {
 		d.ok(check, "none is set")

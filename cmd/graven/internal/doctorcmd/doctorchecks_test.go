@@ -16,7 +16,8 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
-// The Date header has whole seconds, and the answer was written at some time between request and receipt.
+// The Date header has whole seconds, and the answer was written at some time between request and
+// receipt.
 func TestDoctorClock(t *testing.T) {
 	t.Parallel()
 	sent := time.Date(2026, 1, 31, 12, 0, 30, 0, time.UTC)

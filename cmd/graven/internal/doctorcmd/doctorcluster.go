@@ -141,7 +141,8 @@ func (d *doctor) daemon(of *openapi.Daemon, err error) {
 	}
 }
 
-// otherDaemon matches the daemon that a refusal names.
+// otherDaemon matches the daemon that a refusal names. The wire protocol has the daemon's ID only
+// in the refusal's text.
 var otherDaemon = regexp.MustCompile(`\bdaemon ([a-z0-9][a-z0-9._-]*)`)
 
 // Greet asks a daemon for a replica that does not exist. Its refusal proves that it answers.

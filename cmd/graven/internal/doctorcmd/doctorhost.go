@@ -19,7 +19,7 @@ import (
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
 
-// How many files a process should be able to open: each connection is one.
+// The minimum limits of open files. Each connection needs a file descriptor.
 const (
 	clientFiles = 256
 	serverFiles = 4096
@@ -55,9 +55,9 @@ func (d *doctor) clock(of, header string, sent, received time.Time) {
 		return
 	}
 	ahead, behind := sent.Sub(date.Add(time.Second)), date.Sub(received) // at least
-	off, way := ahead, "ahead"
+	off, direction := ahead, "ahead"
 	if behind > ahead {
-		off, way = behind, "behind"
+		off, direction = behind, "behind"
 	}
 	if off < skewNoticed {
 		d.ok(check, "differs by less than %v", skewNoticed)
@@ -67,12 +67,12 @@ func (d *doctor) clock(of, header string, sent, received time.Time) {
 	if off >= skewRefused {
 		state = checkFailed
 	}
-	d.add(state, check, fmt.Sprintf("this host is %v %s", off.Round(time.Second), way),
+	d.add(state, check, fmt.Sprintf("this host is %v %s", off.Round(time.Second), direction),
 		"synchronize the clocks of both hosts, for example with chrony; certificates and tokens are refused if they differ much")
 }
 
-// port checks whether a server can listen on an address. running says what uses the port if that is the
-// server itself, or "".
+// port checks whether a server can listen on an address. running names the server if the server
+// itself uses the port, and otherwise returns "".
 func (d *doctor) port(flag, address string, running func() string) {
 	check := "port of " + flag
 	ln, err := servicecmd.ListenTCP(flag, address)
@@ -93,8 +93,8 @@ func (d *doctor) port(flag, address string, running func() string) {
 	d.fail(check, err, "")
 }
 
-// space checks the file system of a folder, or of its next parent that exists. lacking is the state if it has too
-// little space.
+// space checks the file system of a folder, or of its next parent that exists. lacking is the state
+// if it has too little space.
 func (d *doctor) space(check, dir string, need int64, lacking, remedy string) {
 	dir = existing(dir)
 	var fs unix.Statfs_t

@@ -76,7 +76,7 @@ FILE is graven-support-TIME.tar.gz by default, or - for the standard output.`,
 	return cmd
 }
 
-// bundle is what `graven support` has collected.
+// bundle has the files that `graven support` has collected.
 type bundle struct {
 	*ui.App
 	supportFlags

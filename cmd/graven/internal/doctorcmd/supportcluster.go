@@ -19,7 +19,7 @@ import (
 const (
 	// supportTime is how long `graven support` waits for one part.
 	supportTime = 30 * time.Second
-	// supportBytes is how much it takes of one log, or of one process's metrics.
+	// supportBytes bounds the bytes of one log, or of one process's metrics.
 	supportBytes = 16 << 20
 )
 

@@ -23,10 +23,11 @@ import (
 )
 
 const (
-	// maxLogFiles and maxLogLines bound what `graven support` takes of a folder of logs, and of the units' logs.
+	// maxLogFiles bounds the files from a folder of logs, and maxLogLines the lines from the units'
+	// logs.
 	maxLogFiles = 32
 	maxLogLines = "50000"
-	// maxSettingsBytes is how much it reads of a file of variables.
+	// maxSettingsBytes bounds the bytes that are read from a file of variables.
 	maxSettingsBytes = 1 << 20
 	leftOut          = "(left out)"
 )
@@ -73,7 +74,8 @@ func filesIn(dir string, extensions ...string) (paths []string, err error) {
 	return paths, err
 }
 
-// collectSettings adds what the files and variables set, and not the files: their comments may have anything.
+// collectSettings adds the settings from files and variables. It omits the files themselves,
+// because their comments may contain secrets.
 func (b *bundle) collectSettings() {
 	text := "# the environment\n" + b.variablesText(os.Environ())
 	paths, err := filesIn(b.settings, ".yaml", ".yml", ".env")
@@ -108,7 +110,8 @@ func (b *bundle) settingsText(path string) (text string, err error) {
 	return text, err
 }
 
-// variablesText lists the variables of Graven and of S3. It has the values of those only that are known to be no secrets.
+// variablesText lists the variables of Graven and of S3. It shows only the values that are known
+// not to be secrets.
 func (b *bundle) variablesText(environ []string) (text string) {
 	plain := []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION"}
 	for _, name := range b.known {
@@ -175,8 +178,9 @@ func lastLines(path string, most int64) ([]byte, error) {
 
 var secretName = regexp.MustCompile(`TOKEN|SECRET|PASSWORD|KEY`)
 
-// secretTexts is read-only. It has what replaces tokens, JWTs, private keys, signatures of requests to S3, and the user in a URL. Each pattern begins
-// with a fixed text, which is found quickly in a large log.
+// secretTexts is read-only. It has the replacements for tokens, JWTs, private keys, signatures of
+// S3 requests, and the user in a URL. Each pattern begins with a fixed text, which is found quickly
+// in a large log.
 var secretTexts = []struct {
 	pattern *regexp.Regexp
 	instead string
@@ -188,7 +192,8 @@ var secretTexts = []struct {
 	{regexp.MustCompile(`://[^/\s"]+@`), "://" + leftOut + "@"},
 }
 
-// withoutSecrets replaces the known secrets, and what looks like one. A short value would also match harmless text.
+// withoutSecrets replaces the known secrets, and text that looks like a secret. It skips short
+// values, which would also match harmless text.
 func withoutSecrets(data []byte, known []string) []byte {
 	const shortest = 6
 	for _, secret := range known {

@@ -16,7 +16,8 @@ type DomainDisks struct {
 	Impatient map[string]bool // by volume: QEMU fails requests while it is not connected
 }
 
-// ReadDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an overlay.
+// ReadDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an
+// overlay.
 func ReadDisks(in io.Reader, unitSocket func(volume string) string) (DomainDisks, error) {
 	d := DomainDisks{Impatient: map[string]bool{}}
 	for text := xml.NewDecoder(io.LimitReader(in, maxDomain)); ; {
@@ -51,7 +52,8 @@ type diskSource struct {
 	} `xml:"reconnect"`
 }
 
-// volume returns "" for anything else, a snapshot included.
+// volume returns the name of the volume behind the source. It returns "" for any other source,
+// including a snapshot.
 func (s diskSource) volume(unitSocket func(volume string) string) string {
 	name, ok := strings.CutPrefix(filepath.Dir(s.Host.Socket), "/run/graven-")
 	if !ok || s.Protocol != "nbd" || s.Name != name && s.Name != "" || s.Host.Socket != unitSocket(name) {

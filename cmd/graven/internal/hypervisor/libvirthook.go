@@ -23,9 +23,10 @@ import (
 )
 
 const (
-	// bootTime is how long the start of a guest waits for the control plane, which may start at the same time.
+	// bootTime is how long the start of a guest waits for the control plane, which may start at the
+	// same time.
 	bootTime = 2 * time.Minute
-	// hookTime is how long it waits in all.
+	// hookTime bounds a whole run of the hook.
 	hookTime  = 5 * time.Minute
 	maxDomain = 10 << 20 // bytes of XML, as in libvirt
 )
@@ -37,7 +38,7 @@ type Sockets struct {
 	Share     func(socket, user string) error // lets one more user open the socket
 }
 
-// libvirtHook does for a guest's volumes what an operator would.
+// libvirtHook starts and stops the gateways of a domain's volumes, and updates their host lists.
 type libvirtHook struct {
 	*ui.App
 	domain  string
@@ -77,7 +78,8 @@ func NewLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
 	return cmd
 }
 
-// prepare brings the volumes to this host. After an error, libvirt has those released that are here by then.
+// prepare starts the volumes' gateways on this host. After an error, libvirt calls release, which
+// undoes the starts that have succeeded.
 func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 	migrates := h.state.expected(volumes[0], filepath.Join(h.root, "etc/libvirt/qemu", h.domain+".xml"))
 	for _, name := range volumes {
@@ -126,12 +128,14 @@ func (h *libvirtHook) list(ctx context.Context, name string, migrates bool) (ent
 	}
 }
 
-// release lets the volumes leave that the domain was started with.
+// release stops the gateways that prepare has started for the domain, and removes this host from
+// the volumes' host lists.
 func (h *libvirtHook) release(ctx context.Context) (failed error) {
 	for name, used := range h.state.uses(h.domain) {
 		if used.Entry != "" {
 			if ui.Systemctl(ctx, "is-enabled", name) != nil { // else the operator wants it to run
-				// While the host shuts down, the unit's stop waits for libvirt-guests, which waits for this hook.
+				// While the host shuts down, the unit's stop waits for libvirt-guests, which waits
+				// for this hook.
 				failed = errors.Join(failed, ui.Systemctl(ctx, "stop", name, "--job-mode=ignore-dependencies"))
 			}
 			_, err := h.graven(ctx, name, "release", "--entry", used.Entry)
@@ -142,7 +146,8 @@ func (h *libvirtHook) release(ctx context.Context) (failed error) {
 	return failed
 }
 
-// graven runs a command for a volume with the settings of its unit, and returns the ID of the entry that it prints.
+// graven runs a command for a volume with the settings of its unit, and returns the ID of the entry
+// that it prints.
 func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string) (entry string, err error) {
 	self, err := os.Executable()
 	if err != nil {

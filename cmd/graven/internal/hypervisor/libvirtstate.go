@@ -10,13 +10,15 @@ import (
 	"time"
 )
 
-// HookState is a folder in which the hook for libvirt notes which domain uses a volume. It is empty after a restart of the host.
+// HookState is a folder in which the hook for libvirt notes which domain uses a volume. It is empty
+// after a restart of the host.
 type HookState string
 
 const (
 	// HookFolder is the state of the installed hook.
 	HookFolder HookState = "/run/graven/libvirt"
-	// migrateTime is how long after libvirt has announced a migration the start of a domain is its target's.
+	// migrateTime is how long after libvirt has announced a migration the start of a domain counts
+	// as the start of the migration's target.
 	migrateTime = 15 * time.Second
 )
 
@@ -38,8 +40,9 @@ func (s HookState) write(volume, kind string, content []byte) error {
 // expect notes that a domain with this volume is about to migrate here.
 func (s HookState) expect(volume string) error { return s.write(volume, "incoming", nil) }
 
-// expected reports that once. An offline migration is announced like a live one, but starts nothing: it only writes the file with the domain's
-// definition, which a live one does after the start.
+// expected reports, once, whether a live migration was announced for the volume. libvirt announces
+// an offline migration in the same way, but starts nothing: it only writes the file with the
+// domain's definition. A live migration writes that file after the start.
 func (s HookState) expected(volume, definition string) bool {
 	announced, err := os.Stat(s.file(volume, "incoming"))
 	if err != nil || os.Remove(s.file(volume, "incoming")) != nil || time.Since(announced.ModTime()) > migrateTime {
@@ -85,7 +88,7 @@ func (s HookState) Use(volume string) (u VolumeUse, err error) {
 	return u, err
 }
 
-// uses returns those of a domain, by volume.
+// uses returns the records of a domain's volumes, by volume.
 func (s HookState) uses(domain string) map[string]VolumeUse {
 	all := map[string]VolumeUse{}
 	files, _ := os.ReadDir(string(s)) // there is no folder before the first use

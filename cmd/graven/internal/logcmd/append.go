@@ -22,16 +22,16 @@ const maxDepth = 65536
 
 // appendFlags are the flags of `log append`.
 type appendFlags struct {
-	block    ui.Size
-	depth    int
-	timeout  time.Duration
-	progress string
-	trim     bool
-	takeover bool
-	verbose  bool
-	framed   bool
-	metrics  string
-	way      ui.TransportFlags
+	block     ui.Size
+	depth     int
+	timeout   time.Duration
+	progress  string
+	trim      bool
+	takeover  bool
+	verbose   bool
+	framed    bool
+	metrics   string
+	transport ui.TransportFlags
 
 	quorumTimeout time.Duration
 	replaceAfter  time.Duration
@@ -70,7 +70,7 @@ commit.`,
 	f.BoolVar(&fl.trim, "trim", false, "trim the oldest committed records when the log gets full")
 	f.BoolVar(&fl.takeover, "takeover", false, "fence a live writer of the log and take its place")
 	f.BoolVarP(&fl.verbose, "verbose", "v", false, "also show where the time has gone, and the slowest appends")
-	fl.way.Register(f, verbs.Auto)
+	fl.transport.Register(f, verbs.Auto)
 	ui.DurationVar(f, &fl.quorumTimeout, "quorum-timeout", 0, "fail after this time without an ack quorum, such as 5s; 0 waits")
 	ui.DurationVar(f, &fl.replaceAfter, "replace-after", fl.replaceAfter, "replace a replica that is unavailable, or far behind, for this time; 0 or less for never")
 	f.StringVar(&fl.metrics, "metrics-listen", "", "`HOST:PORT` on this machine to serve /metrics on, while the command runs")
@@ -145,7 +145,7 @@ func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in i
 	if err != nil {
 		return err
 	}
-	daemons, err := a.Daemons(fl.way)
+	daemons, err := a.Daemons(fl.transport)
 	if err != nil {
 		return err
 	}

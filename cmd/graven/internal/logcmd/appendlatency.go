@@ -7,7 +7,7 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// appendLatency says where the time of the appends has gone.
+// appendLatency breaks down the latency of the appends by phase.
 type appendLatency struct {
 	Phases  []phaseLatency `json:"phases"`
 	Slowest []slowAppend   `json:"slowest"`

@@ -11,16 +11,17 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// followEvery is the time between two looks for new records.
+// followEvery is the interval between polls for new records.
 const followEvery = 200 * time.Millisecond
 
-// patientLooks is how many looks in a row fail before the user is told: a few do whenever a writer opens the log.
-const patientLooks = 25
+// quietFailures is how many polls in a row may fail before the command prints a note. A few polls
+// fail whenever a writer opens the log.
+const quietFailures = 25
 
-// follow writes records as they are committed, until ctx ends. It never disturbs the writer. A replica set that changes, or a
-// daemon that restarts, is looked up again.
+// follow writes records as they are committed, until ctx ends. It never fences the writer. It looks
+// up the replicas again when the replica set changes or a daemon restarts.
 func (r *reader) follow(ctx context.Context, name string) error {
-	daemons, err := r.app.Daemons(r.way)
+	daemons, err := r.app.Daemons(r.transport)
 	if err != nil {
 		return err
 	}
@@ -51,8 +52,8 @@ func (r *reader) follow(ctx context.Context, name string) error {
 			return ui.WithHint(err, "read again without --from to continue with the oldest record")
 		case errors.Is(err, replog.ErrStopped):
 			return err
-		default: // replicas are away, or have moved
-			if failures++; failures == patientLooks && ctx.Err() == nil {
+		default: // replicas are unavailable, or have moved
+			if failures++; failures == quietFailures && ctx.Err() == nil {
 				ui.Note(r.app.Err, "note: no new records can be read at present: %v; retrying", err)
 			}
 			l, err = replog.Log{}, nil

@@ -10,7 +10,8 @@ import (
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
-// With --framed, records keep their boundaries on standard input and output. All integers are big endian.
+// With --framed, records keep their boundaries on standard input and output. All integers are big
+// endian.
 //
 //	log append reads    u32 length, payload
 //	           writes   u64 LSN, once the record is committed, in the order of the records
@@ -22,7 +23,8 @@ type frameReader struct {
 	most int // bytes of a payload
 }
 
-// next reads a record into buf, which has room for the largest one. It returns io.EOF at the end of the input.
+// next reads a record into buf, which has room for the largest one. It returns io.EOF at the end of
+// the input.
 func (f *frameReader) next(buf []byte) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(f.in, head[:]); err != nil {

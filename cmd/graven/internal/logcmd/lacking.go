@@ -7,8 +7,8 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// lackingText says how many replicas have all committed records, and why the others don't. It
-// returns "" if all have them.
+// lackingText says how many replicas have all committed records, and why the other replicas don't.
+// It returns "" if all replicas are complete.
 func lackingText(lacking []replog.LackingReplica, members int) string {
 	if len(lacking) == 0 {
 		return ""
@@ -26,8 +26,8 @@ func lackingText(lacking []replog.LackingReplica, members int) string {
 	return text
 }
 
-// replicaCheckInterval is how often a running append checks its replicas. Each must have the records that
-// were committed at the check before.
+// replicaCheckInterval is how often a running append checks its replicas. Each must have the
+// records that were committed at the check before.
 const replicaCheckInterval = time.Second
 
 // watchReplicas calls tell when the number of complete replicas changes, until done is closed.

@@ -15,8 +15,8 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// pump appends a stream to a log: one goroutine reads blocks, one submits them, and one receives the
-// commits in the order of the records.
+// pump appends a stream to a log. One goroutine reads blocks, a second submits them, and a third
+// receives the commits in the order of the records.
 type pump struct {
 	w     *replog.Writer
 	depth int
@@ -44,15 +44,15 @@ func newPump(w *replog.Writer, depth, block int, trim bool) *pump {
 	return p
 }
 
-// flight is a record under way.
+// flight is a record in flight: submitted and not yet committed.
 type flight struct {
 	ticket *replog.Ticket
 	begun  time.Time
 	bytes  int
 }
 
-// block is a part of the input. The last one may be short, and has the error that ended the input,
-// such as io.EOF.
+// block is a part of the input. The last block may be short, and has the error that ended the
+// input, such as io.EOF.
 type block struct {
 	data   []byte
 	record bool // data is a record, which may be empty
@@ -73,7 +73,7 @@ func (p *pump) run(ctx context.Context, in io.Reader) error {
 	slots := make(chan struct{}, p.depth)
 	landed := make(chan error, 1)
 	go func() {
-		err := p.land(ctx, flights, slots)
+		err := p.collect(ctx, flights, slots)
 		if err != nil {
 			cancel(err)
 		}
@@ -161,8 +161,8 @@ func (p *pump) submit(ctx context.Context, blocks <-chan block, spare chan<- []b
 	}
 }
 
-// land receives the commits. After ctx has ended, it still counts those that have arrived.
-func (p *pump) land(ctx context.Context, flights <-chan flight, slots <-chan struct{}) error {
+// collect receives the commits. After ctx has ended, it still counts the commits that have arrived.
+func (p *pump) collect(ctx context.Context, flights <-chan flight, slots <-chan struct{}) error {
 	for {
 		if len(flights) == 0 {
 			if err := p.answers.flush(); err != nil {
@@ -213,8 +213,8 @@ func (p *pump) count(f flight) {
 
 // makeRoom trims in steps while less than a quarter of the ring is free, or less than the largest
 // record could need with the pad at the ring's end. All records below end, a record boundary, are
-// committed. Both submit and land call makeRoom: submit may find a full log with nothing under way,
-// and land must trim while submit waits for space.
+// committed. Both submit and collect call makeRoom: submit may find a full log with no record in
+// flight, and collect must trim while submit waits for space.
 func (p *pump) makeRoom(end uint64) error {
 	if !p.trim {
 		return nil
@@ -226,7 +226,7 @@ func (p *pump) makeRoom(end uint64) error {
 	for p.w.Free() < max(capacity/4, 2*format.RecordSize(p.block)) {
 		to, ok := p.steps.next()
 		if !ok {
-			return nil // wait until records under way are committed
+			return nil // wait until the records in flight are committed
 		}
 		if err := p.w.Trim(to); err != nil {
 			return err
@@ -287,7 +287,7 @@ type AppendSummary struct {
 	Replicas []writtenReplica `json:"replicas"`
 	Latency  *appendLatency   `json:"latency,omitempty"` // with --verbose
 
-	lacking string // why the others don't
+	lacking string // why the other replicas are incomplete
 }
 
 func (p *pump) summary(name string, complete bool) AppendSummary {

@@ -22,7 +22,7 @@ func newLogRead(a *ui.App) *cobra.Command {
 	var from uint64
 	var takeover, framed, follow bool
 	var timeout time.Duration
-	var by ui.TransportFlags
+	var transport ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "read NAME",
 		Short: "Write the payloads of a log's records to standard output",
@@ -44,7 +44,7 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/logs.md)")
 	f.BoolVarP(&follow, "follow", "f", false, "continue with new records as they are committed, until interrupted")
 	ui.TimeoutFlag(f, &timeout)
-	by.Register(f, verbs.TCP)
+	transport.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
@@ -55,7 +55,7 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 		if err != nil {
 			return err
 		}
-		r := reader{app: a, api: api, way: by, from: from, framed: framed, out: bufio.NewWriterSize(a.Out, 1<<20)}
+		r := reader{app: a, api: api, transport: transport, from: from, framed: framed, out: bufio.NewWriterSize(a.Out, 1<<20)}
 		if follow && takeover {
 			return ui.Usagef("--follow reads beside the writer: leave out --takeover")
 		}
@@ -70,11 +70,11 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 
 // reader writes payloads to out.
 type reader struct {
-	app  *ui.App
-	api  *openapi.ClientWithResponses
-	way  ui.TransportFlags
-	from uint64
-	out  *bufio.Writer
+	app       *ui.App
+	api       *openapi.ClientWithResponses
+	transport ui.TransportFlags
+	from      uint64
+	out       *bufio.Writer
 
 	framed bool
 	last   int      // keep so many of the last records until release; 0 writes all at once
@@ -97,7 +97,7 @@ func (r *reader) visit(h format.Header, payload []byte) error {
 
 func (r *reader) read(ctx context.Context, name string, takeover bool) error {
 	var err error
-	if r.daemons, err = r.app.Daemons(r.way); err != nil {
+	if r.daemons, err = r.app.Daemons(r.transport); err != nil {
 		return err
 	}
 	w, err := r.app.OpenLog(ctx, ui.LogOpenOf(r.api, r.daemons, "log read", replog.OpenRequest{Log: name, Takeover: takeover, Reading: true}, replog.Options{}))

@@ -22,7 +22,7 @@ type recoverFlags struct {
 	yes        bool
 	takeover   bool
 	timeout    time.Duration
-	way        ui.TransportFlags
+	transport  ui.TransportFlags
 }
 
 func newLogRecover(a *ui.App) *cobra.Command {
@@ -53,7 +53,7 @@ records the loss, and the lost replicas are replaced on other daemons.`,
 	f.BoolVar(&fl.yes, "yes", false, "don't ask before giving up data")
 	f.BoolVar(&fl.takeover, "takeover", false, "fence a live writer of the log and take its place")
 	ui.TimeoutFlag(f, &fl.timeout)
-	fl.way.Register(f, verbs.TCP)
+	fl.transport.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := fl.check(a); err != nil {
 			return err
@@ -85,12 +85,12 @@ type recovery struct {
 
 // How long the command waits for replicas after it has opened the log.
 const (
-	// recoverBound is for replicas that are being filled. The next writer continues
-	// with those that need longer.
+	// recoverBound is for replicas that are being rebuilt. The next writer completes the replicas
+	// that need longer.
 	recoverBound = time.Minute
-	// awayBound is for replicas that are unavailable: a daemon that has just been
-	// restarted has a new address, which arrives with a renewal of the lease.
-	awayBound = 5 * time.Second
+	// unavailableBound is for unavailable replicas: a daemon that has just been restarted has a new
+	// address, which arrives with a renewal of the lease.
+	unavailableBound = 5 * time.Second
 )
 
 func recoverLog(ctx context.Context, a *ui.App, name string, fl recoverFlags) error {
@@ -138,17 +138,17 @@ func (r *recovery) run(ctx context.Context) error {
 	r.CloseLog(w)
 	if err != nil {
 		err = fmt.Errorf("log %s is recovered up to LSN %d, but: %s", r.log, result.CommitLSN, r.names.explain(err.Error()))
-	} else if away := result.Unavailable(); len(away) > 0 {
+	} else if down := result.Unavailable(); len(down) > 0 {
 		ui.Note(r.Err, "note: the log works without the replicas on %s: restart the agents, or replace a replica with `graven log replace %s --from %s`",
-			ui.Listed(away), r.log, away[0])
+			ui.Listed(down), r.log, down[0])
 	}
 	return errors.Join(err, r.ShowValue(result, result.rows))
 }
 
 // open opens the log. It waits for replicas, for the user's answer if data would be lost, and for
-// new replicas in place of lost ones.
+// the replacement of lost replicas.
 func (r *recovery) open(ctx context.Context) (*replog.Writer, error) {
-	daemons, err := r.Daemons(r.way)
+	daemons, err := r.Daemons(r.transport)
 	if err != nil {
 		return nil, err
 	}
@@ -201,9 +201,9 @@ func (r *recovery) unsettled(w *replog.Writer, after time.Duration) (why string,
 		switch {
 		case !s.Settled && after < recoverBound:
 			return fmt.Sprintf("replica %s is %s, %s behind", s.ID, s.Stage, ui.HumanSize(s.Lag)), nil
-		case s.Stage == stageAway && w.Loss() != nil && !r.notes.refused():
+		case s.Stage == stageUnavailable && w.Loss() != nil && !r.notes.refused():
 			return fmt.Sprintf("replica %s will be replaced", s.ID), nil
-		case s.Stage == stageAway && after < awayBound:
+		case s.Stage == stageUnavailable && after < unavailableBound:
 			return fmt.Sprintf("replica %s is unavailable", s.ID), nil
 		}
 	}

@@ -13,9 +13,9 @@ import (
 // lossQuestion asks the user whether to give up data.
 type lossQuestion struct {
 	*recovery
-	refuse context.CancelCauseFunc // ends the open
-	before func()                  // to be called before anything is written to stderr
-	person *ui.Question            // nil until the first question
+	refuse   context.CancelCauseFunc // ends the open
+	before   func()                  // to be called before anything is written to stderr
+	question *ui.Question            // nil until the first question
 }
 
 // ask is the callback Options.AcceptLoss of replog. If the user refuses, the open ends. If ctx ends,
@@ -43,10 +43,10 @@ func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 }
 
 func (q *lossQuestion) answer(ctx context.Context) (text string, ok bool) {
-	if q.person == nil {
-		q.person = &ui.Question{In: q.In, Out: q.Err}
+	if q.question == nil {
+		q.question = &ui.Question{In: q.In, Out: q.Err}
 	}
-	return q.person.Ask(ctx, "Type the log's name to give up this data permanently: ")
+	return q.question.Ask(ctx, "Type the log's name to give up this data permanently: ")
 }
 
 // givenUp describes the data that a recovery gives up.

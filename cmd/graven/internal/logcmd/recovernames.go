@@ -12,8 +12,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// names maps replica IDs to daemons, for the notes and the result of a recovery, which also name replicas that have left the set. It is
-// safe for concurrent use.
+// names maps replica IDs to daemons, for the notes and the result of a recovery, which also name
+// replicas that have left the set. It is safe for concurrent use.
 type names struct {
 	mu     sync.Mutex
 	daemon map[string]string // by replica ID; a log has few

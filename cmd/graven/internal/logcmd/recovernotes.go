@@ -75,7 +75,7 @@ func (n *replicaNotes) refused() bool {
 	return n.refusal
 }
 
-// mute stops the notes: the user does not need those of the writer's end.
+// mute stops the notes: the user does not need the notes about closing the log.
 func (n *replicaNotes) mute() {
 	n.mu.Lock()
 	defer n.mu.Unlock()

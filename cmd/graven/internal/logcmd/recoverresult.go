@@ -24,15 +24,15 @@ type recoveredReplica struct {
 	DaemonID   string `json:"daemon_id"`
 	ReplicaID  string `json:"replica_id"`
 	State      string `json:"state"`       // in the control plane: present, allocated or learner
-	Stage      string `json:"stage"`       // of its session, from away to member
+	Stage      string `json:"stage"`       // of its session, from "away" to "member"
 	TakesPart  bool   `json:"takes_part"`  // its acknowledgements count
 	DurableLSN uint64 `json:"durable_lsn"` // what it has persisted in this epoch
 	Lag        uint64 `json:"lag_bytes"`
 	Error      string `json:"error,omitempty"` // why it is unavailable
 }
 
-// stageAway is the stage of a replica without a session.
-const stageAway = "away"
+// stageUnavailable is the stage of a replica without a session.
+const stageUnavailable = "away"
 
 func (r *recovery) result(w *replog.Writer) *RecoverResult {
 	g := w.Grant()
@@ -54,7 +54,7 @@ func (r *recovery) replica(s *core.ReplicaStatus) recoveredReplica {
 		DaemonID: r.names.of(id), ReplicaID: id, State: s.State.String(), Stage: s.Stage,
 		TakesPart: s.Counts, DurableLSN: s.Durable, Lag: s.Lag,
 	}
-	if s.Stage == stageAway && s.Reason != nil {
+	if s.Stage == stageUnavailable && s.Reason != nil {
 		out.Error = s.Reason.Error()
 	}
 	return out
@@ -64,7 +64,7 @@ func (r *recovery) replica(s *core.ReplicaStatus) recoveredReplica {
 func (res *RecoverResult) Unavailable() []string {
 	var ids []string
 	for _, r := range res.Replicas {
-		if r.Stage == stageAway {
+		if r.Stage == stageUnavailable {
 			ids = append(ids, r.DaemonID)
 		}
 	}
@@ -93,7 +93,7 @@ func (res *RecoverResult) rows(t *ui.Table) {
 		case r.TakesPart:
 			part++
 			session = "takes part"
-		case r.Stage == stageAway:
+		case r.Stage == stageUnavailable:
 			durable, behind = "", ""
 		}
 		t.Row(r.DaemonID, r.State, session, durable, behind)

@@ -33,7 +33,7 @@ func (w *replaceWait) run(ctx context.Context) error {
 		case err != nil:
 			w.Progress(fmt.Sprintf("can't get the progress: %v; retrying", err))
 		default:
-			if done, err := w.look(rsp.Body); done || err != nil {
+			if done, err := w.poll(rsp.Body); done || err != nil {
 				return err
 			}
 		}
@@ -45,9 +45,9 @@ func (w *replaceWait) run(ctx context.Context) error {
 	}
 }
 
-// look reports whether the replacement is complete, and then shows the log. It returns an error if
+// poll reports whether the replacement is complete, and then shows the log. It returns an error if
 // the replacement was cancelled.
-func (w *replaceWait) look(body []byte) (done bool, err error) {
+func (w *replaceWait) poll(body []byte) (done bool, err error) {
 	l, err := ui.Decoded[openapi.Log](body)
 	if err != nil {
 		return false, w.Ended(err)

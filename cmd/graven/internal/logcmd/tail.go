@@ -20,7 +20,7 @@ func newLogTail(a *ui.App) *cobra.Command {
 	var records int
 	var framed, follow bool
 	var timeout time.Duration
-	var by ui.TransportFlags
+	var transport ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "tail NAME",
 		Short: "Write the payloads of a log's last records to standard output",
@@ -37,7 +37,7 @@ disturbs the log's writer.`,
 	f.BoolVarP(&follow, "follow", "f", false, "continue with new records as they are committed, until interrupted")
 	f.BoolVar(&framed, "framed", false, "write each record with its LSN and length (docs/integrate/logs.md)")
 	ui.TimeoutFlag(f, &timeout)
-	by.Register(f, verbs.TCP)
+	transport.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if records < 1 || records > maxTail {
 			return ui.Usagef("--records is %d: must be 1 to %d", records, maxTail)
@@ -51,7 +51,7 @@ disturbs the log's writer.`,
 		if err != nil {
 			return err
 		}
-		r := reader{app: a, api: api, way: by, framed: framed, out: bufio.NewWriterSize(a.Out, 1<<20), last: records}
+		r := reader{app: a, api: api, transport: transport, framed: framed, out: bufio.NewWriterSize(a.Out, 1<<20), last: records}
 		if follow {
 			return r.follow(ctx, args[0])
 		}
@@ -63,13 +63,13 @@ disturbs the log's writer.`,
 	return cmd
 }
 
-// record is one that a reader keeps.
+// record is a record that `log tail` has buffered.
 type record struct {
 	header  format.Header
 	payload []byte
 }
 
-// keep remembers a record, and forgets the oldest one if there are too many.
+// keep buffers a record, and drops the oldest record if the buffer is full.
 func (r *reader) keep(h format.Header, payload []byte) {
 	if len(r.kept) == r.last {
 		r.kept[0] = record{}
@@ -78,7 +78,7 @@ func (r *reader) keep(h format.Header, payload []byte) {
 	r.kept = append(r.kept, record{h, bytes.Clone(payload)})
 }
 
-// release writes the records that were kept. Later ones are written at once.
+// release writes the buffered records. Later records are written at once.
 func (r *reader) release() error {
 	kept := r.kept
 	r.kept, r.last = nil, 0

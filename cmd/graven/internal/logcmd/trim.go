@@ -16,7 +16,7 @@ func newLogTrim(a *ui.App) *cobra.Command {
 	var to uint64
 	var all bool
 	var timeout time.Duration
-	var by ui.TransportFlags
+	var transport ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "trim NAME",
 		Short: "Remove the oldest records of a log, to make room",
@@ -30,7 +30,7 @@ writer trims its log itself.`,
 	f.Uint64Var(&to, "to", 0, "remove all records below this `LSN`, at which a record must begin")
 	f.BoolVar(&all, "all", false, "remove all records")
 	ui.TimeoutFlag(f, &timeout)
-	by.Register(f, verbs.TCP)
+	transport.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == cmd.Flags().Changed("to") {
 			return ui.Usagef("say what to remove: --to LSN, or --all")
@@ -44,7 +44,7 @@ writer trims its log itself.`,
 		if err != nil {
 			return err
 		}
-		daemons, err := a.Daemons(by)
+		daemons, err := a.Daemons(transport)
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 func newLogVerify(a *ui.App) *cobra.Command {
 	var takeover bool
 	var timeout time.Duration
-	var by ui.TransportFlags
+	var transport ui.TransportFlags
 	cmd := &cobra.Command{
 		Use:   "verify NAME",
 		Short: "Check and compare all replicas of a log",
@@ -34,7 +34,7 @@ fences the writer instead.`,
 	}
 	cmd.Flags().BoolVar(&takeover, "takeover", false, "fence a live writer first")
 	ui.TimeoutFlag(cmd.Flags(), &timeout)
-	by.Register(cmd.Flags(), verbs.TCP)
+	transport.Register(cmd.Flags(), verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
@@ -45,7 +45,7 @@ fences the writer instead.`,
 		if err != nil {
 			return err
 		}
-		daemons, err := a.Daemons(by)
+		daemons, err := a.Daemons(transport)
 		if err != nil {
 			return err
 		}

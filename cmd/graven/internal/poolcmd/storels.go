@@ -93,7 +93,7 @@ type StoredVolume struct {
 	Problem     string    `json:"problem,omitempty"`
 }
 
-// storedVolumeOf returns a volume's item. asked says that the cluster has said which volumes it knows.
+// storedVolumeOf returns a volume's item. asked is set if the API has listed the cluster's volumes.
 func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) StoredVolume {
 	out := StoredVolume{
 		VolumeID: v.ID, Name: v.Name, SizeBytes: v.Size, StoredBytes: v.Bytes, Snapshots: v.Snapshots, Checkpoint: v.Time, Segments: v.Segments, Missing: v.Missing, Daemons: v.Daemons,

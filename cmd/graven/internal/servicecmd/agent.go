@@ -26,7 +26,7 @@ type AgentFlags struct {
 	ttl, scrubEvery                                                     time.Duration
 	spin                                                                ui.SpinFlags
 	RDMA                                                                RDMAFlags
-	insecure, untried, Sized                                            bool // sized: --pool-size is set
+	insecure, untried, Sized                                            bool // Sized: --pool-size is set
 }
 
 // NewAgentFlags returns the flags with their defaults.
@@ -121,7 +121,7 @@ var optionFlags = map[string]string{
 	"StoreDir": "store-dir", "StoreSize": "store-size", "StoreListen": "store-listen", "StoreAdvertise": "store-advertise",
 }
 
-// asFlag makes the error of a field in agent.Options one of the flag that sets it.
+// asFlag turns an error about a field of agent.Options into a usage error about the field's flag.
 func asFlag(err error) error {
 	var option *agent.OptionError
 	if !errors.As(err, &option) || optionFlags[option.Field] == "" {

@@ -34,7 +34,8 @@ func TestNoScrubs(t *testing.T) {
 	}
 }
 
-// TestFailedFirstStartLeavesNothing: the next start begins as the first one did, and may choose another size and place.
+// TestFailedFirstStartLeavesNothing: the next start begins as the first one did, and may choose
+// another size and place.
 func TestFailedFirstStartLeavesNothing(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")

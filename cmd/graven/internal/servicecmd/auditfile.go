@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// auditFile appends records to a file. If the file was renamed or removed, the next record
-// creates a new one. It is safe for concurrent use.
+// auditFile appends records to a file. If the file was renamed or removed, the next record creates
+// a new file. It is safe for concurrent use.
 type auditFile struct {
 	path  string
 	spare *slog.Logger // gets records that can't be written
@@ -49,7 +49,7 @@ func (a *auditFile) Write(record []byte) (int, error) {
 	return len(record), nil
 }
 
-// follow reopens the file if the path now names another one, or none.
+// follow reopens the file if the path now names another file, or no file.
 func (a *auditFile) follow() error {
 	if a.f != nil {
 		named, err := os.Stat(a.path)

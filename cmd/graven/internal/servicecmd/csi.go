@@ -27,7 +27,7 @@ func NewCSI(a *ui.App, controller *cobra.Command) *cobra.Command {
 	return ui.Group("csi", "Run the driver for Kubernetes", "", controller, newCSINode(a))
 }
 
-// CSIFlags are those of both parts of the driver.
+// CSIFlags are the flags that the controller and the node plugin share.
 type CSIFlags struct{ endpoint, Cluster string }
 
 var labelValue = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)

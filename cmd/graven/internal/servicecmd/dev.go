@@ -223,7 +223,7 @@ func (d *dev) run(ctx context.Context) error {
 	}()
 	d.say(d.Out, "server  pid %-7d %s", os.Getpid(), d.url)
 
-	err = d.attend(ctx, served)
+	err = d.supervise(ctx, served)
 	d.stopAgents()
 	stopServing()
 	err = errors.Join(err, <-served)
@@ -233,7 +233,8 @@ func (d *dev) run(ctx context.Context) error {
 	return err
 }
 
-// volumeStore returns where volumes are created that name no store: on the agents' disks if there are several.
+// volumeStore returns the default store for volumes: the agents' store disks if there are several
+// agents.
 func (d *dev) volumeStore(ctx context.Context) (url string, err error) {
 	if d.daemons > 1 {
 		return store.ClusterStore, nil
@@ -252,9 +253,9 @@ func (d *dev) giveUp(err error) {
 	os.Exit(ui.ExitFailed)
 }
 
-// attend brings the cluster up, and returns when the cluster must end. If served delivers the
-// server's error, attend puts nil back for run.
-func (d *dev) attend(ctx context.Context, served chan error) error {
+// supervise brings the cluster up, and returns when the cluster must end. If served delivers the
+// server's error, supervise puts nil back for run.
+func (d *dev) supervise(ctx context.Context, served chan error) error {
 	up, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	watched := make(chan struct{})

@@ -54,7 +54,8 @@ func (d *dev) agentArgs(id string) []string {
 	return args
 }
 
-// warnOfLargerPool says that an agent's pool stays larger than --pool-size. The agent itself says so only in its log.
+// warnOfLargerPool says that an agent's pool stays larger than --pool-size. The agent itself says
+// so only in its log.
 func (d *dev) warnOfLargerPool(id string) {
 	info, err := os.Stat(filepath.Join(d.folder.pool(id), agent.PoolFile))
 	if err == nil && d.sized && info.Size() > int64(d.pool) {
@@ -175,9 +176,10 @@ func (d *dev) waitUp(ctx context.Context, before map[string]time.Time) (int, err
 	return up, nil
 }
 
-// waitAgent returns the daemon once it is up, or drained, with its disk for volumes, and has registered since before,
-// or nil if its process has ended; reportEnd says why. The incarnation does not tell:
-// if a start was so short that the pool doesn't have its number, the next one has the same.
+// waitAgent returns the daemon once it is up or drained, has reported its store disk, and has
+// registered after before. It returns nil if the agent's process has ended; reportEnd says why.
+// Incarnations can't tell two starts apart: if a start was so short that the pool has not stored
+// its number, the next start has the same number.
 func (d *dev) waitAgent(ctx context.Context, c *devAgent, before time.Time, tick <-chan time.Time) (*store.Daemon, error) {
 	for {
 		if x, ok := d.store.View().Daemon(c.id); ok && x.State != store.DaemonDown && !x.RegisteredAt.Equal(before) && x.Disk != nil && x.Disk.Offered {
@@ -210,9 +212,9 @@ func (d *dev) command(c *devAgent) string {
 
 // announce says that the cluster is ready, how durable its medium is, and what to try next.
 func (d *dev) announce(up int) {
-	media, honestly := d.truth()
+	media, durability := d.detectedMedia()
 	d.say(d.Out, "ready %s after %.1f s: %d of %d daemons up, media %s (%s)",
-		d.url, time.Since(d.began).Seconds(), up, d.daemons, media, honestly)
+		d.url, time.Since(d.began).Seconds(), up, d.daemons, media, durability)
 	me := d.shortName()
 	usable := up
 	for _, c := range d.agents {
@@ -246,9 +248,9 @@ func (d *dev) announce(up int) {
 		text, create, me, ui.ShellWord(d.self), me, ui.ShellWord(d.self), me)
 }
 
-// truth returns the medium that the daemons have detected, and what an acknowledgement means on
-// it.
-func (d *dev) truth() (media, honestly string) {
+// detectedMedia returns the medium that the daemons have detected, and what an acknowledgement
+// means on that medium.
+func (d *dev) detectedMedia() (media, durability string) {
 	for _, c := range d.agents {
 		if x, ok := d.store.View().Daemon(c.id); ok && x.Media == agent.MediaVolatile && d.media != agent.MediaVolatile {
 			return agent.MediaVolatile, "--data is in memory: lost when the machine restarts"
@@ -257,7 +259,7 @@ func (d *dev) truth() (media, honestly string) {
 	return d.media, ui.DurabilityText(d.media, d.durability)
 }
 
-// firstCapacity is the capacity of the first log: one that a pool has room for.
+// firstCapacity returns a capacity for the suggested first log that fits into a pool.
 func firstCapacity(pool ui.Size) ui.Size { return min(256<<20, max(1<<20, pool/2&^(1<<20-1))) }
 
 // shortName is how a user in the current folder can call this program.

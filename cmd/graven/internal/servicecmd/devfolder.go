@@ -156,8 +156,9 @@ func running(pid int) bool {
 	return !ok || !strings.HasPrefix(state, "Z")
 }
 
-// claim stores the medium, or compares it with the stored one: a cluster keeps the medium that it was created with. Volatile pools are
-// lost with their agents, so etcd's data is deleted, too. A start that fails before that leaves the choice to the next one.
+// claim stores the medium, or compares it with the stored medium: a cluster keeps the medium that
+// it was created with. Volatile pools are lost with their agents, so claim deletes etcd's data,
+// too. A start that fails before claim leaves the choice to the next start.
 func (f *devFolder) claim(media string) error {
 	name := filepath.Join(f.path, "dev.json")
 	b, err := os.ReadFile(name)

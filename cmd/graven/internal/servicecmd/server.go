@@ -166,7 +166,8 @@ func serveAPI(ctx context.Context, st *store.Store, ln net.Listener, o server.Op
 	return g.Wait()
 }
 
-// volumeStore returns the URL of the store that --volume-store names. The server itself never uses the store.
+// volumeStore returns the URL of the store that --volume-store names. The server itself never uses
+// the store.
 func volumeStore(text string) (string, error) {
 	if text == "" {
 		return "", nil

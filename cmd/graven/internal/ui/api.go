@@ -21,7 +21,7 @@ func (a *App) Client() (*openapi.ClientWithResponses, error) {
 	return c.API(), nil
 }
 
-// Dialer is what client's calls go through.
+// Dialer returns the client that sends the requests of [App.Client].
 func (a *App) Dialer() (*apiclient.Client, error) {
 	list, err := ParseEndpoints(a.Endpoints)
 	if err != nil {
@@ -54,7 +54,7 @@ func ParseEndpoints(list string) ([]string, error) {
 	return out, nil
 }
 
-// Checked turns an answer that is an error into one.
+// Checked turns an error response of the API into an error.
 func Checked[R openapi.Response](rsp R, err error) (R, error) {
 	if err != nil {
 		return rsp, err
@@ -62,7 +62,8 @@ func Checked[R openapi.Response](rsp R, err error) (R, error) {
 	return rsp, openapi.Check(rsp)
 }
 
-// ServerTime returns the time of an answer by the server's clock, by which its other times are; or else this host's.
+// ServerTime returns the time of a response by the server's clock, which also stamps the times in
+// its body. Without a Date header, it returns this host's time.
 func ServerTime(rsp *http.Response) time.Time {
 	if at, err := http.ParseTime(rsp.Header.Get("Date")); err == nil {
 		return at
@@ -70,8 +71,8 @@ func ServerTime(rsp *http.Response) time.Time {
 	return time.Now()
 }
 
-// Remove makes a DELETE. Where a server may have done it and its answer was lost,
-// another one finds nothing any more, and that is what was asked for.
+// Remove sends a DELETE request. If a server's response was lost, that server may have deleted the
+// object, so "not found" from the next server counts as success.
 func Remove[R openapi.Response](ctx context.Context, call func(ctx context.Context) (R, error)) error {
 	ctx, lost := apiclient.NoteLost(ctx)
 	_, err := Checked(call(ctx))

@@ -33,7 +33,7 @@ type App struct {
 	Config    string
 	localTime bool
 	Given     map[string]settings.Value // settings from variables and the config file, for flags that the command line does not set
-	log       *logQueue                 // in front of err, for server, agent and dev
+	log       *logQueue                 // in front of Err, for server, agent and dev
 	Build     Build
 }
 

@@ -15,12 +15,13 @@ type Question struct {
 	lines chan string // that the user types, after the first question
 }
 
-// Confirm makes the user type the name or ID of what will be deleted.
+// Confirm makes the user type the name or ID of the object that will be deleted.
 func (a *App) Confirm(ctx context.Context, what, want string) error {
 	return a.ConfirmTo(ctx, "delete it permanently", "deleted", what, want)
 }
 
-// ConfirmTo makes the user type the name or ID of what will be changed for good. done is what was not done without that.
+// ConfirmTo makes the user type want, the name or ID of the object that will be changed
+// permanently. do names the change in the question, and done in the error after a wrong answer.
 func (a *App) ConfirmTo(ctx context.Context, do, done, what, want string) error {
 	return (&Question{In: a.In, Out: a.Err}).Confirm(ctx, do, done, what, want)
 }

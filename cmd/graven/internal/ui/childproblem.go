@@ -8,7 +8,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// ChildProblem is the error of a command that the hook has run.
+// ChildProblem is the error of a graven command that has run as a child process with -o json.
 type ChildProblem struct{ ownProblem }
 
 func (p *ChildProblem) Error() string { return p.Detail }

@@ -23,7 +23,7 @@ import (
 type Credentials struct {
 	Files     identity.Files
 	tokenFile string
-	Loaded    *identity.TLS // from files; nil until tls is called
+	Loaded    *identity.TLS // from Files; nil until TLS is called
 }
 
 // tokenVariable holds a token itself. There is no such flag, because all users of a machine
@@ -101,7 +101,8 @@ func (c *Credentials) APIOptions(endpoints []string, log *slog.Logger) (apiclien
 	return o, nil
 }
 
-// FileHint says what to do about a file that can't be read: another hint unless it is there, for other users.
+// FileHint returns the hint for a file that can't be read: how to grant access if permission was
+// denied, and otherwise the given hint.
 func FileHint(err error, other string) string {
 	if file, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrPermission) {
 		path := ShellWord(file.Path)

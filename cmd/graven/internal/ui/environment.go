@@ -18,7 +18,8 @@ func CleanVariables() {
 	}
 }
 
-// environmentIn returns the variables of a config file that is one for systemd's EnvironmentFile=, and nil for any other.
+// environmentIn returns the variables of a config file in the format of systemd's EnvironmentFile=.
+// It returns nil for any other file.
 func environmentIn(file string) []string {
 	if !strings.HasSuffix(file, ".env") {
 		return nil
@@ -30,7 +31,8 @@ func environmentIn(file string) []string {
 	return settings.EnvironmentFile(b)
 }
 
-// exportVariables sets the variables that this process lacks, such as S3 keys. Of two with one name, the later one counts.
+// exportVariables sets the variables that this process lacks, such as S3 keys. If a name occurs
+// twice, the later value counts.
 func exportVariables(environ []string) {
 	for _, v := range slices.Backward(environ) {
 		if name, text, _ := strings.Cut(v, "="); os.Getenv(name) == "" {

@@ -162,7 +162,7 @@ func ProblemHint(p *openapi.Problem) string {
 	}
 }
 
-// apiProblem is an error of the API, as it came, with what to do next.
+// apiProblem is an unchanged problem of the API, with a hint.
 type apiProblem struct {
 	openapi.Problem
 	Hint string `json:"hint,omitempty"`

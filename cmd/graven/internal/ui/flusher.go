@@ -14,9 +14,10 @@ import (
 // flusherMark is set in the environment of a process that BecomeFlusher has started again.
 const flusherMark = "_GRAVEN_IO_FLUSHER"
 
-// BecomeFlusher tells the kernel that a disk stands on this process. Otherwise a host that is short of memory may have the process wait for writes to
-// that very disk. The mark is a thread's, and is inherited. So the program starts again from a marked thread, without the capability that it was
-// given for this.
+// BecomeFlusher tells the kernel that this process serves a block device (PR_SET_IO_FLUSHER).
+// Otherwise, a host that is short of memory may make the process wait for writeback to that same
+// device. The flag belongs to a thread and is inherited, so the program executes itself again from
+// a flagged thread, and drops the capability that it needed to set the flag.
 func BecomeFlusher(ctx context.Context, log *slog.Logger) {
 	if os.Getenv(flusherMark) != "" {
 		return

@@ -9,14 +9,16 @@ import (
 	"golang.org/x/term"
 )
 
-// WrapFlags wraps the descriptions of flags in help to the width of the terminal, and shortens the line that is too long for nested commands.
+// WrapFlags wraps the descriptions of flags in help to the width of the terminal, and shortens the
+// line that is too long for nested commands.
 func WrapFlags(root *cobra.Command, width int) {
 	root.SetUsageTemplate(strings.NewReplacer(
 		"FlagUsages", fmt.Sprintf("FlagUsagesWrapped %d", width), "for more information about a command", "for more about a command",
 	).Replace(root.UsageTemplate()))
 }
 
-// width is that of the user's terminal, also if the output goes to a pager; 0 without a terminal.
+// width returns the width of the user's terminal, also if the output goes to a pager. It returns 0
+// without a terminal.
 func (s *Streams) width() int {
 	for _, stream := range []any{s.Out, s.Err} {
 		if f, ok := stream.(*os.File); ok {

@@ -26,7 +26,8 @@ func splitLabels(text string) (all []string) {
 	return all
 }
 
-// ParseLabels parses arguments with one or several KEY=VALUE. Labels have no commas or spaces; the server checks the other characters.
+// ParseLabels parses arguments with one or several KEY=VALUE. Labels have no commas or spaces; the
+// server checks the other characters.
 func ParseLabels(args []string) (openapi.Labels, error) {
 	var labels openapi.Labels
 	for _, arg := range args {

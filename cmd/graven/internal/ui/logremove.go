@@ -6,9 +6,8 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// RemoveLog deletes the log that has the name now, by its ID. If an answer is lost and the request
-// is repeated at another server, it can't delete a newer log of that name, and "not found" means
-// success.
+// RemoveLog looks up a log by name and deletes it by ID. If a response is lost and the request is
+// repeated at another server, the request can't delete a newer log with the same name.
 func RemoveLog(ctx context.Context, api *openapi.ClientWithResponses, name string) error {
 	l, err := FindLog(ctx, api, name)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// ReplicaText lists the daemons, each with what its replica lacks.
+// ReplicaText lists the daemons of the replicas, and marks learners and deficient replicas.
 func ReplicaText(replicas []openapi.Replica) string {
 	text := ""
 	for i, r := range replicas {
@@ -31,7 +31,7 @@ func Members(l *openapi.Log) []openapi.Replica {
 	return slices.DeleteFunc(slices.Clone(l.Replicas), func(r openapi.Replica) bool { return r.State == openapi.ReplicaLearner })
 }
 
-// OwnerText returns who may use the log.
+// OwnerText names the log's owner and groups.
 func OwnerText(l *openapi.Log) string {
 	if len(l.Groups) == 0 {
 		return l.Owner

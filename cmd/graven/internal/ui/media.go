@@ -35,7 +35,8 @@ func CheckPoolMedia(media, durability string) error {
 	return nil
 }
 
-// WarnVolatile says that a new log is in memory, which the user has not asked for. That is so where the cluster has nothing else.
+// WarnVolatile warns if a new log is on volatile pools although the user has requested no medium.
+// The control plane chooses volatile pools only if the cluster has no others.
 func (a *App) WarnVolatile(ctx context.Context, api *openapi.ClientWithResponses, asked string, replicas []openapi.Replica) {
 	if asked != "" || len(replicas) == 0 {
 		return

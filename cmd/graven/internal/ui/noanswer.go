@@ -45,7 +45,8 @@ func proxyHint(err error) string {
 	return fmt.Sprintf("add %s to the list in NO_PROXY if it can be reached without the proxy; else correct %s", p.Server, p.Variable)
 }
 
-// NoEtcdHint returns what to do when no etcd member has answered. Its client uses the proxy for https, whatever the endpoint's scheme is.
+// NoEtcdHint returns what to do when no etcd member has answered. Its client uses the proxy for
+// https, whatever the endpoint's scheme is.
 func NoEtcdHint(endpoints []string, proxy func(*http.Request) (*url.URL, error)) string {
 	hint := fmt.Sprintf("check --etcd-endpoints (%s), and that etcd is running", strings.Join(endpoints, ","))
 	for _, e := range endpoints {
@@ -61,7 +62,7 @@ func NoEtcdHint(endpoints []string, proxy func(*http.Request) (*url.URL, error))
 	return hint
 }
 
-// IsType reports whether an error is, or wraps, one of the type.
+// IsType reports whether an error has the type E, or wraps an error of that type.
 func IsType[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
 	return ok

@@ -21,22 +21,24 @@ const (
 	DefaultReplaceAfter = 10 * time.Minute
 )
 
-// LogOpen is the open of a log by a command.
+// LogOpen has the parameters with which a command opens a log.
 type LogOpen struct {
 	api     *openapi.ClientWithResponses
 	Control replog.Control
 	request replog.OpenRequest
 	options replog.Options
-	// AcceptLoss, unless nil, makes options.AcceptLoss. That calls quiet before it asks the user, and refuse to end the open.
+	// AcceptLoss, unless nil, returns the callback for [replog.Options.AcceptLoss]. The callback
+	// calls quiet before it asks the user, and refuse to abort the open.
 	AcceptLoss func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool
 }
 
-// LogOpenOf returns the usual open for a command with this name.
+// LogOpenOf returns the usual parameters. The command's name becomes the writer's name.
 func LogOpenOf(api *openapi.ClientWithResponses, daemons *sdk.Daemons, command string, r replog.OpenRequest, o replog.Options) LogOpen {
 	return LogOpen{api: api, Control: daemons.Control(api, command), request: r, options: daemons.Options(o)}
 }
 
-// OpenLog opens a log, and tells the user what it waits for. Its errors have hints, which a caller may replace.
+// OpenLog opens a log, and tells the user what it waits for. Its errors have hints, which a caller
+// may replace.
 func (a *App) OpenLog(ctx context.Context, o LogOpen) (*replog.Writer, error) {
 	quiet := a.ExplainWait(ctx, o.api, o.request.Log)
 	defer quiet()
@@ -55,7 +57,7 @@ func (a *App) OpenLog(ctx context.Context, o LogOpen) (*replog.Writer, error) {
 // LaneHint is for errors with --via verbs.
 const LaneHint = "without --via verbs, replicas without RDMA are written by TCP; `graven agent --check-rdma` on a host shows what is missing"
 
-// OpenFailed adds to the error of an open what to do next.
+// OpenFailed adds a hint to the error of an open.
 func OpenFailed(err error) error {
 	switch {
 	case errors.Is(err, replog.ErrInUse):
@@ -81,7 +83,8 @@ func Settle(ctx context.Context, w *replog.Writer) {
 	_ = w.Settle(ctx) // a replica that needs longer is brought up to date at the next open
 }
 
-// CloseLog closes a log whose work is done, so that a failure is only worth a note.
+// CloseLog closes a log after the command has done its work, so it reports a failure only as a
+// note.
 func (a *App) CloseLog(w *replog.Writer) {
 	if err := w.Close(); err != nil {
 		Note(a.Err, "note: %v; the writer's lease will expire", err)

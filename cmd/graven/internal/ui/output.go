@@ -29,7 +29,7 @@ func (a *App) ShowJSON(body []byte) error {
 	return err
 }
 
-// ShowValue is like show, for a result that does not come from the API.
+// ShowValue is like [App.Show], for a result that does not come from the API.
 func (a *App) ShowValue(v any, table func(t *Table)) error {
 	body, err := json.Marshal(v)
 	if err != nil {
@@ -85,7 +85,7 @@ func StampIn(t time.Time, zone *time.Location) string {
 // Stamp formats a time for a cell.
 func (t *Table) Stamp(at time.Time) string { return StampIn(at, t.Zone) }
 
-// Zone is UTC, or that of --local-time.
+// Zone returns the time zone of tables: UTC, or the local zone with --local-time.
 func (a *App) Zone() *time.Location {
 	if a.localTime {
 		return time.Local

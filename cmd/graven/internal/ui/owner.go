@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// OwnerFlags say to whom a log or a volume shall belong.
+// OwnerFlags set the owner and the groups of a log or a volume.
 type OwnerFlags struct {
 	owner  string
 	groups []string
@@ -51,7 +51,7 @@ func heldByAgent(err error) bool {
 	return ok && p.Problem.Type == openapi.ProblemLogInUse && p.Problem.Writer != nil && p.Problem.Writer.Recovering
 }
 
-// SetOwner changes to whom a log belongs, with its volume, and returns the log.
+// SetOwner changes the owner and the groups of a log and its volume, and returns the log.
 func SetOwner(ctx context.Context, api *openapi.ClientWithResponses, log string, r *openapi.SetLogOwnerRequest) (openapi.Log, error) {
 	_, err := Checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
 	for begun := time.Now(); heldByAgent(err) && time.Since(begun) < repairTime && Sleep(ctx, repairPoll) == nil; {

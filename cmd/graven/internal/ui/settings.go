@@ -19,7 +19,7 @@ import (
 // can be set in the environment and the config file.
 const SettingKey = "graven_setting"
 
-// AsSettings marks all flags of the set but those named.
+// AsSettings marks all flags of the set as settings, except the named flags.
 func AsSettings(fs *pflag.FlagSet, except ...string) {
 	fs.VisitAll(func(f *pflag.Flag) {
 		if !slices.Contains(except, f.Name) {
@@ -41,8 +41,8 @@ func IsSetting(f *pflag.Flag) bool {
 	return ok
 }
 
-// ApplySettings sets the flags that the command line does not set, from the environment or else from
-// the config file. It stores the values in a.given.
+// ApplySettings sets the flags that the command line does not set, from the environment or else
+// from the config file. It stores the values in a.Given.
 func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
 	root := cmd.Root()
 	AsSettings(root.PersistentFlags())
@@ -127,9 +127,9 @@ func boolText(text string) string {
 // graven.
 var ofKubernetes = regexp.MustCompile(`^GRAVEN_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
 
-// warnOfVariables drops unknown variables and warns about them. Servers, and their doctors,
-// warn about all; other commands run in shells that may have variables for other purposes, so they warn only
-// about probable misspellings.
+// warnOfVariables drops unknown variables and warns about them. Servers, and their doctors, warn
+// about all; other commands run in shells that may have variables for other purposes, so they warn
+// only about probable misspellings.
 func (a *App) warnOfVariables(cmd *cobra.Command, env map[string]settings.Value, known []string) {
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		where := env[name].Where
@@ -148,7 +148,8 @@ func (a *App) warnOfVariables(cmd *cobra.Command, env map[string]settings.Value,
 	}
 }
 
-// RunsForLong reports whether the command is a server: server, agent, dev, a volume's gateway or the CSI driver.
+// RunsForLong reports whether the command is a server: server, agent, dev, a volume's gateway or
+// the CSI driver.
 func RunsForLong(cmd *cobra.Command) bool {
 	return cmd.Name() == "serve" || cmd.HasParent() && cmd.Parent().Name() == "csi" ||
 		cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev"}, cmd.Name())

@@ -11,10 +11,12 @@ import (
 	"github.com/gravenio/graven/internal/settings"
 )
 
-// givenSettings returns the settings that the environment or the config file provides, by name. A flag on the command line overrides both, and the
-// environment overrides the file. file may be empty.
+// givenSettings returns the settings that the environment or the config file provides, by name. A
+// flag on the command line overrides both, and the environment overrides the file. file may be
+// empty.
 //
-// Viper holds each value as a [settings.Value]. It leaves structs untouched, so 010 stays 010 and label keys keep their capitals and dots.
+// Viper holds each value as a [settings.Value]. It leaves structs untouched, so 010 stays 010 and
+// label keys keep their capitals and dots.
 func givenSettings(flags *pflag.FlagSet, env map[string]settings.Value, file string, known []string) (map[string]settings.Value, error) {
 	v := viper.NewWithOptions(viper.WithDecoderRegistry(configDecoder{file, known}))
 	if file != "" {

@@ -48,8 +48,9 @@ func Signals(parent context.Context) (context.Context, func()) {
 	return ctx, func() { c.stop(); cancel(nil); close(c.all) }
 }
 
-// unlessSignalled calls exec, which replaces the program, or returns ErrSignal. The next program would know nothing of a signal that this program has
-// caught, so a signal ends the process at once while exec runs.
+// unlessSignalled calls exec, which replaces the program, or returns ErrSignal. The new program
+// would miss a signal that this program has caught, so a signal ends the process at once while exec
+// runs.
 func unlessSignalled(ctx context.Context, exec func() error) error {
 	if c, ok := ctx.Value(catcherKey{}).(catcher); ok {
 		c.stop()

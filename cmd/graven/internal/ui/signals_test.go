@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// A gateway or keeper that gets SIGTERM while it starts ends, instead of starting again as a program that knows nothing of the signal.
+// A gateway or keeper that gets SIGTERM while it starts ends, instead of starting again as a
+// program that knows nothing of the signal.
 func TestSignalIsNotLostWithTheProgram(t *testing.T) { //nolint:paralleltest // signals are the process's
 	ctx, stop := Signals(t.Context())
 	defer stop()

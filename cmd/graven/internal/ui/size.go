@@ -53,7 +53,8 @@ var (
 // maxSizeText bounds the digits of a size.
 const maxSizeText = 64
 
-// ParseSize reads a size. Units are powers of 1024 however they are written, as in qemu-img, lvcreate and rbd.
+// ParseSize reads a size. Units are powers of 1024 however they are written, as in qemu-img,
+// lvcreate and rbd.
 func ParseSize(text string) (int64, error) {
 	text = strings.TrimSpace(text)
 	m := sizeText.FindStringSubmatch(text)
@@ -72,8 +73,8 @@ func ParseSize(text string) (int64, error) {
 	return bytes.Int64(), nil
 }
 
-// wholeBytes rounds a size up that is not a whole number of bytes, such as 0.1GiB: from MiB on to blocks of 4 KiB, of which
-// disks and rings consist.
+// wholeBytes rounds up a size that is not a whole number of bytes, such as 0.1GiB. For units from
+// MiB on, it rounds to 4 KiB, the block size of disks and rings.
 func wholeBytes(n *big.Rat, power int) *big.Int {
 	step := big.NewInt(1)
 	if power > 1 && !n.IsInt() {

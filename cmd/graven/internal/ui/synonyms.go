@@ -33,7 +33,8 @@ var synonyms = map[string][]string{
 // stopWords are what users try in order to end a process; read-only.
 var stopWords = []string{"detach", "kill", "shutdown", "stop", "unmap", "unmount"}
 
-// notOffered says what to do instead of a command that does not exist and has no namesake; "" for other words.
+// notOffered returns a hint for a command that neither exists nor has a synonym. It returns "" for
+// other words.
 func notOffered(cmd *cobra.Command, word string) string {
 	word = strings.ToLower(word)
 	switch stop := slices.Contains(stopWords, word); {
@@ -49,8 +50,8 @@ func notOffered(cmd *cobra.Command, word string) string {
 	return ""
 }
 
-// suggestions returns the commands that a user could have meant by an unknown word: one with a similar name, a
-// synonym, or with the verb first, as in `delete log`, the command of that group.
+// suggestions returns the commands that a user may have meant by an unknown word: commands with a
+// similar name, synonyms, and `log rm` for a verb that comes first, as in `delete log`.
 func suggestions(cmd *cobra.Command, args []string) []string {
 	args = strings.Fields(strings.ToLower(strings.Join(args, " ")))
 	if len(args) == 0 {
@@ -74,7 +75,8 @@ func suggestions(cmd *cobra.Command, args []string) []string {
 	return found
 }
 
-// verbFirst returns the commands for a verb and the kind of object that may follow it, or else for the most common kinds.
+// verbFirst returns the commands for a verb and the kind of object that may follow it, or else for
+// the most common kinds.
 func verbFirst(root *cobra.Command, args []string) (found []string) {
 	objects := []string{"daemon", "log", "volume"}
 	if len(args) > 1 && slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return isCalled(c, args[1]) }) {

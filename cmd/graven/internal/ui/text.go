@@ -37,7 +37,7 @@ func Listed(names []string) string {
 	return strings.Join(names, "")
 }
 
-// Printable replaces what would steer a terminal, in texts that clients and daemons have chosen.
+// Printable replaces control characters in a text that a client or a daemon has chosen.
 func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {

@@ -18,10 +18,10 @@ type TransportFlags struct {
 	Spin SpinFlags
 }
 
-// SpinFlags are how long to poll before sleeping.
+// SpinFlags set how long a transport polls before it sleeps.
 type SpinFlags struct{ RDMA, TCP time.Duration }
 
-// maxSpin bounds both: longer polling would occupy a CPU permanently.
+// maxSpin bounds both flags: longer polling would occupy a CPU permanently.
 const maxSpin = time.Second
 
 // Register adds the flags. They describe where the command runs, so they are read from

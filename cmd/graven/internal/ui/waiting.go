@@ -37,9 +37,9 @@ func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context
 	return ctx, cancel, nil
 }
 
-// ExplainWait tells the user after a while why a log can't be opened yet: too few daemons are up, its
-// replicas are still being created, or the API does not answer. It reports progress ever more rarely. The
-// caller calls stop before it writes to stderr itself.
+// ExplainWait tells the user after a while why a log can't be opened yet: too few daemons are up,
+// its replicas are still being created, or the API does not answer. It reports progress ever more
+// rarely. The caller calls stop before it writes to stderr itself.
 func (a *App) ExplainWait(ctx context.Context, api *openapi.ClientWithResponses, log string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var done sync.WaitGroup
@@ -86,8 +86,8 @@ func waitText(ctx context.Context, api *openapi.ClientWithResponses, log string,
 	return unwrittenText(rsp.JSON200)
 }
 
-// unwrittenText reports how much of a new log's replicas is written if too few of them are complete; else
-// it returns "".
+// unwrittenText reports how much of a new log's replicas is written if too few of them are
+// complete; else it returns "".
 func unwrittenText(l *openapi.Log) string {
 	var parts []string
 	set := Members(l)
@@ -131,13 +131,13 @@ func lostText(l *openapi.Log) string {
 }
 
 // unavailable returns the daemons of the set whose replicas can't be used.
-func unavailable(l *openapi.Log) (away []string) {
+func unavailable(l *openapi.Log) (down []string) {
 	for _, r := range Members(l) {
 		if IsUnavailable(&r) {
-			away = append(away, r.DaemonID)
+			down = append(down, r.DaemonID)
 		}
 	}
-	return away
+	return down
 }
 
 // IsUnavailable reports whether the replica can't be used now.
@@ -147,12 +147,12 @@ func IsUnavailable(r *openapi.Replica) bool {
 
 // missingText names the unavailable daemons if there are too many of them; else it returns "".
 func missingText(l *openapi.Log) string {
-	set, away := Members(l), unavailable(l)
-	if here := len(set) - len(away); here >= int(l.AckQuorum) {
+	set, down := Members(l), unavailable(l)
+	if here := len(set) - len(down); here >= int(l.AckQuorum) {
 		return ""
 	}
 	return fmt.Sprintf("%s needs %d of its %d replicas, but those on %s are unavailable",
-		logTitle(l), l.AckQuorum, len(set), strings.Join(away, ", "))
+		logTitle(l), l.AckQuorum, len(set), strings.Join(down, ", "))
 }
 
 // Sleep waits for the duration. It returns the cause if ctx ends first.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// WriteWhole creates a file that has its name only when it is complete.
+// WriteWhole creates a file atomically: the file appears under its name only when it is complete.
 func WriteWhole(path string, fill func(*os.File) error) error {
 	if err := WantNoFile(path); err != nil {
 		return err
@@ -38,7 +38,8 @@ func WriteWhole(path string, fill func(*os.File) error) error {
 	return nil
 }
 
-// createUnnamed creates a file beside a path that a process which is killed does not leave behind. Not all file systems have these.
+// createUnnamed creates an unnamed file (O_TMPFILE) in the path's folder, so that a killed process
+// leaves nothing behind. Not all file systems support unnamed files.
 func createUnnamed(path string) (*os.File, error) {
 	if _, err := os.Stat("/proc/self/fd"); err != nil { // by which it gets its name
 		return nil, err
