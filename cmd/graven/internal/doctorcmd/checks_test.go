@@ -74,3 +74,24 @@ func TestDoctorNamesTheCauseWithoutEtcd(t *testing.T) {
 		t.Errorf("exit status %d:\n%s%s", status, out, errs)
 	}
 }
+
+// A port that is in use is fine only if the checked program itself uses it.
+func TestDoctorPortInUse(t *testing.T) {
+	t.Parallel()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	for _, tt := range []struct{ address, user, state, found string }{
+		{ln.Addr().String(), "the agent", checkOK, "is in use by the agent"},
+		{ln.Addr().String(), "", checkFailed, "is in use: another program listens on"},
+		{"in use", "the agent", checkFailed, "must be HOST:PORT"}, // the error's text does not decide
+	} {
+		d := &doctor{App: &ui.App{}}
+		d.port("--listen", tt.address, func() string { return tt.user })
+		if c := d.checks[0]; c.State != tt.state || !strings.Contains(c.Found, tt.found) {
+			t.Errorf("%s, used by %q: %s, %q; want %s, %q", tt.address, tt.user, c.State, c.Found, tt.state, tt.found)
+		}
+	}
+}

@@ -2,7 +2,6 @@ package doctorcmd
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -70,7 +69,7 @@ func noEtcd(ctx context.Context, endpoint string, o store.DialOptions) error {
 		return ui.WithHint(err, "set --etcd-ca to the authority of this member's certificate")
 	case ui.IsType[x509.CertificateInvalidError](err):
 		return ui.WithHint(err, "this member's certificate is not valid: issue a new one, or compare the clocks of both hosts")
-	case ui.IsType[tls.AlertError](err), err != nil && strings.Contains(err.Error(), "remote error: tls"):
+	case ui.IsTLSAlert(err):
 		return ui.WithHint(err, "etcd refuses the certificate: set --etcd-cert and --etcd-key to a client's certificate of the authority that etcd trusts")
 	}
 	return err

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -81,7 +80,7 @@ func (d *doctor) port(flag, address string, running func() string) {
 		d.ok(check, "%s is free", address)
 		return
 	}
-	if strings.Contains(err.Error(), "in use") {
+	if errors.Is(err, syscall.EADDRINUSE) {
 		if by := running(); by != "" {
 			d.ok(check, "%s is in use by %s", address, by)
 			return

@@ -193,6 +193,15 @@ func checkTTL(ttl time.Duration) error {
 	return nil
 }
 
+// portInUseError is EADDRINUSE, with a text that names the port.
+type portInUseError struct{ port, address string }
+
+func (e *portInUseError) Error() string {
+	return fmt.Sprintf("port %s is in use: another program listens on %s", e.port, e.address)
+}
+
+func (*portInUseError) Unwrap() error { return syscall.EADDRINUSE }
+
 // ListenTCP listens on an address. Its error names the port if another program uses it.
 func ListenTCP(flag, address string) (net.Listener, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
@@ -201,7 +210,7 @@ func ListenTCP(flag, address string) (net.Listener, error) {
 	ln, err := net.Listen("tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		_, port, _ := net.SplitHostPort(address)
-		return nil, ui.WithHint(fmt.Errorf("port %s is in use: another program listens on %s", port, address),
+		return nil, ui.WithHint(&portInUseError{port, address},
 			"stop it (`ss -ltnp 'sport = :%s'` shows it), or choose another address with %s", port, flag)
 	}
 	if err != nil {

@@ -115,6 +115,8 @@ func WriterText(w *openapi.Writer) string {
 func ProblemHint(p *openapi.Problem) string {
 	switch p.Type {
 	case openapi.ProblemNotFound:
+		// Servers use one problem type for an unknown path and a missing object. This hint is for
+		// older servers, too, so only the text can tell the two apart.
 		if strings.HasPrefix(p.Detail, "the API has no such path") {
 			return "check the address in --api or GRAVEN_API: it ends before /v1; or the server is older than this program"
 		}

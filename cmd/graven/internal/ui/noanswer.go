@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/gravenio/graven/apiclient"
@@ -23,9 +24,9 @@ func NoAnswerHint(err error) string {
 		return "set --tls-ca to the certificate authority of the server; for `graven dev --tls`, set GRAVEN_CONFIG to cli.yaml in its folder"
 	case IsType[x509.CertificateInvalidError](err):
 		return "the server's certificate is not valid: issue a new one, or compare the clocks of both machines"
-	case IsType[tls.RecordHeaderError](err), strings.Contains(err.Error(), "HTTP response to HTTPS client"):
+	case IsType[tls.RecordHeaderError](err), errors.Is(err, http.ErrSchemeMismatch):
 		return "the server does not use TLS: write http:// before its address"
-	case IsType[tls.AlertError](err), strings.Contains(err.Error(), "remote error: tls"):
+	case IsTLSAlert(err):
 		return "the server refuses the client's certificate: check --tls-cert and --tls-key"
 	case IsType[*apiclient.ProxyError](err):
 		return proxyHint(err)
@@ -60,6 +61,22 @@ func NoEtcdHint(endpoints []string, proxy func(*http.Request) (*url.URL, error))
 		}
 	}
 	return hint
+}
+
+// IsTLSAlert reports whether a peer has ended a connection with a TLS alert. It looks at all wrapped
+// errors, because a request may have failed differently at each server.
+func IsTLSAlert(err error) bool {
+	switch e := err.(type) { //nolint:errorlint // errors.As would stop at the first net.OpError
+	case tls.AlertError:
+		return true
+	case *net.OpError:
+		return e.Op == "remote error" || IsTLSAlert(e.Err) // crypto/tls does not export the alert's type
+	case interface{ Unwrap() error }:
+		return IsTLSAlert(e.Unwrap())
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(e.Unwrap(), IsTLSAlert)
+	}
+	return false
 }
 
 // IsType reports whether an error has the type E, or wraps an error of that type.

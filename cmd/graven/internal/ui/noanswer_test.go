@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -78,5 +80,28 @@ func TestProxyHints(t *testing.T) {
 		if got := NoEtcdHint(strings.Split(endpoints, ","), via); !strings.Contains(got, want) || strings.Contains(got, "PROXY") != strings.Contains(want, "PROXY") {
 			t.Errorf("%s: %s", endpoints, got)
 		}
+	}
+}
+
+// The hint follows from the alert, also if another server has failed first, and not from a text.
+func TestRefusedCertificateIsExplained(t *testing.T) {
+	t.Parallel()
+	web := httptest.NewUnstartedServer(http.NotFoundHandler())
+	// With TLS 1.3 the alert follows the handshake, and a reset may overtake it.
+	web.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert, MaxVersion: tls.VersionTLS12}
+	web.StartTLS()
+	defer web.Close()
+	c, err := apiclient.New([]string{web.URL}, apiclient.Options{Transport: web.Client().Transport})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_, refused := c.API().GetStatusWithResponse(t.Context())
+	down := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	if got := NoAnswerHint(errors.Join(down, refused)); !strings.Contains(got, "--tls-cert") {
+		t.Errorf("%v: the hint is %q", refused, got)
+	}
+	if got := NoAnswerHint(errors.New("remote error: tls: HTTP response to HTTPS client")); !strings.Contains(got, "start a cluster") {
+		t.Errorf("for an error without a type, the hint is %q", got)
 	}
 }
