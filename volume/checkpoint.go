@@ -176,6 +176,10 @@ func (c *checkpointer) startForRoom() {
 		return
 	}
 	c.state.mu.Lock()
+	if c.state.layout == nil { // the open stores the first checkpoint, so nothing can be freed
+		c.state.mu.Unlock()
+		return
+	}
 	next := c.state.layout.FullMerge()
 	if next == nil && !c.deleter.hasPending() {
 		next = c.state.layout.TrimMerge()
