@@ -1,0 +1,65 @@
+package apicall
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
+)
+
+// Checked returns an error if the request has failed, or if the answer is a problem.
+func Checked[R openapi.Response](rsp R, err error) (R, error) {
+	if err != nil {
+		return rsp, err
+	}
+	return rsp, openapi.Check(rsp)
+}
+
+// Decoded decodes the body of an answer.
+func Decoded[T any](body []byte) (T, error) {
+	var v T
+	if err := json.Unmarshal(body, &v); err != nil {
+		return v, fmt.Errorf("read the API's answer: %w", err)
+	}
+	return v, nil
+}
+
+// PageSize is how many items the client requests at once.
+const PageSize = 1000
+
+// listBody is the body of a list. Items stay as the API wrote them.
+type listBody struct {
+	Items    []json.RawMessage `json:"items"`
+	Continue string            `json:"continue,omitempty"`
+}
+
+// FetchAll follows a list to its end and returns one body with every item.
+func FetchAll(fetch func(from *string, limit *int32) (openapi.Response, error)) ([]byte, error) {
+	all := listBody{Items: []json.RawMessage{}}
+	limit := int32(PageSize)
+	var from *string
+	for {
+		rsp, err := Checked(fetch(from, &limit))
+		if err != nil {
+			return nil, err
+		}
+		var page listBody
+		if err := json.Unmarshal(rsp.GetBody(), &page); err != nil {
+			return nil, fmt.Errorf("read a list of the API: %w", err)
+		}
+		all.Items = append(all.Items, page.Items...)
+		if page.Continue == "" || from != nil && page.Continue == *from {
+			return json.Marshal(all)
+		}
+		from = &page.Continue
+	}
+}
+
+// OlderServer adds a hint to the error that a server gives for a route that it does not have.
+func OlderServer(err error) error {
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return fault.WithHint(err, "if the volume is still there, the API server is too old for this command: upgrade it")
+	}
+	return err
+}

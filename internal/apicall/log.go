@@ -1,0 +1,64 @@
+package apicall
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+)
+
+// CommandWriter is the name of a log's writer while a command has the log's volume open.
+const CommandWriter = "volume command"
+
+// AgentTime is how long a command waits for an agent that has opened a volume to repair it, and
+// AgentPoll is how often the command tries again meanwhile.
+const (
+	AgentTime = time.Minute
+	AgentPoll = 250 * time.Millisecond
+)
+
+// Members returns the replica set: all replicas but a learner.
+func Members(l *openapi.Log) []openapi.Replica {
+	return slices.DeleteFunc(slices.Clone(l.Replicas), func(r openapi.Replica) bool { return r.State == openapi.ReplicaLearner })
+}
+
+// IsUnavailable reports whether the control plane knows that a replica can't be used.
+func IsUnavailable(r *openapi.Replica) bool {
+	return r.DaemonState == openapi.DaemonDown || r.Missing || r.Lacks == openapi.LacksReach || r.Lacks == openapi.LacksDaemon
+}
+
+// IsHeldByAgent reports whether a request was refused because an agent repairs the log.
+func IsHeldByAgent(err error) bool {
+	p, ok := errors.AsType[*openapi.ProblemError](err)
+	return ok && p.Problem.Type == openapi.ProblemLogInUse && p.Problem.Writer != nil && p.Problem.Writer.Recovering
+}
+
+func isHeldByCommand(err error) bool {
+	p, ok := errors.AsType[*openapi.ProblemError](err)
+	return ok && p.Problem.Type == openapi.ProblemLogInUse && p.Problem.Writer != nil && p.Problem.Writer.Name == CommandWriter
+}
+
+// SetOwner changes the owner of a log and of its volume, and returns the log.
+func SetOwner(ctx context.Context, api *openapi.ClientWithResponses, log string, r *openapi.SetLogOwnerRequest) (openapi.Log, error) {
+	_, err := Checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
+	for begun := time.Now(); IsHeldByAgent(err) && time.Since(begun) < AgentTime && wait.Sleep(ctx, AgentPoll) == nil; { // an agent repairs the volume
+		_, err = Checked(api.SetLogOwnerWithResponse(ctx, log, nil, *r))
+	}
+	switch {
+	case openapi.IsProblem(err, openapi.ProblemNotFound):
+		return openapi.Log{}, fault.WithHint(err, "if the log is there, the API server is too old for this command: upgrade it")
+	case openapi.IsProblem(err, openapi.ProblemLogInUse):
+		return openapi.Log{}, fault.WithHint(err, "stop that writer first, or only add groups")
+	case err != nil:
+		return openapi.Log{}, err
+	}
+	rsp, err := Checked(api.GetLogWithResponse(ctx, log))
+	if err != nil {
+		return openapi.Log{}, err
+	}
+	return Decoded[openapi.Log](rsp.Body)
+}

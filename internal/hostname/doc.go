@@ -1,0 +1,2 @@
+// Package hostname names this host as the volumes' lists of hosts do.
+package hostname

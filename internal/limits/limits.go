@@ -1,0 +1,33 @@
+package limits
+
+import (
+	"errors"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/volume/format"
+)
+
+// The defaults of a volume's log, and its least capacity in bytes.
+const (
+	DefaultReplicas    = 3
+	DefaultLogCapacity = 256 << 20
+	MinLogCapacity     = 64 << 20
+)
+
+// CheckVolumeSize returns an error if no disk can have the size. The user knows the size as what.
+func CheckVolumeSize(what string, bytes int64) error {
+	if bytes < 4096 || bytes%4096 != 0 || bytes > format.MaxSize {
+		return fault.Invalidf("%s is %s: must be a multiple of 4KiB, from 4KiB to %s", what, words.FlagSize(bytes), words.FlagSize(format.MaxSize))
+	}
+	return nil
+}
+
+// ParseBlockSize reads the logical block size of an attached disk.
+func ParseBlockSize(text string) (int32, error) {
+	n, err := words.ParseSize(text)
+	if err != nil || n != 512 && n != 4096 {
+		return 0, errors.New("must be 512 or 4096")
+	}
+	return int32(n), nil
+}

@@ -1,0 +1,86 @@
+package socket
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+)
+
+// Leave gives the path up. The lock file stays if it may tell the next gateway something: of a
+// lease, of clients, or of an attached disk. forget says that the gateway has served, and that no
+// disk is about to be attached to it.
+func (l *Lock) Leave(volume string, forget bool) error {
+	r := l.Last(l.last.VolumeID)
+	_, disk := os.Stat(string(DiskOf(volume)))
+	switch {
+	case r.WriterID != "" || r.Gone || disk == nil:
+	case reflect.ValueOf(r.Memory).IsZero(), // no gateway has served here
+		forget && len(r.Clients) == 0 && r.Joined == 0 && errors.Is(disk, fs.ErrNotExist):
+		return l.remove()
+	}
+	return l.Release()
+}
+
+// hasItsName reports whether the locked file is still the file beside the socket.
+func (l *Lock) hasItsName() bool {
+	own, err := l.file.Stat()
+	named, gone := os.Stat(l.file.Name())
+	return err != nil || gone == nil && os.SameFile(own, named)
+}
+
+// isOnlyOpenHere reports whether no other process has the file open: only then does the kernel grant a lease. It is false on a file system without leases.
+func (l *Lock) isOnlyOpenHere() bool {
+	_, err := unix.FcntlInt(l.file.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
+	if err == nil {
+		_, err = unix.FcntlInt(l.file.Fd(), unix.F_SETLEASE, unix.F_UNLCK)
+	}
+	return err == nil
+}
+
+// remove gives the path up, and removes the file if it can. A process that has opened the file could lock it afterwards, beside a process that makes a new file.
+// Acquire notices that, but earlier releases don't. So the file stays if another process has it open, and a process that opens it at the last moment
+// finds it locked.
+func (l *Lock) remove() error {
+	if l.hasItsName() && l.isOnlyOpenHere() && os.Remove(l.file.Name()) == nil {
+		for begun := time.Now(); !l.isOnlyOpenHere() && time.Since(begun) < 5*time.Second; {
+			_ = wait.Sleep(context.Background(), time.Millisecond)
+		}
+	}
+	return l.Release()
+}
+
+// RemoveLockFile removes what gateways have left in the usual folder of sockets for a volume that was deleted or renamed. A renamed volume keeps the file of a
+// gateway that could not release its lease: only that file tells later commands that the gateway has left no guest.
+func RemoveLockFile(v *openapi.Volume, renamed bool) {
+	if _, err := os.Stat(string(DiskOf(v.Name))); err == nil {
+		return
+	}
+	sockets := []string{Default(v.Name)}
+	for _, e := range v.Hosts { // the volume may have had another name
+		if filepath.Dir(e.Socket) == filepath.Dir(sockets[0]) {
+			sockets = append(sockets, e.Socket)
+		}
+	}
+	for _, socket := range sockets {
+		if r, err := ReadRecord(socket); err != nil || r.VolumeID != v.VolumeID {
+			continue
+		}
+		l, err := Acquire(socket, true)
+		switch {
+		case err != nil: // a gateway runs there
+		case l.last.VolumeID == v.VolumeID && !l.last.HasClients() && (!renamed || l.last.WriterID == ""):
+			_ = l.remove()
+		default:
+			_ = l.Release()
+		}
+	}
+}

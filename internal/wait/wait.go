@@ -1,0 +1,50 @@
+package wait
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Sleep returns nil after a time, or the cause if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// PollPause returns how long to wait before the next poll. The pauses begin short, because most
+// results take milliseconds, and grow to 100 ms.
+func PollPause(begun time.Time) time.Duration {
+	return min(100*time.Millisecond, time.Millisecond+time.Since(begun)/8)
+}
+
+// Background runs jobs until stop is called. Stop cancels the jobs, and waits for them.
+func Background(ctx context.Context, jobs ...func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, f := range jobs {
+		running.Go(func() { f(ctx) })
+	}
+	return func() { cancel(); running.Wait() }
+}
+
+// Unless returns what f returns, or an error when a context ends first. Then f runs on until the process ends.
+func Unless[T any](ctx context.Context, f func() (T, error)) (none T, _ error) {
+	var result T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		result, err = f()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return result, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
+	}
+}
