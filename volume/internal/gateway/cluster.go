@@ -1,0 +1,67 @@
+package gateway
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"math"
+	"time"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/feedback"
+)
+
+// Daemons connects to the daemons of a cluster.
+type Daemons interface {
+	logopen.Daemons
+	Proof() (clientKey string, config func(host string) (*tls.Config, error))
+}
+
+// Cluster is how an operation reaches a cluster and its user.
+type Cluster struct {
+	API      *openapi.ClientWithResponses
+	Daemons  Daemons
+	Logger   *slog.Logger
+	Feedback *feedback.Sink
+
+	Hostname              string        // of this host, in the volumes' lists of hosts
+	ReplaceAfter          time.Duration // of unavailable replicas and copies; negative for never
+	CollectRate, CopyRate int64         // in bytes a second; 0 for the defaults
+
+	// Dedicated lets a gateway set the memory limit of the Go runtime, and return memory to the system.
+	Dedicated bool
+}
+
+// Find returns the record of a volume, by its name or ID.
+func (c *Cluster) Find(ctx context.Context, name string) (openapi.Volume, error) {
+	return apicall.FindVolume(ctx, c.API, name)
+}
+
+// findUsable is Find for a volume that is to be opened.
+func (c *Cluster) findUsable(ctx context.Context, name string) (openapi.Volume, error) {
+	v, err := c.Find(ctx, name)
+	if err == nil && v.State == openapi.VolumeDeleting {
+		err = fault.WithHint(fault.Mark(fmt.Errorf("volume %s is being deleted", v.Name), ErrDeleting), "`graven volume rm %s` completes that", v.Name)
+	}
+	return v, err
+}
+
+// grace is how long a copy may be unavailable before it is replaced.
+func (c *Cluster) grace() time.Duration {
+	if c.ReplaceAfter < 0 {
+		return math.MaxInt64
+	}
+	return c.ReplaceAfter
+}
+
+// RecordedCheckpoint returns the name of the newest checkpoint that the control plane knows, or "".
+func RecordedCheckpoint(v *openapi.Volume) string {
+	if v.Report == nil {
+		return ""
+	}
+	return v.Report.Checkpoint
+}

@@ -1,0 +1,90 @@
+package gateway
+
+import (
+	"errors"
+	"io/fs"
+	"syscall"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/hostlist"
+)
+
+// NoGuest refuses a command that would change or delete a volume's disk under a guest, or under an attached disk, that has no gateway at the moment.
+// It leaves a volume that a gateway serves to the command, which names that gateway; predecessor is the ID of a
+// writer that has crashed with its lease, or "".
+func (c *Cluster) NoGuest(v *openapi.Volume, predecessor string) error {
+	if w := v.Log.Writer; v.State == openapi.VolumeDeleting || w != nil && w.Name == control.GatewayName && w.WriterID != predecessor {
+		return nil
+	}
+	err := control.NoGuest(v, func(e hostlist.Entry) hostlist.Sight { return seeClients(v, e, c.Hostname) })
+	guest, ok := errors.AsType[*control.GuestError](err)
+	switch {
+	case !ok:
+		return err
+	case guest.Use == hostlist.Migrating:
+		return fault.WithHint(fault.Mark(err, ErrInUse), "stop the guest and both gateways; then, or if the target is lost, run `graven volume release %s --hostname %s`, and repeat the command",
+			v.Name, words.Shell(guest.Host))
+	}
+	return fault.WithHint(fault.Mark(err, ErrInUse), "stop the guest or detach the disk there; then, or if that host is lost, run `graven volume release %s --hostname %s`, and repeat the command",
+		v.Name, words.Shell(guest.Host))
+}
+
+// MayRewrite is NoGuest for a command that changes what the disk holds.
+func (c *Cluster) MayRewrite(v *openapi.Volume, predecessor string) error {
+	if err := notAttached(v); err != nil {
+		return err
+	}
+	return c.NoGuest(v, predecessor)
+}
+
+// notAttached refuses a command that changes a volume's contents under a disk of this host, whose cache would then damage them.
+func notAttached(v *openapi.Volume) error {
+	if r, _ := socket.DiskOf(v.Name).Record(); r.VolumeID != v.VolumeID || r.Lost != "" {
+		return nil
+	}
+	return fault.WithHint(InUsef("volume %s is attached to this host", v.Name), "unmount it, and run `graven volume detach %s` first; add --force if it hangs", v.Name)
+}
+
+// seeClients looks for the clients of an entry in the lock file of its gateway, which is only on that host.
+func seeClients(v *openapi.Volume, e hostlist.Entry, host string) hostlist.Sight {
+	sockets := []string{e.Socket}
+	if e.Socket == "" { // a command has made the entry, or its gateway is of an older release
+		sockets = []string{socket.Default(v.Name), socket.OfUnit(v.Name)}
+	}
+	// A restart of the host has ended all clients, and removed the file. An entry that was kept by an unknown socket may be anywhere.
+	ended := e.Host == host && (e.Socket != "" || !e.Kept)
+	for _, path := range sockets {
+		switch r, err := socket.ReadRecord(path); {
+		case err != nil:
+			ended = ended && errors.Is(err, fs.ErrNotExist)
+		case r.VolumeID != v.VolumeID, r.Entry != e.ID && e.Host != host:
+		case r.HasClients():
+			return hostlist.Running
+		case r.Entry == e.ID && e.Socket != "":
+			return hostlist.Ended
+		}
+	}
+	if ended {
+		return hostlist.Ended
+	}
+	return hostlist.Unseen
+}
+
+// WasKilledHere reports whether the volume's log has the lease of a command on this host that no longer runs.
+func WasKilledHere(v *openapi.Volume) bool {
+	w := v.Log.Writer
+	if w == nil || w.Name != apicall.CommandWriter || v.State != openapi.VolumeServed {
+		return false
+	}
+	path, err := socket.Path("", v.Name)
+	if err != nil {
+		return false
+	}
+	r, err := socket.ReadRecord(path)
+	return err == nil && r.WriterID == w.WriterID && errors.Is(syscall.Kill(int(w.PID), 0), syscall.ESRCH)
+}

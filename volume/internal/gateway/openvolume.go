@@ -1,0 +1,101 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/mirror"
+)
+
+// Monitor measures a volume while a [Server] has it open.
+type Monitor interface {
+	// Observe is called after each request, from any goroutine. It must not keep its argument.
+	Observe(*volume.Request)
+	// Opened is called when the volume is open. The arguments can be used until Closed is called.
+	Opened(stats func() volume.Stats, copying func() mirror.Progress, log *replog.Writer)
+	// Closed is called before the volume is closed.
+	Closed()
+}
+
+// openVolume opens the volume on the open log, and connects it to the control plane.
+func (g *Gateway) openVolume(ctx context.Context) error {
+	id, ok := format.ParseID(g.Record.VolumeID)
+	if !ok {
+		return fmt.Errorf("volume %s has the ID %q, which is no UUID", g.Record.Name, g.Record.VolumeID)
+	}
+	var read atomic.Pointer[feedback.Progress]
+	read.Store(&feedback.Progress{Text: "opening volume " + g.Record.Name})
+	defer g.Feedback.Track(feedback.Open, func() feedback.Progress { return *read.Load() })()
+
+	grant := g.writer.Grant()
+	g.who = control.Gateway{
+		Volume: g.Record.VolumeID, WriterID: grant.Writer, Epoch: grant.Term.Epoch, Nonce: fmt.Sprintf("%016x", grant.Term.Nonce),
+	}
+	for _, c := range g.copies {
+		c.Serve(g.who)
+	}
+	if own := g.own(); own != nil {
+		g.origins.start(g, own, g.who)
+	}
+	o := volume.Options{
+		Version: uint32(max(1, g.Record.InitialFormat)), ID: id, Size: uint64(g.Record.SizeBytes), Log: volume.LogOf(g.writer), Ring: grant.Capacity,
+		Term:  format.Term{Epoch: grant.Term.Epoch, Nonce: grant.Term.Nonce},
+		Store: g.store, Logger: g.Logger, Reports: true, Upgrade: g.o.Upgrade, Shorten: g.o.Shorten, CollectRate: int(g.CollectRate), Memory: g.memory,
+		Progress: func(done, of int) {
+			text := fmt.Sprintf("opening volume %s: %d of %d objects read", g.Record.Name, done, of)
+			read.Store(&feedback.Progress{Text: text, Done: int64(done), Left: int64(of - done)})
+		},
+	}
+	if g.Dedicated {
+		o.Rested = freeMemory
+	}
+	if g.monitor != nil {
+		o.Observe = g.monitor.Observe
+	}
+	vol, err := g.openOrRecover(ctx, o)
+	if err != nil {
+		return g.explainOpen(ctx, err)
+	}
+	g.Volume = vol
+	g.opened.Store(vol)
+	g.Reporter = control.New(g.API, g.who, vol.Stats, g.Logger)
+	g.Reporter.Copying(g.Copying)
+	g.Snapshots = control.NewSnapshots(g.API, g.who, vol, g.Reporter.Now, g.Logger)
+	g.Snapshots.Moving(g.follow)
+	g.emptyFormer(ctx)
+	g.Reporter.Recorded(func(ctx context.Context) (*openapi.Volume, error) {
+		v, err := g.Find(ctx, g.Record.VolumeID)
+		return &v, err
+	}, vol.Reported)
+	return nil
+}
+
+// openOrRecover opens the volume's disk, after a recovery if the options allow a recovery and the disk needs it.
+func (g *Gateway) openOrRecover(ctx context.Context, o volume.Options) (*volume.Volume, error) {
+	v, err := g.openDisk(ctx, o)
+	if g.o.Adopt != nil && errors.Is(err, volume.ErrLogBehind) && o.Log.Tail() == 0 {
+		adopted := o
+		if g.Record.ClonedFrom != nil {
+			adopted.Origin = &volume.Origin{}
+		}
+		if err := g.o.Adopt(ctx, adopted); err != nil {
+			return nil, err
+		}
+		return g.openDisk(ctx, o)
+	}
+	if g.o.Recovery == nil || !errors.Is(err, volume.ErrLogBehind) && !errors.Is(err, volume.ErrDamaged) {
+		return v, err
+	}
+	if err := g.o.Recovery.run(ctx, g, o); err != nil {
+		return nil, err
+	}
+	return g.openDisk(ctx, o)
+}

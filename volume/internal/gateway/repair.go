@@ -1,0 +1,116 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/mirror"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+const (
+	// repairGrace is how long a copy of an idle volume may be unavailable. The control plane has
+	// waited long enough before it asks for a repair.
+	repairGrace = 10 * time.Second
+	repairPoll  = time.Second
+	// repairTidy is how long an agent collects garbage. A deletion of the volume waits for the agent.
+	repairTidy = 30 * time.Second
+	// repairStall is the time without progress after which an agent turns to other volumes.
+	repairStall = 5 * time.Minute
+)
+
+var errStalled = errors.New("nothing was copied for 5 minutes")
+
+// errNotForAgents is the error of a store outside the cluster: an agent may lack its mounts and keys, and its files would belong to the agent's user.
+var errNotForAgents = errors.New("an agent repairs the copies, and does not use the other store; `graven volume move` continues the move")
+
+// notForAgents takes the place of opening such a store. If that store has the volume, the copies are only the target of a move, and the agent can do nothing.
+func (g *Gateway) notForAgents(context.Context) (objects.Store, error) {
+	if g.own() == nil {
+		g.o.endRepair(errNotForAgents)
+	}
+	return nil, errNotForAgents
+}
+
+// RepairCopies rebuilds the copies of a volume that no gateway serves, as a writer with this name.
+// A gateway takes the volume over at once.
+func (c *Cluster) RepairCopies(ctx context.Context, writer, volumeID string) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stalled := time.AfterFunc(repairStall, func() { cancel(errStalled) })
+	defer stalled.Stop()
+	if _, err := c.Find(ctx, volumeID); openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return c.repairDeleted(ctx, volumeID, stalled)
+	}
+	hasty := *c
+	hasty.ReplaceAfter = repairGrace
+	return hasty.Use(ctx, volumeID, Options{Mode: Background, Writer: writer, endRepair: cancel}, func(g *Gateway) error {
+		stopReports := wait.Background(ctx, g.Reporter.Run)
+		repaired := g.awaitRepair(ctx, stalled)
+		if stopReports(); repaired && len(g.Record.Stores) == 1 { // a move waits for the agent
+			g.Tidy(ctx, repairTidy) // a host that was unavailable has missed deletions
+		}
+		return errors.Join(g.Close(context.WithoutCancel(ctx)), context.Cause(ctx))
+	})
+}
+
+// awaitRepair reports whether all copies have become complete. It resets stalled after each progress.
+func (g *Gateway) awaitRepair(ctx context.Context, stalled *time.Timer) bool {
+	for last := int64(0); ; {
+		own := g.own()
+		if own == nil || own.Settled() && g.origins.isSettled() {
+			return true
+		}
+		if left := own.Progress().Bytes + g.origins.uncopied(); left != last {
+			last = left
+			stalled.Reset(repairStall)
+		}
+		select {
+		case <-time.After(repairPoll):
+			if v, err := g.Find(ctx, g.Record.VolumeID); err == nil && v.State == openapi.VolumeDeleting {
+				return false // the deletion waits for this agent
+			}
+		case <-g.Volume.Done(): // a gateway has the volume
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// repairDeleted rebuilds the copies of a volume that was deleted before its clones. It opens no log, so the clones' gateways go on.
+func (c *Cluster) repairDeleted(ctx context.Context, volumeID string, stalled *time.Timer) error {
+	store, list, err := c.openCopies(ctx, volumeID, mirror.Options{Logger: c.Logger, Grace: repairGrace})
+	if err != nil {
+		return unlessNotFound(err)
+	}
+	defer func() { _ = store.Close() }() // what it has done is durable
+	if err := repairDeletedCopies(ctx, store); err != nil {
+		return err
+	}
+	for last := int64(0); ; {
+		if err := wait.Sleep(ctx, repairPoll); err != nil || store.Settled() {
+			return err
+		}
+		if left := store.Progress().Bytes; left != last {
+			last = left
+			stalled.Reset(repairStall)
+		}
+		_, err := list.Change(ctx, mirror.Change{})
+		if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Status < http.StatusInternalServerError { // the last clone is gone, or this daemon's copy
+			return unlessNotFound(err)
+		}
+	}
+}
+
+// unlessNotFound returns nil for the error of a volume of which nothing is left.
+func unlessNotFound(err error) error {
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,134 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/core"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/serving"
+)
+
+// servedVolume is a volume while this host has it. It implements serving.Volume.
+type servedVolume struct {
+	*volume.Volume
+	g         *Gateway
+	stopTasks func()
+	closeRest func() error
+}
+
+// open opens the volume with a new Gateway, each time that the volume comes to this host.
+func (s *Server) open(ctx context.Context, as serving.Opening) (_ serving.Volume, err error) {
+	g := &Gateway{Cluster: s.c, o: Options{Mode: serve, server: s, opening: as}, lock: s.at.lock}
+	if g.Record, err = s.c.findUsable(ctx, s.record.VolumeID); err != nil {
+		return nil, err
+	}
+	if g.Record.Name != s.Name() {
+		return nil, fmt.Errorf("volume %s has the name %s now: %w", s.Name(), g.Record.Name, serving.ErrGone)
+	}
+	if err := s.noteBlockSize(&g.Record); err != nil {
+		return nil, err
+	}
+	if s.o.Monitor != nil {
+		g.monitor = s.o.Monitor(s.Name())
+	}
+	closeRest, err := g.open(ctx)
+	if openapi.IsProblem(err, openapi.ProblemOtherHost) {
+		return nil, fmt.Errorf("%w: %w", serving.ErrElsewhere, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	g.Snapshots.Reconnecting(s.Disk.Reconnect)
+	if g.monitor != nil {
+		g.monitor.Opened(g.Volume.Stats, g.Copying, g.writer)
+	}
+	waits := control.NewWaits(g.Volume.Flow, g.lacking, g.Logger)
+	g.Reporter.Waiting(waits)
+	return &servedVolume{Volume: g.Volume, g: g, stopTasks: g.RunTasks(context.WithoutCancel(ctx), waits.Run), closeRest: closeRest}, nil
+}
+
+// lacking returns the daemons whose replicas don't work or lack the newest records, and whether too few work.
+func (g *Gateway) lacking() (daemons map[string]error, stalled bool) {
+	daemons = map[string]error{}
+	status := g.writer.Status()
+	for i, r := range g.writer.Routes() { // in the order of status
+		if i < len(status) && status[i].ID == r.Replica && status[i].State != core.Learner && (!status[i].Counts || status[i].Lag > 0) {
+			daemons[r.Daemon] = status[i].Reason
+		}
+	}
+	return daemons, len(daemons) > 0 && g.writer.Waiting() != ""
+}
+
+// Confirm implements serving.Volume.
+func (s *servedVolume) Confirm(ctx context.Context) error {
+	err := s.g.writer.Confirm(ctx)
+	if err != nil && s.g.writer.Err() != nil {
+		<-s.Done() // it follows its log
+	}
+	return err
+}
+
+// Listen implements serving.Volume.
+func (s *servedVolume) Listen() (net.Listener, error) {
+	var daemons []string
+	for _, r := range s.g.writer.Grant().Replicas {
+		daemons = append(daemons, r.Address)
+	}
+	return s.g.o.server.o.Migration.Listen(daemons)
+}
+
+// Final implements serving.Volume.
+func (*servedVolume) Final(err error) bool {
+	return errors.Is(err, volume.ErrDamaged) || errors.Is(err, volume.ErrRange)
+}
+
+// Err implements serving.Volume.
+func (s *servedVolume) Err() error {
+	err, name := s.Volume.Err(), s.g.Record.Name
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, replog.ErrFenced), errors.Is(err, replog.ErrSuperseded):
+		return fault.WithHint(fault.Mark(fmt.Errorf("another gateway has taken over volume %s: %w", name, err), serving.ErrFenced), "`graven volume show %s` names it", name)
+	}
+	return fmt.Errorf("volume %s ended: %w", name, err)
+}
+
+// Close implements serving.Volume.
+func (s *servedVolume) Close(store bool) (err error) {
+	if s.g.monitor != nil {
+		s.g.monitor.Closed()
+	}
+	s.stopTasks()
+	if store {
+		err = s.g.Close(context.Background())
+	} else {
+		err = within(hangTime, func() error { s.g.abandon(); return nil })
+	}
+	return errors.Join(err, s.closeRest())
+}
+
+// Names implements nbd.Snapshots.
+func (s *servedVolume) Names() (names []string) {
+	for _, snapshot := range s.Snapshots() {
+		names = append(names, snapshot.Name)
+	}
+	return names
+}
+
+// Open implements nbd.Snapshots.
+func (s *servedVolume) Open(ctx context.Context, name string) (nbd.Snapshot, error) {
+	snapshot, err := s.OpenSnapshot(ctx, name)
+	if err != nil {
+		return nil, err // and not a nil *volume.Snapshot
+	}
+	return snapshot, nil
+}

@@ -1,0 +1,133 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/volume/control"
+	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/serving"
+)
+
+// ServerOptions say how a volume is served.
+type ServerOptions struct {
+	Socket     string // the path; "" for the volume's usual socket
+	SocketUser string // another user who may open the socket, or ""
+	Migration  ports.Range
+	Takeover   bool
+
+	// Attached says that a disk of the kernel is about to use the socket, and needs its lock file.
+	Attached bool
+	// AnySocket allows a temporary socket if another volume is served at the usual socket.
+	AnySocket bool
+	// Monitor, unless nil, is called for each open of the volume.
+	Monitor func(volume string) Monitor
+}
+
+// Server serves a volume over NBD. It opens the volume whenever the volume comes to this host.
+type Server struct {
+	Disk  *serving.Gateway
+	Place serving.Place // where the volume was at the start
+
+	c         *Cluster
+	o         ServerOptions
+	record    openapi.Volume
+	at        *place
+	ran       bool
+	saidTight sync.Once // that the gateway has little memory
+}
+
+// Start takes the socket, and opens the volume unless the volume is on another host. Clients wait
+// until [Server.Run] is called. The caller has to call [Server.Close].
+func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *Server, err error) {
+	s := &Server{c: c, o: o}
+	if s.record, err = c.findUsable(ctx, name); err != nil {
+		return nil, errors.Join(err, noteGone(err, o.Socket, name))
+	}
+	key, err := tcp.NewKey()
+	if err != nil {
+		return nil, err
+	}
+	if s.at, err = s.takeSocket(ctx); err != nil {
+		return nil, err
+	}
+	v := &s.record
+	s.Disk = serving.New(serving.Options{
+		Name: v.Name, Host: c.Hostname, Takeover: o.Takeover, Logger: c.Logger,
+		Control: control.Hosts{API: c.API, VolumeID: v.VolumeID, Name: v.Name, Host: c.Hostname},
+		Open:    s.open, Check: s.canOpen,
+		Key: key.Certificate(), Digest: key.Digest(),
+		Memory: s.at.lock.Last(v.VolumeID).Memory, Remember: s.remember,
+	})
+	if err = socket.Share(s.Socket(), o.SocketUser); err == nil {
+		s.Place, err = s.Disk.Begin(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close(ctx))
+	}
+	if !s.Place.Open && v.UnfinishedImport != nil {
+		c.Logger.Warn("the volume has an import", "state", apicall.ImportText(v))
+	}
+	return s, nil
+}
+
+// noteGone tells an attached disk that its volume no longer exists, if err says so.
+func noteGone(err error, named, volume string) error {
+	path, invalid := socket.Path(named, volume)
+	if invalid != nil || !socket.IsNamedAfter(path, volume) || !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil //nolint:nilerr // then no disk waits at this socket
+	}
+	return socket.NoteGone(path)
+}
+
+func (s *Server) takeSocket(ctx context.Context) (*place, error) {
+	at, err := takePlace(ctx, s.o.Socket, s.record.Name)
+	if errors.Is(err, socket.ErrInUse) && s.o.AnySocket && s.o.Socket == "" {
+		return takePrivatePlace(ctx, s.record.Name) // if the same volume is served there, its log is in use
+	}
+	return at, err
+}
+
+// Name returns the volume's name, which is also the name of its NBD export.
+func (s *Server) Name() string { return s.record.Name }
+
+// Socket returns the path of the socket.
+func (s *Server) Socket() string { return s.at.lock.Path() }
+
+// Run serves clients until ctx ends, or the volume does.
+func (s *Server) Run(ctx context.Context) error {
+	s.ran = true
+	both, ctx := errgroup.WithContext(ctx)
+	both.Go(func() error { return s.Disk.Run(ctx) })
+	both.Go(func() error {
+		return nbd.Serve(ctx, s.at.listener, s.Disk, nbd.Options{Name: s.Name(), Code: NBDCode, Logger: s.c.Logger, Snapshots: s.Disk, Admit: s.Disk.Admit})
+	})
+	return both.Wait()
+}
+
+// Close closes the volume and the socket. After Run, it first stores the writes that only the log has.
+func (s *Server) Close(ctx context.Context) error {
+	return errors.Join(s.Disk.Close(context.WithoutCancel(ctx), s.ran), s.at.leave(s.ran && !s.o.Attached))
+}
+
+func (s *Server) remember(m serving.Memory) {
+	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory = m }); err != nil {
+		s.c.Logger.Warn("the next gateway on this socket will not know its clients", "err", err)
+	}
+}
+
+// noteBlockSize tells the keepers of this host's disks the block size. If an older server has answered, they keep the block size that they know.
+func (s *Server) noteBlockSize(v *openapi.Volume) error {
+	if v.BlockSizeBytes == 0 || v.BlockSizeBytes == s.at.lock.Last(v.VolumeID).BlockSize {
+		return nil
+	}
+	return s.at.lock.Update(v.VolumeID, func(r *socket.Record) { r.BlockSize = v.BlockSizeBytes })
+}

@@ -1,0 +1,92 @@
+package image
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+)
+
+// ErrNoRoom means that an image does not fit into the store.
+var ErrNoRoom = errors.New("it does not fit")
+
+// BoundedDisk is a disk that takes only a number of bytes.
+type BoundedDisk struct {
+	Disk
+	Most  uint64
+	Place string // where the bytes go, for messages
+
+	// MakeRoom, unless nil, is called once, before more than Crowded bytes are written.
+	Crowded  uint64
+	MakeRoom func(context.Context) error
+
+	mu      sync.Mutex
+	written uint64
+	err     error
+}
+
+// Write implements nbd.Disk.
+func (d *BoundedDisk) Write(ctx context.Context, p []byte, off uint64) error {
+	if err := d.count(ctx, uint64(len(p))); err != nil {
+		return err
+	}
+	return d.Disk.Write(ctx, p, off)
+}
+
+func (d *BoundedDisk) count(ctx context.Context, n uint64) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch d.written += n; {
+	case d.err != nil:
+	case d.written > d.Most:
+		d.err = d.noRoom()
+	case d.written > d.Crowded && d.MakeRoom != nil:
+		d.err, d.MakeRoom = d.MakeRoom(ctx), nil
+	}
+	return d.err
+}
+
+func (d *BoundedDisk) noRoom() error {
+	return fault.WithHint(fmt.Errorf("%w: there is room for %s in %s", ErrNoRoom, words.Size(d.Most), d.Place),
+		"free space there, add disks, or choose another store; if the store compresses data or grows by itself, add --no-space-check")
+}
+
+// Failure returns why writes were refused, which qemu-img does not pass on.
+func (d *BoundedDisk) Failure() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.err
+}
+
+// WantFit returns an error if the image has more data than a place has room for. It reads the
+// image, to leave out the zeroes among the data.
+func (im *Image) WantFit(ctx context.Context, room uint64, place string) error {
+	to := &BoundedDisk{Disk: nowhere(im.DiskSize()), Most: room, Place: place}
+	if im.Diff != nil {
+		return fmt.Errorf("%s has %s of data: %w", im.Name, words.Size(im.Data), to.noRoom())
+	}
+	trial := *im
+	err := trial.CopyTo(ctx, to, new(atomic.Uint64))
+	if to.Failure() != nil {
+		return fmt.Errorf("%s has up to %s of data: %w", im.Name, words.Size(im.Data), to.Failure())
+	}
+	if err == nil {
+		_, err = im.file.Seek(0, io.SeekStart)
+	}
+	return err
+}
+
+// nowhere is a disk of this size that keeps nothing.
+type nowhere uint64
+
+func (n nowhere) Size() uint64                                   { return uint64(n) }
+func (nowhere) Read(_ context.Context, p []byte, _ uint64) error { clear(p); return nil }
+func (nowhere) Write(context.Context, []byte, uint64) error      { return nil }
+func (nowhere) Zero(context.Context, uint64, uint64) error       { return nil }
+func (nowhere) Discard(context.Context, uint64, uint64) error    { return nil }
+func (nowhere) Resize(context.Context, uint64) error             { return nil }
