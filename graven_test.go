@@ -1,7 +1,9 @@
 package graven_test
 
 import (
+	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,7 +12,31 @@ import (
 	"time"
 
 	"github.com/gravenio/graven"
+	"github.com/gravenio/graven/internal/testcluster"
+	"github.com/gravenio/graven/openapi"
 )
+
+// TestMain runs a cluster in this process, which GRAVEN_API names, so that the examples can run as they are.
+func TestMain(m *testing.M) {
+	os.Exit(testcluster.Main(m, func(c *testcluster.Cluster) error {
+		return errors.Join(os.Setenv("GRAVEN_API", c.URL), createLog(context.Background(), "l1"))
+	}))
+}
+
+func createLog(ctx context.Context, name string) error {
+	c, err := graven.Connect(graven.Config{})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	rsp, err := c.API().CreateLogWithResponse(ctx, nil, openapi.CreateLogRequest{
+		Name: name, Replicas: 3, CapacityBytes: 1 << 20, Placement: openapi.PlacementRules{Media: openapi.MediaVolatile},
+	})
+	if err != nil {
+		return err
+	}
+	return openapi.Check(rsp)
+}
 
 func TestOpen(t *testing.T) {
 	t.Parallel()
@@ -138,5 +164,56 @@ func TestImports(t *testing.T) {
 				t.Errorf("it imports %s", name)
 			}
 		}
+	}
+}
+
+// Volumes take the settings of `graven volume serve`, as variables and from both kinds of files.
+func TestVolumeSettings(t *testing.T) { // not in parallel: it changes the environment
+	dir := t.TempDir()
+	for _, c := range []struct{ file, text, want string }{
+		{"a.yaml", "copy-rate: 200M\nreplace-after: 1d\nrdma-spin: 50us\n", ""},
+		{"b.yaml", "via: tcp\ncollect-rate: fast\n", "line 2"},
+		{"c.yaml", "copy-rate: 1K\n", "1MiB or more"},
+		{"d.yaml", "rdma-spin: 1h\n", "0 to 1s"},
+		{"volume.env", "GRAVEN_VIA=tcp\nGRAVEN_REPLACE_AFTER=soon\n", `GRAVEN_REPLACE_AFTER is "soon"`},
+	} {
+		path := filepath.Join(dir, c.file)
+		if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("GRAVEN_CONFIG", path)
+		cluster, err := graven.Connect(graven.Config{})
+		if err != nil {
+			t.Fatalf("%s: a program that uses only logs can't connect: %v", c.file, err)
+		}
+		_, err = cluster.Volumes()
+		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, graven.ErrInvalid) || !strings.Contains(err.Error(), c.want)) {
+			t.Errorf("%s: %v, want %q", c.file, err, c.want)
+		}
+		cluster.Close()
+	}
+}
+
+// A program learns the warnings that the command prints, and its host has the name of the setting.
+func TestVolumeWarningsAndHost(t *testing.T) { // not in parallel: it changes the environment
+	t.Setenv("GRAVEN_HOSTNAME", "h7")
+	var said strings.Builder
+	c, err := graven.Connect(graven.Config{Logger: slog.New(slog.NewTextHandler(&said, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := c.CreateVolume(t.Context(), "warned", 1<<20); err != nil || !strings.Contains(said.String(), "in memory") {
+		t.Fatalf("a volume whose log is in memory: %v, and the warnings %q", err, said.String())
+	}
+	v, err := c.OpenVolume(t.Context(), "warned")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.DeleteVolume(t.Context(), "warned"); !errors.Is(err, graven.ErrInUse) || !strings.Contains(err.Error(), "h7") {
+		t.Errorf("delete while it is open: %v, want it in use on h7", err)
+	}
+	if err := errors.Join(v.Close(), c.DeleteVolume(t.Context(), "warned")); err != nil {
+		t.Error(err)
 	}
 }

@@ -2,6 +2,8 @@ package graven
 
 import (
 	"cmp"
+	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,16 +17,20 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
-	"github.com/gravenio/graven/settings"
-	"github.com/gravenio/graven/textfile"
+	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/control"
 )
 
-// Config says how to reach a cluster, and how logs are opened. The zero value reaches the cluster that the command line does:
-// what is empty here comes from the variables GRAVEN_API, GRAVEN_TLS_CA, GRAVEN_TLS_CERT, GRAVEN_TLS_KEY, GRAVEN_TOKEN and
-// GRAVEN_TOKEN_FILE, or from the YAML file that GRAVEN_CONFIG names.
+// Config says how to reach a cluster, and how logs and volumes are opened. The zero value reaches the
+// same cluster as the command line: empty fields come from the variables GRAVEN_API, GRAVEN_TLS_CA,
+// GRAVEN_TLS_CERT, GRAVEN_TLS_KEY, GRAVEN_TOKEN, GRAVEN_TOKEN_FILE, GRAVEN_VIA and GRAVEN_TCP_SPIN, or
+// from the file that GRAVEN_CONFIG names. Volumes also take these settings of `graven volume serve`:
+// hostname, replace-after, collect-rate, copy-rate, migration-listen, socket-user and rdma-spin.
 type Config struct {
 	// API has the URLs of the API servers, separated by commas. The default is http://127.0.0.1:7070.
 	API string
@@ -43,7 +49,7 @@ type Config struct {
 	TCPSpin time.Duration
 	// Name is what the control plane shows other users about this writer. The default is the program's name.
 	Name string
-	// Takeover opens a log although another writer has it open. That writer is fenced.
+	// Takeover opens a log or a volume although another writer has it open. That writer is fenced.
 	Takeover bool
 	// WaitForSpace makes an append to a full log wait for a trim. Without it the append fails with ErrFull.
 	WaitForSpace bool
@@ -52,28 +58,20 @@ type Config struct {
 	QuorumTimeout time.Duration
 	// ReplaceAfter is how long a replica may be unavailable before it is replaced; 10 minutes if 0, never if negative.
 	ReplaceAfter time.Duration
-	// Logger gets what the writer has to say; nil for nothing.
+	// Logger gets the log of writers and gateways, and the warnings of operations; nil for none.
 	Logger *slog.Logger
 }
 
 const defaultAPI = "http://127.0.0.1:7070"
 
-// complete fills in what the configuration leaves to the environment.
-func (c *Config) complete(environ []string) error {
-	given := map[string]settings.Value{}
-	if !c.NoEnvironment {
-		env := settings.Variables(environ)
-		if file, ok := env["config"]; ok {
-			var err error
-			if given, err = settings.ReadFile(file.Texts[0], nil); err != nil {
-				return fmt.Errorf("graven: %w", err)
-			}
-		}
-		for name, v := range env {
-			given[name] = v
-		}
-	}
-	text := func(name string) string { return strings.Join(given[name].Texts, ",") }
+// given are the settings from the environment and the config file, by name.
+type given map[string]settings.Value
+
+func (g given) text(name string) string { return strings.Join(g[name].Texts, ",") }
+
+// complete fills in what the configuration leaves to the settings.
+func (c *Config) complete(g given) error {
+	text := g.text
 	if c.Token == "" && c.TokenFile == "" {
 		c.Token, c.TokenFile = text("token"), text("token-file")
 	}
@@ -100,6 +98,8 @@ func (c *Config) complete(environ []string) error {
 type Cluster struct {
 	cfg    Config
 	client *apiclient.Client
+	tls    *identity.TLS // nil without TLS
+	given  *given
 
 	// Daemons connects to the daemons of logs.
 	Daemons *Daemons
@@ -107,7 +107,14 @@ type Cluster struct {
 
 // Connect prepares the connection to a cluster. It does not connect yet.
 func Connect(cfg Config) (*Cluster, error) {
-	if err := cfg.complete(os.Environ()); err != nil {
+	var g given
+	if !cfg.NoEnvironment {
+		var err error
+		if g, err = settings.Load(os.Environ()); err != nil {
+			return nil, fmt.Errorf("graven: %w", err)
+		}
+	}
+	if err := cfg.complete(g); err != nil {
 		return nil, err
 	}
 	var urls []string
@@ -146,13 +153,13 @@ func Connect(cfg Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{cfg: cfg, client: client, Daemons: daemons}, nil
+	return &Cluster{cfg: cfg, client: client, tls: t, given: &g, Daemons: daemons}, nil
 }
 
 // API returns a client for the cluster's HTTP API, which fails over between its servers.
 func (c *Cluster) API() *openapi.ClientWithResponses { return c.client.API() }
 
-// Close closes idle connections to the API. Logs must have been closed.
+// Close closes idle connections to the API. Logs and volumes must have been closed.
 func (c *Cluster) Close() { c.client.Close() }
 
 func (c *Config) hasToken() bool { return c.Token != "" || c.TokenFile != "" }
@@ -177,4 +184,70 @@ func (c *Config) token() (string, error) {
 func isLoopback(u *url.URL) bool {
 	ip := net.ParseIP(u.Hostname())
 	return u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()
+}
+
+// Daemons connects to the daemons that hold a log's replicas. If the API uses TLS, so do they: this program then has a key of
+// its own, which its grants name.
+type Daemons struct {
+	key  *tcp.Key // nil without TLS
+	tls  *identity.TLS
+	dial replog.Dialer
+}
+
+// NewDaemons returns the connection settings for daemons. t is the TLS configuration that is used with the API, or nil.
+func NewDaemons(t *identity.TLS, o verbs.Options) (*Daemons, error) {
+	if t == nil {
+		return &Daemons{dial: verbs.NewDialer(o).Dial}, nil
+	}
+	key, err := tcp.NewKey()
+	if err != nil {
+		return nil, err
+	}
+	o.TCP.Key = key
+	o.TCP.DialTLS = func(_, host string) (*tls.Config, error) { return t.Client(host), nil }
+	return &Daemons{key: key, tls: t, dial: verbs.NewDialer(o).Dial}, nil
+}
+
+// digest names the key; "" without one.
+func (d *Daemons) digest() string {
+	if d.key == nil {
+		return ""
+	}
+	return d.key.Digest()
+}
+
+// Proof returns the key that grants for this program name, and the TLS configuration with which it connects to a host's daemon to prove it. Both are
+// empty without TLS.
+func (d *Daemons) Proof() (clientKey string, config func(host string) (*tls.Config, error)) {
+	if d.key == nil {
+		return "", nil
+	}
+	return d.key.Digest(), func(host string) (*tls.Config, error) { return d.key.Prove(d.tls.Client(host), host), nil }
+}
+
+// Control returns the client by which replog opens a log. The control plane shows name to other users.
+func (d *Daemons) Control(api *openapi.ClientWithResponses, name string) *control.Client {
+	return control.New(api, name, 0).Proving(d.digest())
+}
+
+// Options adds the dialer of the daemons.
+func (d *Daemons) Options(o replog.Options) replog.Options {
+	o.Dial = d.dial
+	return o
+}
+
+// ReadGrant returns the grant by which this program may read a log that another client writes, or "" if the daemons require
+// none.
+func (d *Daemons) ReadGrant(ctx context.Context, api *openapi.ClientWithResponses, log string) (string, error) {
+	if d.key == nil {
+		return "", nil
+	}
+	rsp, err := api.GrantReadWithResponse(ctx, log, openapi.ReadGrantRequest{ClientKey: d.digest()})
+	if err == nil {
+		err = openapi.Check(rsp)
+	}
+	if err != nil || rsp.JSON200 == nil {
+		return "", err
+	}
+	return rsp.JSON200.Grant, nil
 }

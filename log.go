@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/replog"
 )
 
-// Errors of a log; test with errors.Is.
+// Errors of a log; test with errors.Is. Volumes use ErrInUse, ErrFenced, ErrFull and ErrClosed, too.
 var (
 	// ErrInUse: another writer has the log open.
 	ErrInUse = replog.ErrInUse

@@ -1,0 +1,197 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/adoption"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// Pick selects a volume for [Manager.Adopt].
+type Pick struct {
+	Volume string // its name, or at least the first 8 characters of its ID
+	Name   string // another name for the volume, or ""
+	Size   int64  // of the disk, if the store does not have the size
+}
+
+// AdoptOptions configure [Manager.Adopt].
+type AdoptOptions struct {
+	Volumes []Pick
+	// All adopts every volume whose name the store has.
+	All bool
+	// AcceptDataLoss also adopts volumes that lack objects, or of which only one copy was found.
+	AcceptDataLoss bool
+	// Confirm, unless nil, is called with the names of the volumes. Its error ends the operation.
+	Confirm func(ctx context.Context, volumes []string) error
+
+	// Replicas, LogCapacity and Placement describe the new logs. Zero values keep what the store says.
+	Replicas    int32
+	LogCapacity int64
+	Placement   openapi.PlacementRules
+}
+
+// AdoptedVolume is a volume that was adopted.
+type AdoptedVolume struct {
+	Volume    string `json:"volume"`
+	VolumeID  string `json:"volume_id"`
+	SizeBytes int64  `json:"size_bytes"`
+	Snapshots int    `json:"snapshot_count"`
+	Missing   int    `json:"missing_objects"`
+}
+
+// AdoptResult is the result of [Manager.Adopt].
+type AdoptResult struct {
+	Adopted  []AdoptedVolume
+	Left     int // volumes that can't be adopted; Warnings says why
+	Warnings []string
+}
+
+// Adopt adopts volumes that are in a store and that the cluster does not know, with their origins
+// and clones. Each volume gets a new log, and loses the writes that only its old log had. No other
+// cluster may use the volumes. Adopt needs the rights of an admin.
+func (m *Manager) Adopt(ctx context.Context, store string, o AdoptOptions) (_ *AdoptResult, err error) {
+	defer classify(ctx, &err)
+	c := &adopter{Cluster: m.begin(), o: o, store: store}
+	known, err := knownVolumes(ctx, c.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	catalog, at, err := readCatalog(ctx, c.Cluster, &known, store)
+	if errors.Is(err, errIsDisk) {
+		return nil, fault.WithHint(fmt.Errorf("%s is a store disk", store), "start an agent with this --store-dir, and repeat the command without --store")
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.warnOfOtherStores(catalog, &known, at)
+	var picks []adoption.Pick
+	for _, p := range o.Volumes {
+		picks = append(picks, adoption.Pick{Volume: p.Volume, Name: p.Name, Size: p.Size})
+	}
+	plan, err := catalog.Plan(picks, o.All)
+	if err == nil {
+		err = c.confirmPlan(ctx, plan)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := &AdoptResult{Adopted: []AdoptedVolume{}, Left: len(plan.Left)}
+	for i := range plan.Steps {
+		adopted, err := c.adopt(ctx, &plan.Steps[i], at)
+		if err != nil {
+			return nil, adoptionFailed(plan.Steps[i].Request.Name, err)
+		}
+		r.Adopted = append(r.Adopted, adopted)
+	}
+	r.Warnings = c.Feedback.Warnings()
+	return r, nil
+}
+
+// adopter is one call of Adopt.
+type adopter struct {
+	*gateway.Cluster
+	o     AdoptOptions
+	store string
+}
+
+// warnOfOtherStores names the volumes in a folder or a bucket that the cluster uses in another store. A move can leave objects in both stores, and the
+// cluster may have the older objects.
+func (r *adopter) warnOfOtherStores(c *adoption.Catalog, known *openapi.VolumeList, store openapi.VolumeStore) {
+	if store.URL == apicall.ClusterStore {
+		return
+	}
+	for _, v := range c.Volumes() {
+		i := slices.IndexFunc(known.Items, func(k openapi.Volume) bool { return k.VolumeID == v.ID })
+		if i < 0 {
+			continue
+		}
+		k := &known.Items[i]
+		if !slices.ContainsFunc(k.Stores, func(s openapi.VolumeStore) bool { return s.StoreID == store.StoreID }) &&
+			!slices.ContainsFunc(k.FormerStores, func(s openapi.FormerStore) bool { return s.StoreID == store.StoreID }) {
+			r.Feedback.Warnf("the cluster uses volume %s in %s, but %s also has objects of that volume. If the volume was last moved to %[3]s, the cluster has outdated data.",
+				k.Name, k.Stores[0].URL, r.store)
+		}
+	}
+}
+
+// adoptionFailed adds what to do when a volume could not be adopted. Earlier volumes stay adopted.
+func adoptionFailed(name string, err error) error {
+	err = fmt.Errorf("adopt volume %s: %w", name, err)
+	switch {
+	case openapi.IsProblem(err, openapi.ProblemNoPlacement):
+		return fault.WithHint(err, "its new log does not fit: start more agents, or repeat the command with a lower --replicas or --capacity")
+	case errors.Is(err, volume.ErrDamaged):
+		return fault.WithHint(err, "put the object back from the store's backup, or add --accept-data-loss to adopt the disk as it was before")
+	}
+	return fault.WithHint(err, "repeat the command to go on")
+}
+
+// confirmPlan says what the adoption will do, and asks for a confirmation.
+func (r *adopter) confirmPlan(ctx context.Context, plan *adoption.Plan) error {
+	for _, v := range plan.Done {
+		r.Feedback.Infof("The cluster knows volume %s (%s) already.", v.Name, v.ID)
+	}
+	for _, err := range plan.Left {
+		r.Feedback.Notef("%v", err)
+	}
+	for _, text := range plan.Notes {
+		r.Feedback.Notef("%s", text)
+	}
+	var names, doubts []string
+	for i := range plan.Steps {
+		names, doubts = append(names, plan.Steps[i].Request.Name), append(doubts, plan.Steps[i].Doubts...)
+	}
+	for _, text := range doubts {
+		r.Feedback.Warnf("%s", text)
+	}
+	switch {
+	case len(doubts) > 0 && !r.o.AcceptDataLoss:
+		return fault.WithHint(losesDataf("nothing was adopted: the store may not have all data"),
+			"start all agents with store disks, or put the missing objects back; if there is no more, add --accept-data-loss")
+	case len(names) == 0 && len(plan.Done)+len(plan.Left) == 0:
+		r.Feedback.Infof("The cluster knows all volumes in %s.", r.store)
+	}
+	if len(names) == 0 || r.o.Confirm == nil {
+		return nil
+	}
+	return r.o.Confirm(ctx, names)
+}
+
+// adopt gives a volume its record, unless an earlier call has done so, and recovers its disk.
+func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.VolumeStore) (AdoptedVolume, error) {
+	out := AdoptedVolume{Volume: s.Request.Name, VolumeID: s.ID, SizeBytes: s.Request.SizeBytes, Snapshots: s.Snapshots}
+	if !s.Unfinished {
+		req, key := s.Request, uuid.NewString()
+		req.Stores, req.Placement, req.LogCapacityBytes = []openapi.VolumeStore{store}, r.o.Placement, cmp.Or(r.o.LogCapacity, req.LogCapacityBytes)
+		if r.o.Replicas != 0 {
+			req.Replicas, req.AckQuorum = r.o.Replicas, 0
+		}
+		if _, err := apicall.Checked(r.API.CreateVolumeWithResponse(ctx, &openapi.CreateVolumeParams{IdempotencyKey: &key}, req)); err != nil {
+			return out, err
+		}
+	}
+	recoverDisk := func(ctx context.Context, o volume.Options) error {
+		found, err := volume.FindRecovery(ctx, o, s.Checkpoint)
+		if err != nil {
+			return err
+		}
+		if out.Missing = found.Missing; found.Damaged != nil && !r.o.AcceptDataLoss {
+			return found.Damaged
+		}
+		return found.Apply(ctx)
+	}
+	err := r.Use(ctx, s.ID, gateway.Options{Mode: gateway.Command, Adopt: recoverDisk}, func(g *gateway.Gateway) error {
+		return errors.Join(g.Reporter.Now(ctx), g.Close(context.WithoutCancel(ctx)))
+	})
+	return out, err
+}

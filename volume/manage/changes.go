@@ -1,0 +1,67 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// storeTime is how long an operation waits for a checkpoint that has a new snapshot.
+const storeTime = 2 * time.Minute
+
+// Changes calls f for the ranges, from an offset on, in which a snapshot may differ from an older
+// snapshot, or from an empty disk if older is "". It reads only the store, from any host.
+func (m *Manager) Changes(ctx context.Context, name SnapshotName, older string, from int64, f func(off, n int64) error) (err error) {
+	defer classify(ctx, &err)
+	c := m.begin()
+	for begun := time.Now(); ; { // a newer checkpoint is needed when the gateway has freed pages of an older checkpoint
+		err := compareStored(ctx, c, name, older, uint64(from), func(off, n uint64) error {
+			from, begun = int64(off+n), time.Now()
+			return f(int64(off), int64(n))
+		})
+		if !errors.Is(err, volume.ErrNoSnapshot) && !errors.Is(err, volume.ErrDamaged) || time.Since(begun) > storeTime {
+			return err
+		}
+		if err := wantSnapshots(ctx, c, name.Volume, name.Snapshot, older); err != nil {
+			return err
+		}
+		if err := wait.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+func compareStored(ctx context.Context, c *gateway.Cluster, name SnapshotName, older string, from uint64, f func(off, n uint64) error) error {
+	v, err := c.Find(ctx, name.Volume)
+	if err != nil {
+		return err
+	}
+	store, err := c.OpenStore(ctx, &v)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = store.Close() }() // nothing was written
+	id, _ := format.ParseID(v.VolumeID)
+	changes, err := volume.Compare(ctx, store, id, gateway.RecordedCheckpoint(&v), older, name.Snapshot)
+	if err != nil {
+		return err
+	}
+	defer changes.Close()
+	return changes.Ranges(ctx, from, f)
+}
+
+// wantSnapshots returns an error unless the control plane lists these snapshots. It ignores "".
+func wantSnapshots(ctx context.Context, c *gateway.Cluster, name string, snapshots ...string) error {
+	t, err := findTarget(ctx, c, name)
+	for _, s := range snapshots {
+		if err == nil && s != "" {
+			_, err = t.findSnapshot(ctx, s)
+		}
+	}
+	return err
+}

@@ -1,0 +1,165 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// DamagedObject is an object that no copy has intact.
+type DamagedObject struct {
+	Object string `json:"object"`
+	Place  string `json:"place"`
+	Blocks int    `json:"blocks"`
+	Detail string `json:"detail"`
+}
+
+// DamagedCopy is an object that is damaged or missing in one copy, and intact in another copy.
+type DamagedCopy struct {
+	DaemonID string `json:"daemon_id"`
+	CopyID   string `json:"copy_id"`
+	Object   string `json:"object"`
+	Detail   string `json:"detail"`
+}
+
+// CheckResult is the result of [Manager.Check].
+type CheckResult struct {
+	Result
+	Objects       int   // that were read
+	Bytes         int64 // of these objects
+	Damaged       []DamagedObject
+	DamagedCopies []DamagedCopy
+
+	record openapi.Volume
+}
+
+// Err returns an error of the kind [ErrDamaged] if anything is damaged, even in only one copy.
+func (r *CheckResult) Err() error {
+	switch {
+	case len(r.Damaged) > 0:
+		return fault.Mark(damagedHint(&r.record, r.Damaged), ErrDamaged)
+	case len(r.DamagedCopies) > 0:
+		return fault.WithHint(fault.Mark(fmt.Errorf("the copy on %s has damaged or missing objects", r.DamagedCopies[0].DaemonID), ErrDamaged),
+			"no data is lost: another copy has them, and they are being repaired from it; check again in a minute")
+	}
+	return nil
+}
+
+// Check reads all objects of a volume in every complete copy, also while guests use the volume.
+// Damage is part of the result, and not an error of Check.
+func (m *Manager) Check(ctx context.Context, name string) (_ *CheckResult, err error) {
+	defer classify(ctx, &err)
+	c := m.begin()
+	v, err := c.Find(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	found, err := readObjects(ctx, c, &v)
+	if err != nil {
+		return nil, err
+	}
+	if from := v.ClonedFrom; from != nil && found.Objects == 0 {
+		c.Feedback.Notef("the clone %s has never been served, so its data is still that of %s: check that volume", v.Name, from.Volume)
+	}
+	judgeGaps(c, &v, found)
+	r := &CheckResult{Objects: found.Objects, Bytes: found.Bytes, Damaged: []DamagedObject{}, DamagedCopies: judgeCopies(c, &v, found), record: v}
+	for _, d := range found.Damaged {
+		r.Damaged = append(r.Damaged, DamagedObject{d.Object, gateway.ObjectPlace(v.Stores[0].URL, d.Object), d.Blocks, d.Why.Error()})
+	}
+	r.Result = resultOf(c, &v)
+	return r, nil
+}
+
+func readObjects(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) (*volume.Checked, error) {
+	store, err := c.OpenStore(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = store.Close() }() // nothing was written
+	var read, total atomic.Int64
+	defer c.Feedback.Track(feedback.Check, func() Progress {
+		done, all := read.Load(), total.Load()
+		return Progress{Text: fmt.Sprintf("checking %s: %s of %s read", v.Name, words.Size(done), words.Size(all)), Done: done, Left: max(0, all-done)}
+	})()
+	if lacksCopies(ctx, store, v) {
+		return &volume.Checked{}, nil
+	}
+	id, _ := format.ParseID(v.VolumeID)
+	found, err := volume.Check(ctx, store, id, gateway.RecordedCheckpoint(v), func(n, of int64) { read.Store(n); total.Store(of) })
+	if err != nil {
+		return nil, fmt.Errorf("check volume %s: %w", v.Name, err)
+	}
+	return found, nil
+}
+
+// lacksCopies reports whether a volume's copies have yet to be made, by its first gateway.
+func lacksCopies(ctx context.Context, store objects.Store, v *openapi.Volume) bool {
+	if !apicall.InCluster(v) || v.Report != nil || slices.ContainsFunc(v.Copies, func(c openapi.VolumeCopy) bool { return c.Complete }) {
+		return false
+	}
+	return errors.Is(store.List(ctx, v.VolumeID+"/", func(string, int64) error { return nil }), copies.ErrNoCopy)
+}
+
+// judgeCopies returns what is bad in single copies. It leaves out missing segments that a crashed gateway may not have finished storing.
+func judgeCopies(c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) []DamagedCopy {
+	for _, unread := range found.Unread {
+		c.Feedback.Notef("the copy on %s was not checked: %v", unread.Daemon, unread.Why)
+	}
+	finished := v.State == openapi.VolumeServed || v.Report != nil && v.Report.UnstoredBytes == 0
+	all := []DamagedCopy{}
+	for _, d := range found.Copies {
+		missing, detail := errors.Is(d.Why, objects.ErrNotExist), "damaged"
+		if missing {
+			detail = "missing"
+		}
+		if d.Recent && missing && !finished {
+			c.Feedback.Notef("the copy on %s does not have %s, and the log may still have it. Check again after the volume has been served.", d.Daemon, d.Object)
+			continue
+		}
+		all = append(all, DamagedCopy{d.Daemon, d.Copy.String(), d.Object, detail})
+	}
+	return all
+}
+
+// judgeGaps counts segments that are missing before later segments as damaged, unless the volume's log may still have them.
+func judgeGaps(c *gateway.Cluster, v *openapi.Volume, found *volume.Checked) {
+	if v.State != openapi.VolumeServed && v.Report != nil && v.Report.UnstoredBytes == 0 {
+		found.Damaged = append(found.Damaged, found.Gaps...)
+		return
+	}
+	for _, d := range found.Gaps {
+		c.Feedback.Notef("the store does not have %s, and the log may still have it. Check again after the volume's gateway has been stopped, or started and stopped.",
+			gateway.ObjectPlace(v.Stores[0].URL, d.Object))
+	}
+}
+
+// damagedHint says what to do. A gateway has the map in memory, and writes all of it with each checkpoint.
+func damagedHint(v *openapi.Volume, damaged []DamagedObject) error {
+	err := errors.New("objects of the volume are damaged or missing")
+	isNewestCheckpoint := func(d DamagedObject) bool {
+		kind := filepath.Base(filepath.Dir(d.Object))
+		return (kind == "c" || kind == "d") && v.Report != nil && filepath.Base(d.Object) == v.Report.Checkpoint
+	}
+	if i := slices.IndexFunc(damaged, isNewestCheckpoint); i >= 0 && v.State == openapi.VolumeServed {
+		return fault.WithHint(err, "don't stop the volume's gateway: without %s, the next one may not open the disk. `graven volume snapshot create %s@NAME` has it write a new checkpoint; then check again",
+			damaged[i].Place, v.Name)
+	}
+	if apicall.InCluster(v) {
+		return fault.WithHint(err, "no available copy has them intact: start the daemons with the other copies; overwriting a block also repairs it")
+	}
+	return fault.WithHint(err, "put them back from the store's backup, such as %s; overwriting a block also repairs it", damaged[0].Place)
+}

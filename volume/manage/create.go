@@ -1,0 +1,198 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/limits"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// CreateOptions describe a new volume. An empty volume needs only Size.
+type CreateOptions struct {
+	// Size is the size of the disk, a multiple of 4 KiB. With From or Image, 0 takes their size.
+	Size int64
+	// From makes the volume a copy-on-write clone of a snapshot, in the store of that snapshot.
+	From SnapshotName
+	// Image, unless nil, is copied to the new disk. If the copy fails, the volume is deleted.
+	Image *Image
+
+	// Store is a folder, an S3 URL, or cluster:// for the daemons' disks. The API servers have the default.
+	Store string
+	// BlockSize is the logical block size of the attached disk, 512 or 4096. The default is 512, or
+	// the block size of a clone's origin.
+	BlockSize int32
+	// MinCopies is how many copies on the daemons' disks a write needs, 1 (the default) or 2.
+	MinCopies int32
+
+	// Replicas (default 3), AckQuorum (default a majority), LogCapacity (default 256 MiB) and
+	// Placement describe the volume's log.
+	Replicas, AckQuorum int32
+	LogCapacity         int64
+	Placement           openapi.PlacementRules
+}
+
+// CreateResult is the result of [Manager.Create].
+type CreateResult struct {
+	Result
+	Record openapi.Volume
+	// Place says what kind of place the store is. It is zero for a clone, and on the daemons' disks.
+	// Warnings says what a kind that is not durable means; no Notice repeats that warning.
+	Place objects.Place
+}
+
+func (o *CreateOptions) isClone() bool { return o.From != SnapshotName{} }
+
+func (o *CreateOptions) check() error {
+	switch {
+	case o.isClone() && o.Image != nil:
+		return fault.Invalidf("a volume can't begin as both a snapshot and an image")
+	case o.isClone() && o.Store != "":
+		return fault.Invalidf("a clone can't have a store of its own: it is in the store of its origin")
+	case o.LogCapacity != 0 && o.LogCapacity < limits.MinLogCapacity:
+		return fault.Invalidf("the capacity of the log is %s: must be 64MiB or more", words.Size(o.LogCapacity))
+	case o.MinCopies < 0 || o.MinCopies > 2:
+		return fault.Invalidf("the minimum number of copies is %d: must be 1 or 2", o.MinCopies)
+	case o.Size == 0 && (o.isClone() || o.Image != nil):
+		return nil
+	}
+	return limits.CheckVolumeSize("the size", o.Size)
+}
+
+// Create creates a volume: an empty disk, a clone of a snapshot, or a copy of an image. It
+// completes a clone or a copy that an interrupted call has left unfinished.
+func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *CreateResult, err error) {
+	defer classify(ctx, &err)
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	c := &creation{Cluster: m.begin(), o: o, request: openapi.CreateVolumeRequest{
+		Name: name, Replicas: cmp.Or(o.Replicas, limits.DefaultReplicas), AckQuorum: o.AckQuorum, Placement: o.Placement,
+		LogCapacityBytes: cmp.Or(o.LogCapacity, limits.DefaultLogCapacity), BlockSizeBytes: o.BlockSize,
+	}}
+	if o.MinCopies > 1 { // servers of older releases refuse the member
+		c.request.MinCopies = o.MinCopies
+	}
+	switch {
+	case o.isClone():
+		err = c.clone(ctx)
+	case o.Image != nil:
+		err = c.fromImage(ctx)
+	default:
+		if err = c.inStore(ctx, o.Size); err == nil {
+			c.warnThin(ctx)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.Placement.Media == "" && apicall.IsVolatile(ctx, c.API, c.made.Log.Replicas) {
+		c.Feedback.Warnf("%s", apicall.VolatileWarning)
+	}
+	r := &CreateResult{resultOf(c.Cluster, &c.made), c.made, c.place}
+	if risk := storeRisk(c.place); risk != "" {
+		r.Warnings = append(r.Warnings, risk)
+	}
+	return r, nil
+}
+
+// creation is one call of Create.
+type creation struct {
+	*gateway.Cluster
+	o       CreateOptions
+	request openapi.CreateVolumeRequest
+	place   objects.Place
+	made    openapi.Volume
+}
+
+// inStore creates the record of a volume that is not a clone.
+func (c *creation) inStore(ctx context.Context, size int64) error {
+	store, place, err := newStore(ctx, c.Cluster, c.o.Store)
+	if err != nil {
+		return err
+	}
+	c.place, c.request.SizeBytes, c.request.Stores = place, size, []openapi.VolumeStore{store}
+	return c.record(ctx)
+}
+
+// record creates the volume's record, or finds the record that an interrupted call has left.
+func (c *creation) record(ctx context.Context) error {
+	err := c.post(ctx)
+	if openapi.IsProblem(err, openapi.ProblemNameTaken) {
+		err = c.resume(ctx, err)
+	}
+	if err == nil && apicall.InCluster(&c.made) && len(c.made.Copies) == 0 {
+		return c.withoutCopies(ctx)
+	}
+	return err
+}
+
+func (c *creation) post(ctx context.Context) error {
+	if c.o.BlockSize == apicall.FormerBlockSize { // the only block size of older servers
+		ctx = apiclient.Optional(ctx, "block_size_bytes")
+	}
+	key := uuid.NewString()
+	rsp, err := apicall.Checked(c.API.CreateVolumeWithResponse(apiclient.Optional(ctx, "for_import"), &openapi.CreateVolumeParams{IdempotencyKey: &key}, c.request))
+	if err != nil {
+		return apicall.NameHint(apicall.VolumeHint(err), c.request.Name)
+	}
+	c.made, err = apicall.Decoded[openapi.Volume](rsp.Body)
+	return err
+}
+
+// resume continues with the volume that has the name, if the same call has left that volume
+// unfinished. A volume that was to get an image is created again. Otherwise resume returns taken.
+func (c *creation) resume(ctx context.Context, taken error) error {
+	old, err := findTarget(ctx, c.Cluster, c.request.Name)
+	if err != nil {
+		return taken
+	}
+	switch v, from := &old.volume, c.request.From; {
+	case v.State == openapi.VolumeDeleting:
+		return fault.WithHint(taken, "its deletion has not ended: `graven volume rm %s` completes it", v.Name)
+	case from != nil && v.ClonedFrom != nil && v.ClonedFrom.VolumeID == from.Volume && v.ClonedFrom.SnapshotID == from.Snapshot:
+		if v.Report != nil || v.State != openapi.VolumeIdle {
+			return fault.WithHint(taken, "it is a clone of that snapshot, of %s, and ready for use; for another one, choose another name", words.Size(v.SizeBytes))
+		}
+		c.made = *v
+		return nil
+	case c.request.ForImport && v.State == openapi.VolumeIdle && v.SnapshotCount <= 1:
+		if left, err := old.wasLeftUnfilled(ctx); err != nil || !left {
+			return taken
+		}
+		c.Feedback.Infof("Volume %s was left incomplete by an interrupted command. It is deleted and created again.", v.Name)
+		if err := deleteVolume(ctx, c.Cluster, v, false); err != nil {
+			return apicall.VolumeHint(err)
+		}
+		return c.post(ctx)
+	}
+	return taken
+}
+
+// withoutCopies deletes a new volume for which an API server of an older release has placed no
+// copies. It returns the error for the user.
+func (c *creation) withoutCopies(ctx context.Context) error {
+	v := &c.made
+	err := fmt.Errorf("volume %s was not created: an API server older than 0.4.0 answers, which can't place copies on the daemons' disks", v.Name)
+	if derr := deleteVolume(ctx, c.Cluster, v, false); derr != nil {
+		return fault.WithHint(fmt.Errorf("%w; its record is left: %w", err, derr), "upgrade all API servers, run `graven volume rm %s`, and repeat the command", v.Name)
+	}
+	return fault.WithHint(err, "upgrade all API servers, then repeat the command")
+}
+
+// warnThin warns if the store can't hold the whole size of the new volume.
+func (c *creation) warnThin(ctx context.Context) {
+	room, known := roomOf(ctx, c.Cluster, &c.made, 0)
+	if known && room.most < uint64(c.made.SizeBytes) {
+		c.Feedback.Warnf("the volume can hold %s, and its store has room for only %s: writes beyond that fail until you add room", words.Size(c.made.SizeBytes), words.Size(room.most))
+	}
+}

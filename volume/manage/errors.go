@@ -1,0 +1,81 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/serving"
+)
+
+// The kinds of errors; test with errors.Is. If a context ends an operation, errors.Is reports the
+// context's cause.
+var (
+	// ErrInvalid: an argument or an option is wrong.
+	ErrInvalid = fault.ErrInvalid
+	// ErrNotFound: there is no such volume or snapshot, or the volume is being deleted.
+	ErrNotFound = errors.New("no such volume or snapshot")
+	// ErrExists: another volume or snapshot has the name.
+	ErrExists = errors.New("the name is taken")
+	// ErrInUse: a gateway, an operation, a guest or another host has the volume.
+	ErrInUse = replog.ErrInUse
+	// ErrLosesData: the operation would lose data, and the options don't allow that.
+	ErrLosesData = errors.New("the operation would lose data")
+	// ErrUnfinished: the disk has only a part of an import.
+	ErrUnfinished = gateway.ErrUnfinished
+	// ErrUnavailable: the control plane, or too many replicas, don't answer.
+	ErrUnavailable = errors.New("the cluster is unavailable")
+	// ErrFull: the store has no room.
+	ErrFull = replog.ErrFull
+	// ErrDamaged: objects of the volume are damaged or missing.
+	ErrDamaged = volume.ErrDamaged
+	// ErrFenced: another gateway has taken the volume over. All acknowledged writes are on its disk.
+	ErrFenced = replog.ErrFenced
+	// ErrClosed: the Volume or the Snapshot was closed.
+	ErrClosed = replog.ErrClosed
+	// ErrRange: a request is not within the disk.
+	ErrRange = volume.ErrRange
+	// ErrUnaligned: the offset or the length of a request is not a multiple of its unit.
+	ErrUnaligned = errors.New("the request is not aligned")
+)
+
+// classify adds its kinds to the error of an operation.
+func classify(ctx context.Context, failed *error) {
+	err := *failed
+	if err == nil {
+		return
+	}
+	is := func(causes ...error) bool {
+		return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+	}
+	problem := func(types ...openapi.ProblemType) bool {
+		return slices.ContainsFunc(types, func(t openapi.ProblemType) bool { return openapi.IsProblem(err, t) })
+	}
+	mark := func(kind error, applies bool) {
+		if applies {
+			*failed = fault.Mark(*failed, kind)
+		}
+	}
+	mark(ErrInvalid, problem(openapi.ProblemInvalidRequest))
+	mark(ErrNotFound, problem(openapi.ProblemNotFound) || is(volume.ErrNoSnapshot, gateway.ErrDeleting) || is(serving.ErrGone) && !is(ErrUnfinished))
+	mark(ErrExists, problem(openapi.ProblemNameTaken) || is(volume.ErrSnapshotExists))
+	mark(ErrInUse, problem(openapi.ProblemLogInUse, openapi.ProblemOtherHost) || is(gateway.ErrInUse, socket.ErrInUse, serving.ErrElsewhere))
+	mark(ErrUnavailable, gateway.IsUnreachable(err) || logopen.LacksReplicas(err) || is(replog.ErrNoQuorum))
+	mark(ErrFull, is(volume.ErrFull, image.ErrNoRoom))
+	mark(ErrFenced, is(serving.ErrFenced, replog.ErrSuperseded))
+	mark(context.Cause(ctx), ctx.Err() != nil)
+}
+
+// losesDataf returns an error of the kind [ErrLosesData].
+func losesDataf(layout string, args ...any) error {
+	return fault.Mark(fmt.Errorf(layout, args...), ErrLosesData)
+}

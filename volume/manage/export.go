@@ -1,0 +1,161 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/rbddiff"
+)
+
+// ExportOptions configure [Manager.Export].
+type ExportOptions struct {
+	// From names an older snapshot of the same volume. The export then has only the changes since.
+	From string
+	// Raw writes a disk image, and not the format of `rbd export-diff`. It excludes From and Checked.
+	Raw bool
+	// Checked adds a checksum and the identity of the snapshots, which an import checks.
+	Checked bool
+	// Socket is the socket of the volume's gateway on this host, if that is not the usual socket.
+	Socket string
+}
+
+// ExportResult is the result of [Manager.Export].
+type ExportResult struct {
+	Result
+	Snapshot, From string // the names
+	DataBytes      int64
+}
+
+// Export writes a snapshot, or its changes since an older snapshot. If a gateway serves the volume,
+// that gateway must run on this host.
+func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, o ExportOptions) (_ *ExportResult, err error) {
+	defer classify(ctx, &err)
+	if o.Raw && (o.From != "" || o.Checked) {
+		return nil, fault.Invalidf("a raw image has the whole disk, and no checksum")
+	}
+	e := &exporter{from: o.From, to: name.Snapshot, socket: o.Socket}
+	if e.target, err = findTarget(ctx, m.begin(), name.Volume); err != nil {
+		return nil, err
+	}
+	e.reads = true
+	if e.ids, err = e.lookUp(ctx); err != nil {
+		return nil, err
+	}
+	var copied atomic.Uint64
+	err = e.read(ctx, func(ctx context.Context, s image.Snapshot) error {
+		defer e.Feedback.Track(feedback.Export, func() Progress {
+			done := copied.Load()
+			return Progress{Text: words.Size(done) + " exported", Done: int64(done)}
+		})()
+		t := image.Target{Format: image.FormatDiff, From: e.from, To: e.to}
+		if o.Raw {
+			t.Format = image.FormatRaw
+		}
+		if o.Checked {
+			t.Check = &e.ids
+		}
+		return image.Export(ctx, s, t, out, &copied)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &ExportResult{e.result(), e.to, e.from, int64(copied.Load())}, nil
+}
+
+// exporter finds the source from which a snapshot is read.
+type exporter struct {
+	*target
+	from, to string        // the names of the snapshots; from is "" for a full export
+	ids      rbddiff.Check // of the snapshots
+	socket   string
+}
+
+// lookUp returns the IDs of the snapshots. It replaces an ID in from or to by the name.
+func (e *exporter) lookUp(ctx context.Context) (ids rbddiff.Check, err error) {
+	find := func(name *string) (format.ID, error) {
+		s, err := e.findSnapshot(ctx, *name)
+		if err != nil {
+			return format.ID{}, err
+		}
+		*name = s.Name
+		id, _ := format.ParseID(s.SnapshotID)
+		return id, nil
+	}
+	if ids.To, err = find(&e.to); err == nil && e.from != "" {
+		ids.From, err = find(&e.from)
+	}
+	return ids, err
+}
+
+// read calls f with the snapshot: from the volume's gateway on this host, or from the volume, which this process opens.
+func (e *exporter) read(ctx context.Context, f func(ctx context.Context, s image.Snapshot) error) error {
+	if e.volume.State == openapi.VolumeServed {
+		c, err := e.connect(ctx)
+		if err == nil {
+			return e.readServed(ctx, c, f)
+		}
+		if !errors.Is(err, errNoGateway) {
+			return err
+		}
+	}
+	return e.open(ctx, "", func(v *volume.Volume) error {
+		s, err := v.OpenSnapshot(ctx, e.to)
+		if err != nil {
+			return e.explain(err, e.to)
+		}
+		defer s.Close()
+		if e.from != "" && !slices.Contains(s.Older(), e.from) {
+			return e.notOlder()
+		}
+		e.ids = rbddiff.Check{From: gateway.SnapshotNamed(v, e.from).ID, To: gateway.SnapshotNamed(v, e.to).ID}
+		return f(ctx, s)
+	})
+}
+
+// readServed calls f with a snapshot that a gateway serves, which knows snapshots by their names.
+func (e *exporter) readServed(ctx context.Context, c *nbd.Client, f func(ctx context.Context, s image.Snapshot) error) error {
+	s := image.NewReopening(&image.Reader{Snapshot: c, Close: c.Close}, e.reopen, exportCutOff)
+	defer s.Close()
+	ids, err := e.lookUp(ctx)
+	if err != nil {
+		return err
+	}
+	if ids != e.ids {
+		return fault.WithHint(fmt.Errorf("a snapshot of volume %s was deleted and taken again while the export began", e.volume.Name), "repeat the command")
+	}
+	return f(ctx, s)
+}
+
+// reopen reads the snapshot from the volume's store, wherever the volume is served.
+func (e *exporter) reopen(ctx context.Context) (*image.Reader, error) {
+	r, older, err := openStored(ctx, e.Cluster, e.volume.VolumeID, e.ids.To)
+	if err == nil && e.from != "" && !slices.Contains(older, e.from) { // a snapshot that has got the name since is not older
+		r.Close()
+		return nil, fmt.Errorf("snapshot %s was deleted", e.from)
+	}
+	return r, err
+}
+
+func exportCutOff(request, open error) error {
+	return fault.WithHint(fmt.Errorf("the snapshot can't be read to its end: its gateway has ended, or the volume was migrated (%w), and the store can't be used instead: %w", request, open),
+		"the export is incomplete: repeat the command on the host that `graven volume show` names")
+}
+
+// notOlder explains why there are no changes since the other snapshot.
+func (e *exporter) notOlder() error {
+	return fault.WithHint(fmt.Errorf("snapshot %s of volume %s is not older than %s", e.from, e.volume.Name, e.to),
+		"`graven volume snapshot ls %s` lists them, the oldest first", e.volume.Name)
+}

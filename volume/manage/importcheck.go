@@ -1,0 +1,159 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/internal/image"
+	"github.com/gravenio/graven/volume/rbddiff"
+)
+
+// mayFill returns an error if the volume, whose disk has this size, can't have the disk of the file, or its snapshot.
+func (i *importer) mayFill(v *volume.Volume, h rbddiff.Header, disk uint64) error {
+	needs, name := i.image.DiskSize(), i.volume.Name
+	snapshots := len(slices.DeleteFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return imported.IsMark(s.ID) }))
+	switch {
+	case needs > 0 && needs < disk && h.From == "" && !i.created && (i.image.Diff == nil || !i.o.Replace):
+		hint := "import it into a new volume: graven volume create NAME --size " + words.FlagSize(needs)
+		if i.image.Diff != nil {
+			hint = "to shrink the volume, add --yes; or " + hint
+		}
+		return fault.WithHint(fmt.Errorf("%s is of a disk of %s, and volume %s has %s", i.image.Name, words.ExactSize(int64(i.image.Size)), name, words.ExactSize(int64(disk))), "%s", hint)
+	case h.To != "" && v.Stats().Version < newestFormat:
+		return fault.WithHint(fmt.Errorf("volume %s has the format of release 0.2.0, which has no snapshots", name), "run `graven volume upgrade %s`", name)
+	case h.To != "" && snapshots >= volume.MaxSnapshots:
+		return fault.WithHint(fmt.Errorf("volume %s has %d snapshots, which is the maximum", name, snapshots), "delete some with `graven volume snapshot rm`")
+	}
+	return nil
+}
+
+// findBase finds the snapshot to which an increment is applied, and reports whether the disk still equals that snapshot. If not, the disk may be rolled back.
+func (i *importer) findBase(ctx context.Context, v *volume.Volume, name string, left *imported.Unfinished) (current bool, err error) {
+	s, err := v.OpenSnapshot(ctx, name)
+	if errors.Is(err, volume.ErrNoSnapshot) {
+		return false, fault.WithHint(fault.Mark(fmt.Errorf("%s begins with snapshot %s, which volume %s does not have", i.image.Name, name, i.volume.Name), ErrNotFound),
+			"import the export of %s first", name)
+	}
+	if err != nil {
+		return false, err
+	}
+	defer s.Close()
+	again := i.base.Name != ""
+	i.base = gateway.SnapshotNamed(v, name)
+	if !i.o.OwnBase && !imported.Is(i.base.ID) {
+		return false, fault.WithHint(fmt.Errorf("%s begins with snapshot %s, but that snapshot of volume %s was not imported, so its data may differ", i.image.Name, name, i.volume.Name),
+			"if the export was made from this volume, or from one with the same data at that snapshot, add --own-base")
+	}
+	if err := i.wantSameBase(); err != nil {
+		return false, err
+	}
+	current, err = s.IsCurrent(ctx)
+	if mayRollBack := i.o.Rollback || left != nil && left.RollbackTo == name; err == nil && !current && (again || !mayRollBack) {
+		err = fault.WithHint(losesDataf("%s begins with snapshot %s, and the disk of volume %s has changed since", i.image.Name, name, i.volume.Name),
+			"to lose what was written since, add --rollback")
+	}
+	return current, err
+}
+
+// wantSameBase returns an error if an increment is known to be of another snapshot than its base in this volume.
+func (i *importer) wantSameBase() error {
+	if c := i.image.Check; c != nil && i.base.Name != "" {
+		if same, known := imported.Same(c.From, i.base.ID); known && !same {
+			return fault.WithHint(fmt.Errorf("%s is based on a snapshot %s that differs from the snapshot of that name in volume %s", i.image.Name, i.base.Name, i.volume.Name),
+				"check from which volume it was exported, or begin anew with an export without --from; if both snapshots have the same data, export without --checked")
+		}
+	}
+	return nil
+}
+
+// mayReplace returns an error unless the disk is empty, or the user gives up its data.
+func (i *importer) mayReplace(ctx context.Context, v *volume.Volume) error {
+	switch used := v.Stats().Used; {
+	case used == 0 || i.o.Replace:
+		return nil
+	case i.o.Confirm != nil:
+		return i.o.Confirm(ctx, i.volume.Name, int64(used))
+	default:
+		return fault.WithHint(losesDataf("volume %s holds %s of data, which %s would replace", i.volume.Name, words.Size(used), i.image.Name),
+			"to replace them, add --yes; snapshots stay")
+	}
+}
+
+// refusal is an error for which the import is undone, since to repeat it would not help.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
+// copyFailed returns the error for a file that was not copied to its end.
+func (i *importer) copyFailed(ctx context.Context, err error) error {
+	_, damaged := errors.AsType[*rbddiff.Error](err)
+	if err = fmt.Errorf("import %s: %w", i.image.Name, err); ctx.Err() == nil && (damaged && !errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, image.ErrNoRoom)) {
+		return refusal{err}
+	}
+	return err
+}
+
+// checkRead checks what is known of a pipe only at its end. before is the size that the disk had.
+func (i *importer) checkRead(before uint64) error {
+	im := i.image
+	if err := errors.Join(im.WantWhole(), i.wantSameBase()); err != nil {
+		return refusal{err}
+	}
+	if im.Diff == nil && im.DiskSize() < before && !i.created {
+		err := fmt.Errorf("%s has ended after %s, and volume %s has %s: the rest of the disk is empty", im.Name, words.ExactSize(int64(im.Size)), i.volume.Name, words.ExactSize(int64(before)))
+		if i.mark == nil {
+			return fault.WithHint(err, "if the image was not cut off, the disk is complete")
+		}
+		return fault.WithHint(err, "if the image was not cut off, `graven volume snapshot rm %s@%s` accepts the disk", i.volume.Name, i.mark.Mark.Name)
+	}
+	switch {
+	case im.HasPartialSector():
+		i.Feedback.Warnf("%s has %d bytes, and disks have whole sectors of 512: it may have been cut off, or be no disk image", im.Name, int64(im.Size))
+	case i.base.Name == "":
+	case im.Check == nil:
+		i.Feedback.Warnf("the increment can't be checked: it may be damaged, or of another volume with a snapshot %s. Export with --checked.", i.base.Name)
+	default:
+		if _, known := imported.Same(im.Check.From, i.base.ID); !known {
+			i.Feedback.Warnf("the increment may be of another volume: snapshot %s was imported without --checked, here or at its source. The next increment can be checked.", i.base.Name)
+		}
+	}
+	return nil
+}
+
+// compare returns nil if the volume's snapshot is what the file has: then it was imported before.
+func (i *importer) compare(ctx context.Context, v *volume.Volume, h rbddiff.Header) error {
+	s, err := v.OpenSnapshot(ctx, h.To)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	stop := i.Feedback.Track(feedback.Compare, func() Progress {
+		done := i.copied.Load()
+		return Progress{Text: words.Size(done) + " compared", Done: int64(done)}
+	})
+	defer stop()
+	i.known = true
+	if h.From != "" && !slices.Contains(s.Older(), h.From) {
+		err = image.ErrDiffers
+	} else {
+		err = image.CompareDiff(ctx, s, i.image.Diff, &i.copied)
+	}
+	if err == nil { // two volumes can have the same changes, such as none
+		i.base, i.image.Check = gateway.SnapshotNamed(v, h.From), i.image.Diff.Check()
+		err = i.wantSameBase()
+	}
+	if errors.Is(err, image.ErrDiffers) {
+		return fault.WithHint(fault.Mark(fmt.Errorf("volume %s has another snapshot %s already", i.volume.Name, h.To), ErrExists),
+			"delete it with `graven volume snapshot rm %s@%s`, or give snapshots unique names, such as dates", i.volume.Name, h.To)
+	}
+	return err
+}

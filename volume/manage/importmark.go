@@ -1,0 +1,113 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/imported"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/internal/image"
+)
+
+// setMark marks the volume before its disk is changed, unless an earlier import has left a mark.
+func (i *importer) setMark(ctx context.Context, g *gateway.Gateway, left *imported.Unfinished) error {
+	if left == nil && (g.Volume.Stats().Version < newestFormat || len(g.Volume.Snapshots()) >= volume.MaxSnapshots) {
+		i.Feedback.Warnf("volume %s can't have another snapshot, so nothing marks its disk as incomplete if this import is cut off", i.volume.Name)
+		return nil
+	}
+	var err error
+	switch {
+	case left != nil:
+	case i.created:
+		err = gateway.TakeMark(ctx, g.Volume, imported.Mark(imported.Creates))
+	case i.base.Name != "":
+		err = gateway.TakeMark(ctx, g.Volume, imported.MarkChanges(i.base.ID))
+	default:
+		err = gateway.TakeMark(ctx, g.Volume, imported.Mark(imported.Replaces))
+	}
+	if i.mark = gateway.UnfinishedImport(g.Volume); err != nil {
+		return err
+	}
+	return g.Snapshots.Report(ctx, "")
+}
+
+// giveUpFormer replaces the mark by a mark that does not keep the former disk, which has been emptied.
+func (i *importer) giveUpFormer(ctx context.Context, g *gateway.Gateway) error {
+	if i.mark == nil || i.mark.RollbackTo == "" || len(g.Volume.Snapshots()) >= volume.MaxSnapshots {
+		return nil
+	}
+	i.Feedback.Notef("the store has little room for both the old and the new data: from here on, the import can't be undone")
+	err := gateway.TakeMark(ctx, g.Volume, imported.MarkOverwrites(i.mark.Size))
+	if i.mark = gateway.UnfinishedImport(g.Volume); err != nil {
+		return err
+	}
+	return g.Unmark(ctx, i.mark)
+}
+
+// rollBackHere rolls the open volume back. It takes no writes afterwards.
+func (*importer) rollBackHere(ctx context.Context, g *gateway.Gateway, to volume.SnapshotInfo) error {
+	if err := g.Volume.Rollback(ctx, to.ID); err != nil {
+		return err
+	}
+	if err := g.Snapshots.Report(ctx, to.Name); err != nil {
+		g.Logger.Warn("the journal does not have the rollback", "err", err)
+	}
+	return nil
+}
+
+// withinRoom returns an error if the image is known not to fit. Otherwise it returns the disk, which takes no more than fits.
+func (i *importer) withinRoom(ctx context.Context, g *gateway.Gateway) (*image.BoundedDisk, error) {
+	to := &image.BoundedDisk{Disk: g.Volume, Most: math.MaxUint64}
+	stats, replaces := g.Volume.Stats(), i.image.Header().From == ""
+	kept := uint64(0)
+	if !replaces {
+		kept = stats.Used
+	}
+	for _, s := range g.Volume.Snapshots() {
+		if !imported.IsMark(s.ID) {
+			kept += s.Alone
+		}
+	}
+	stored := max(stats.Stored, stats.Used)
+	if r := g.Record.Report; r != nil && stats.Stored == 0 { // it is being counted
+		stored = max(stored, uint64(r.StoredBytes))
+	}
+	room, known := roomOf(ctx, i.Cluster, &g.Record, max(stats.Freeing, stored-min(stored, kept)))
+	if !known {
+		return to, nil
+	}
+	if replaces && stats.Used > room.free/64 { // fewer data are within the margin
+		to.Crowded, to.MakeRoom = room.free/2, func(ctx context.Context) error { return i.giveUpFormer(ctx, g) }
+	}
+	if i.noRoomCheck {
+		return to, nil
+	}
+	if to.Most, to.Place = room.most, room.place; i.image.Data <= room.most {
+		return to, nil
+	}
+	return to, i.image.WantFit(ctx, room.most, room.place)
+}
+
+// failed undoes an import that was refused halfway, and says what has become of the disk.
+func (i *importer) failed(ctx context.Context, err error) error {
+	if i.mark == nil {
+		return err
+	}
+	if _, refused := errors.AsType[refusal](err); refused && i.mark.RollbackTo != "" {
+		i.frees = time.Minute
+		uerr := i.rollBack(ctx, &openapi.Snapshot{SnapshotID: format.ID(i.mark.Mark.ID).String(), Name: i.mark.Mark.Name})
+		if uerr == nil {
+			return fmt.Errorf("%w; the disk is as before", err)
+		}
+		err = fmt.Errorf("%w; the import was not undone: %w", err, uerr)
+	}
+	return fault.AddHint(err, "the disk has only a part of the import, and is not served: "+apicall.ImportAdvice(i.volume.Name, i.mark.RollbackTo))
+}

@@ -1,0 +1,100 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hostname"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// Daemons connects to the daemons of a cluster. *graven.Daemons implements it.
+type Daemons = gateway.Daemons
+
+// Options configure a [Manager].
+type Options struct {
+	API     *openapi.ClientWithResponses
+	Daemons Daemons
+
+	// Hostname is the name of this host in the volumes' lists of hosts. The default is the machine's name.
+	Hostname string
+	// ReplaceAfter is how long a replica or a copy may be unavailable before it is replaced: 10
+	// minutes if 0, never if negative.
+	ReplaceAfter time.Duration
+	// CollectRate limits garbage collection while a volume is idle, and CopyRate limits rebuilds and
+	// moves. Both are in bytes a second, at least 1 MiB; 0 selects the default.
+	CollectRate, CopyRate int64
+
+	// Dedicated says that the process does little else. An open volume then sets the memory limit of
+	// the Go runtime by the process's cgroup, and forces a garbage collection after a burst of requests.
+	Dedicated bool
+	// Logger gets the log of the volumes that this process opens; nil for none.
+	Logger *slog.Logger
+}
+
+const (
+	defaultReplaceAfter = 10 * time.Minute // leaves a host the time that a restart takes
+	minRate             = 1 << 20
+)
+
+// Manager runs operations on the volumes of one cluster. Make it with [New]. Each method takes a
+// volume's name or its ID.
+type Manager struct {
+	cluster  gateway.Cluster // without Feedback
+	notify   func(Notice)
+	progress func(Progress)
+}
+
+// New checks the options. It does not connect.
+func New(o Options) (*Manager, error) {
+	host, err := hostname.Or(o.Hostname)
+	switch {
+	case err != nil:
+		return nil, err
+	case o.API == nil || o.Daemons == nil:
+		return nil, fault.Invalidf("manage: Options.API and Options.Daemons must be set")
+	case o.CollectRate != 0 && o.CollectRate < minRate:
+		return nil, fault.Invalidf("the rate of garbage collection is %s: must be 1MiB or more", words.Size(o.CollectRate))
+	case o.CopyRate != 0 && o.CopyRate < minRate:
+		return nil, fault.Invalidf("the rate of copying is %s: must be 1MiB or more", words.Size(o.CopyRate))
+	}
+	return &Manager{cluster: gateway.Cluster{
+		API: o.API, Daemons: o.Daemons, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), Hostname: host, Dedicated: o.Dedicated,
+		ReplaceAfter: cmp.Or(o.ReplaceAfter, defaultReplaceAfter), CollectRate: o.CollectRate, CopyRate: o.CopyRate,
+	}}, nil
+}
+
+// begin returns the cluster for one operation.
+func (m *Manager) begin() *gateway.Cluster {
+	c := m.cluster
+	c.Feedback = &feedback.Sink{Notify: m.notify, Progress: m.progress}
+	return &c
+}
+
+// Find returns the record of a volume.
+func (m *Manager) Find(ctx context.Context, name string) (_ *openapi.Volume, err error) {
+	defer classify(ctx, &err)
+	v, err := m.cluster.Find(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return &v, nil
+}
+
+// Result is what every operation returns.
+type Result struct {
+	Volume   string // the name
+	VolumeID string
+	// Warnings name risks to the data, and work that the operation has left undone.
+	Warnings []string
+}
+
+func resultOf(c *gateway.Cluster, v *openapi.Volume) Result {
+	return Result{Volume: v.Name, VolumeID: v.VolumeID, Warnings: c.Feedback.Warnings()}
+}

@@ -1,0 +1,197 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// StoreResult is the result of [Manager.Move].
+type StoreResult struct {
+	Result
+	Store openapi.VolumeStore // where the volume is now
+}
+
+// Move moves all data of a volume to another store: a folder, an S3 URL or cluster://. Guests keep
+// running. Move returns when the former store has been emptied. If ctx ends first, a gateway that
+// serves the volume continues the move.
+func (m *Manager) Move(ctx context.Context, name, store string) (_ *StoreResult, err error) {
+	defer classify(ctx, &err)
+	if store == "" {
+		return nil, fault.Invalidf("the store to move volume %s to is missing", name)
+	}
+	c := m.begin()
+	v, err := c.Find(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	to, _, err := newStore(ctx, c, store)
+	if err != nil {
+		return nil, err
+	}
+	if to.URL == apicall.ClusterStore { // if etcd is restored to a state from before, the volume can be found again
+		to.StoreID = v.VolumeID
+	}
+	if to, err = moveVolume(ctx, c, &v, to); err != nil {
+		return nil, err
+	}
+	return &StoreResult{resultOf(c, &v), to}, nil
+}
+
+// moveVolume moves a volume, and returns where it is then.
+func moveVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to openapi.VolumeStore) (_ openapi.VolumeStore, err error) {
+	if len(v.Stores) == 1 && v.Stores[0].StoreID == to.StoreID && v.Stores[0].URL != to.URL {
+		c.Feedback.Infof("That is the volume's present store, at another place: nothing is copied.")
+		return to, setStore(ctx, c, v, to.URL)
+	}
+	if slices.ContainsFunc(v.FormerStores, func(f openapi.FormerStore) bool { return f.StoreID == to.StoreID }) {
+		if to, err = storeWithin(ctx, to.URL, v.Name); err != nil {
+			return to, err
+		}
+		c.Feedback.Infof("The volume was in that store before. It gets a place of its own there: %s.", to.URL)
+	}
+	if _, err := apicall.Checked(c.API.MoveVolumeWithResponse(ctx, v.VolumeID, to)); err != nil {
+		return to, explainMove(v, err)
+	}
+	m := volumeMove{Cluster: c, name: v.Name, target: to.URL}
+	if v.State == openapi.VolumeServed {
+		m.earlier = v.FormerStores
+	}
+	return to, m.wait(ctx, v.VolumeID)
+}
+
+// storeWithin makes a store within another store, for a volume that was there before and can't return.
+func storeWithin(ctx context.Context, url, volume string) (openapi.VolumeStore, error) {
+	where, err := objects.ParseLocation(url)
+	if err != nil {
+		return openapi.VolumeStore{}, err
+	}
+	where = where.Within(volume + "-" + uuid.NewString()[:8])
+	if where.Dir != "" {
+		if err := os.Mkdir(where.Dir, 0o700); err != nil {
+			return openapi.VolumeStore{}, err
+		}
+	}
+	id, err := objects.Create(ctx, where)
+	return openapi.VolumeStore{StoreID: id, URL: where.String()}, gateway.StoreFailed(err)
+}
+
+func explainMove(v *openapi.Volume, err error) error {
+	switch {
+	case openapi.IsProblem(err, openapi.ProblemGatewaySilent):
+		return fault.WithHint(err, "repeat the command; if the volume's gateway is older than 0.4.0, upgrade and restart it")
+	case openapi.IsProblem(err, openapi.ProblemConflict) && (v.ClonedFrom != nil || v.CloneCount > 0):
+		return fault.WithHint(err, "take a snapshot, and copy it: `graven volume export %s@SNAPSHOT --format raw | graven volume create NEW --from - --store ...`", v.Name)
+	case openapi.IsProblem(err, openapi.ProblemConflict):
+		return fault.WithHint(err, "`graven volume show %s` says where the volume is", v.Name)
+	}
+	return apicall.OlderServer(err)
+}
+
+// volumeMove is a move that a client waits for.
+type volumeMove struct {
+	*gateway.Cluster
+	name, target string
+	earlier      []openapi.FormerStore // that are not waited for: a gateway may empty them only at its next start
+}
+
+// wait returns when the volume is only in its new store. It opens the volume while no gateway does.
+func (m *volumeMove) wait(ctx context.Context, id string) error {
+	defer m.Feedback.End(feedback.Move)
+	for {
+		v, err := m.Find(ctx, id)
+		if err == nil && len(v.Stores) == 1 && v.Stores[0].URL != m.target {
+			return fmt.Errorf("the move of volume %s was called off: it is in %s", m.name, v.Stores[0].URL)
+		}
+		left := slices.IndexFunc(v.FormerStores, func(f openapi.FormerStore) bool { return !f.Emptied && !slices.Contains(m.earlier, f) })
+		switch {
+		case err != nil:
+		case len(v.Stores) == 1 && left < 0:
+			return nil
+		case len(v.Stores) == 1 && v.Report != nil && v.Report.CopyError != "":
+			m.Feedback.Notef("%s still has objects of the volume, which its gateway will remove: %s", v.FormerStores[left].URL, v.Report.CopyError)
+			return nil
+		case isUnderRepair(&v):
+			m.Feedback.Report(Progress{Step: feedback.Move, Text: "waiting for the agent that repairs " + v.Name})
+		case v.State == openapi.VolumeIdle:
+			if err = m.here(ctx, id); err != nil {
+				if now, ferr := m.Find(ctx, id); ferr == nil && isUnderRepair(&now) { // since the last request
+					err = nil
+				}
+			}
+		default:
+			m.Feedback.Report(servedProgress(&v))
+		}
+		if err == nil {
+			err = wait.Sleep(ctx, pollTime)
+		}
+		if err != nil {
+			return m.interrupted(ctx, err)
+		}
+	}
+}
+
+// isUnderRepair reports whether an agent has the volume open to repair its copies.
+func isUnderRepair(v *openapi.Volume) bool {
+	w := v.Log.Writer
+	return w != nil && w.Recovering && strings.HasPrefix(w.Name, "agent ")
+}
+
+func (m *volumeMove) interrupted(ctx context.Context, err error) error {
+	if ctx.Err() == nil {
+		return fault.WithHint(err, "the volume is usable, and its move is not done: repeat the command")
+	}
+	return fault.WithHint(err, "a gateway that serves the volume continues the move; `graven volume show %s` says how far it is", m.name)
+}
+
+// here moves the volume in this process, until a gateway takes over.
+func (m *volumeMove) here(ctx context.Context, id string) error {
+	return m.Use(ctx, id, gateway.Options{Mode: gateway.Background, Writer: "volume move"}, func(g *gateway.Gateway) (err error) {
+		defer m.Feedback.Track(feedback.Move, func() Progress { return copying(m.name, g.Copying().Bytes) })()
+		for ended := false; err == nil && !ended && g.IsMoving(); {
+			select {
+			case <-g.Volume.Done(): // a gateway has the volume
+				ended = true
+			case <-time.After(pollTime):
+			case <-ctx.Done():
+				err = context.Cause(ctx)
+			}
+		}
+		return errors.Join(err, g.Close(context.WithoutCancel(ctx)))
+	})
+}
+
+// servedProgress says how far the gateway of a volume is with its move.
+func servedProgress(v *openapi.Volume) Progress {
+	switch r := v.Report; {
+	case r == nil:
+		return copying(v.Name, 0)
+	case r.CopyError != "":
+		return Progress{Step: feedback.Move, Text: fmt.Sprintf("moving %s: %s", v.Name, r.CopyError), Left: r.UncopiedBytes}
+	default:
+		return copying(v.Name, r.UncopiedBytes)
+	}
+}
+
+func copying(name string, left int64) Progress {
+	p := Progress{Step: feedback.Move, Text: "moving " + name, Left: left}
+	if left > 0 {
+		p.Text += ": " + words.Size(left) + " left"
+	}
+	return p
+}

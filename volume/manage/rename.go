@@ -1,0 +1,43 @@
+package manage
+
+import (
+	"context"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/openapi"
+)
+
+// RenameResult is the result of [Manager.Rename].
+type RenameResult struct {
+	Result
+	FormerName string
+}
+
+// Rename gives a volume another name. No gateway may serve the volume, because its socket and its
+// export carry the name.
+func (m *Manager) Rename(ctx context.Context, name, to string) (_ *RenameResult, err error) {
+	defer classify(ctx, &err)
+	c := m.begin()
+	v, err := findAfterKilled(ctx, c, name)
+	if err == nil && to != v.Name {
+		err = c.NoGuest(&v, "")
+	}
+	if err != nil {
+		return nil, err
+	}
+	_, err = apicall.Checked(c.API.RenameVolumeWithResponse(ctx, v.VolumeID, openapi.RenameVolumeRequest{Name: to}))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil, apicall.OlderServer(err)
+	}
+	if err != nil {
+		return nil, apicall.NameHint(apicall.VolumeHint(err), to)
+	}
+	former := v.Name
+	if to != former {
+		socket.RemoveLockFile(&v, true)
+	}
+	v.Name = to
+	c.Describe(ctx, &v)
+	return &RenameResult{resultOf(c, &v), former}, nil
+}

@@ -1,0 +1,85 @@
+package manage
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// Monitor measures a volume while this host has it. It has three methods:
+//
+//	Observe(*volume.Request) // after each request, from any goroutine; must not keep its argument
+//	Opened(stats func() volume.Stats, copying func() mirror.Progress, log *replog.Writer)
+//	Closed() // ends the use of the arguments of Opened
+type Monitor = gateway.Monitor
+
+// GatewayOptions configure the gateway that [Manager.Serve] and [Manager.Open] run.
+type GatewayOptions struct {
+	// Socket is the path of the unix socket for NBD clients. The default is NAME.sock in the usual folder.
+	Socket string
+	// SocketUser names another user who may open the socket.
+	SocketUser string
+	// MigrationListen is where the other host of a live migration reads, as [ADDRESS]:PORT[-PORT].
+	// The default is :7100-7199.
+	MigrationListen string
+	// Takeover takes the volume from any other gateway or host, and fences that gateway.
+	Takeover bool
+	// Attached says that a disk of the kernel will use the socket. The socket's lock file then
+	// outlasts the gateway.
+	Attached bool
+	// Monitor, unless nil, is called each time that the volume is opened on this host.
+	Monitor func(volume string) Monitor
+}
+
+// Served describes a gateway that is ready for clients.
+type Served struct {
+	Volume string // the volume's name, which is also the name of the export
+	Socket string
+	URI    string // for NBD clients
+	Size   int64
+
+	Open   bool   // the gateway has the volume; otherwise it waits for the volume
+	Joined bool   // this host is the target of a live migration
+	Host   string // the other host that has the volume, or ""
+}
+
+// Serve serves a volume over NBD until ctx ends, and then stores the writes that only the log has,
+// for up to a minute. While the volume is on another host, the gateway waits. Serve calls ready,
+// unless that is nil, when clients can connect; an error of ready ends Serve.
+func (m *Manager) Serve(ctx context.Context, name string, o GatewayOptions, ready func(Served) error) (err error) {
+	defer classify(ctx, &err)
+	s, err := m.start(ctx, name, o, false)
+	if err != nil {
+		return err
+	}
+	if ready != nil {
+		err = ready(servedOf(s))
+	}
+	if err == nil {
+		err = s.Run(ctx)
+	}
+	return errors.Join(err, s.Close(ctx))
+}
+
+func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, anySocket bool) (*gateway.Server, error) {
+	migration := ports.Default()
+	if o.MigrationListen != "" {
+		if err := migration.Set(o.MigrationListen); err != nil {
+			return nil, fault.Invalidf("the address for migrations is %q: %s", o.MigrationListen, err)
+		}
+	}
+	return m.begin().Start(ctx, name, gateway.ServerOptions{
+		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, AnySocket: anySocket, Monitor: o.Monitor,
+	})
+}
+
+func servedOf(s *gateway.Server) Served {
+	return Served{
+		Volume: s.Name(), Socket: s.Socket(), URI: socket.Export{Volume: s.Name(), Socket: s.Socket()}.URI(), Size: int64(s.Disk.Size()),
+		Open: s.Place.Open, Joined: s.Place.Joined, Host: s.Place.Host,
+	}
+}

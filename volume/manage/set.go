@@ -1,0 +1,126 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// SetOptions say what [Manager.Set] changes. Zero values change nothing.
+type SetOptions struct {
+	// Store is the new address or path of the volume's store, after the store was moved there with
+	// all its objects.
+	Store string
+	// BlockSize is the logical block size of the attached disk, 512 or 4096.
+	BlockSize int32
+	// Owner names the client and the groups that may use the volume.
+	Owner *openapi.SetLogOwnerRequest
+}
+
+// RecordResult is the result of [Manager.Set].
+type RecordResult struct {
+	Result
+	Record openapi.Volume
+}
+
+// Set changes a volume's record. It copies no data.
+func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *RecordResult, err error) {
+	defer classify(ctx, &err)
+	c := m.begin()
+	v, err := c.Find(ctx, name)
+	if err == nil && o.BlockSize != 0 {
+		err = setBlockSize(ctx, c, &v, o.BlockSize)
+	}
+	if err == nil && o.Store != "" {
+		err = setStore(ctx, c, &v, o.Store)
+	}
+	if err == nil && o.Owner != nil {
+		v.Log, err = apicall.SetOwner(ctx, c.API, v.Log.LogID, o.Owner)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.Describe(ctx, &v)
+	return &RecordResult{resultOf(c, &v), v}, nil
+}
+
+func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to int32) error {
+	if v.BlockSizeBytes == 0 {
+		return fault.WithHint(errors.New("the API server is too old for --block-size"), "upgrade all API servers")
+	}
+	if v.BlockSizeBytes == to {
+		return nil
+	}
+	if err := c.MayRewrite(v, ""); err != nil {
+		return err
+	}
+	if _, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, v.VolumeID, openapi.ResizeVolumeRequest{BlockSizeBytes: to})); err != nil {
+		return apicall.VolumeHint(err)
+	}
+	v.BlockSizeBytes = to
+	return nil
+}
+
+// setStore records the place to which the volume's store has moved.
+func setStore(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, store string) error {
+	if apicall.InCluster(v) && gateway.NamesCluster(store) {
+		return fmt.Errorf("volume %s is on the daemons' disks: its gateway moves it when they are drained or lost", v.Name)
+	}
+	moved := openapi.VolumeStore{StoreID: v.VolumeID, URL: apicall.ClusterStore} // as `volume move` names it
+	if !gateway.NamesCluster(store) {
+		where, _, err := gateway.ParseStore(store)
+		if err != nil {
+			return err
+		}
+		if moved, err = findStore(ctx, v, where); err != nil {
+			return err
+		}
+	}
+	if _, err := apicall.Checked(c.API.MoveVolumeStoreWithResponse(ctx, v.VolumeID, nil, moved)); openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return fault.WithHint(err, "if the volume is still there, the API server is too old for this command: upgrade it")
+	} else if err != nil {
+		return apicall.VolumeHint(err)
+	}
+	if v.State == openapi.VolumeServed {
+		c.Feedback.Infof("The volume's gateway uses %s until you restart it. If the store was copied, stop the gateway, copy what is new, and start it again.", v.Stores[0].URL)
+	}
+	v.Stores = []openapi.VolumeStore{moved}
+	return nil
+}
+
+// findStore returns the volume's store at a location. It is another store than the record has if the volume was moved there before etcd was restored to an earlier
+// state. Then objects of the volume are there.
+func findStore(ctx context.Context, v *openapi.Volume, where objects.Location) (openapi.VolumeStore, error) {
+	at := openapi.VolumeStore{URL: where.String()}
+	var err error
+	for i := range v.Stores {
+		at.StoreID = v.Stores[i].StoreID
+		var there objects.Store
+		if there, err = objects.Open(ctx, where, at.StoreID); err == nil {
+			return at, there.Close()
+		}
+	}
+	missing := fault.WithHint(fmt.Errorf("the store of volume %s is not there: %w", v.Name, err), "copy all of the store, with its marker, before you set its place")
+	if !errors.Is(err, objects.ErrForeign) {
+		return at, missing
+	}
+	if at.StoreID, err = objects.Create(ctx, where); err != nil { // a store is there, and Create returns its ID
+		return at, err
+	}
+	there, err := objects.Open(ctx, where, at.StoreID)
+	if err != nil {
+		return at, err
+	}
+	found := errors.New("found")
+	err = there.List(ctx, v.VolumeID+"/", func(string, int64) error { return found })
+	if cerr := there.Close(); errors.Is(err, found) {
+		return at, cerr
+	}
+	return at, missing
+}

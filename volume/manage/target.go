@@ -1,0 +1,103 @@
+package manage
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/feedback"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// freeTime is how long an operation that has opened a volume collects garbage before it ends. A
+// volume that only receives backups may never have a gateway that stays.
+const freeTime = time.Second
+
+// newestFormat is the format that Upgrade gives a volume.
+const newestFormat = format.Version2
+
+// target is the volume of an operation, which opens the volume if no gateway serves it.
+type target struct {
+	*gateway.Cluster
+	volume openapi.Volume
+
+	// These say how the volume is opened.
+	reads    bool          // to read a snapshot; other clients may change snapshots meanwhile
+	rewrites bool          // to change what the disk holds
+	upgrades bool          // with the newest format
+	frees    time.Duration // garbage is collected for this time after a change, beyond freeTime
+}
+
+func findTarget(ctx context.Context, c *gateway.Cluster, name string) (*target, error) {
+	v, err := c.Find(ctx, name)
+	if gateway.WasKilledHere(&v) { // an open takes the volume over
+		v.State, v.Log.Writer = openapi.VolumeIdle, nil
+	}
+	return &target{Cluster: c, volume: v}, err
+}
+
+func (c *target) result() Result { return resultOf(c.Cluster, &c.volume) }
+
+// open opens the volume in this process for a change, and reports the new list of snapshots.
+// rolledBackTo is for the journal.
+func (c *target) open(ctx context.Context, rolledBackTo string, change func(*volume.Volume) error) error {
+	return c.openGateway(ctx, rolledBackTo, func(g *gateway.Gateway) error { return change(g.Volume) })
+}
+
+func (c *target) openGateway(ctx context.Context, rolledBackTo string, change func(*gateway.Gateway) error) error {
+	o := gateway.Options{Mode: gateway.Command, Upgrade: c.upgrades}
+	if c.rewrites {
+		o.Mode = gateway.Rewrite
+	}
+	return c.Use(ctx, c.volume.VolumeID, o, func(g *gateway.Gateway) error {
+		if c.upgrades && hasOldFormat(&g.Record) {
+			c.Feedback.Infof("Volume %s now has the format that snapshots need. Releases before 0.3.0 can't serve it any more.", g.Record.Name)
+		}
+		var stop func()
+		if c.reads {
+			stop = g.RunTasks(ctx)
+		} else {
+			stop = wait.Background(ctx, g.Reporter.Run) // objects that a long import overwrites are deleted after its reports
+		}
+		err := change(g)
+		stop()
+		if err == nil {
+			if rerr := g.Snapshots.Report(ctx, rolledBackTo); rerr != nil {
+				c.Logger.Warn("the control plane does not know of this yet; the volume's next gateway reports it", "err", rerr)
+			}
+			g.Tidy(ctx, freeTime+c.frees)
+		}
+		return errors.Join(err, g.Close(context.WithoutCancel(ctx)))
+	})
+}
+
+// hasOldFormat reports whether a volume's record says that it has the format of an older release. Gateways of that release report no format.
+func hasOldFormat(v *openapi.Volume) bool {
+	if v.Report == nil {
+		return v.InitialFormat < newestFormat
+	}
+	return v.Report.FormatVersion < newestFormat
+}
+
+// pollTime is the pause between two requests for the record of a volume that an operation waits for.
+const pollTime = 500 * time.Millisecond
+
+// findAfterKilled returns a volume's record for an operation that does not open the volume. It
+// waits for the end of the lease of a command that was killed on this host.
+func findAfterKilled(ctx context.Context, c *gateway.Cluster, name string) (openapi.Volume, error) {
+	v, err := c.Find(ctx, name)
+	if err == nil && gateway.WasKilledHere(&v) {
+		defer c.Feedback.End(feedback.Wait)
+	}
+	for err == nil && gateway.WasKilledHere(&v) {
+		c.Feedback.Report(Progress{Step: feedback.Wait, Text: "waiting for the end of the lease of a command that was killed"})
+		if err = wait.Sleep(ctx, pollTime); err == nil {
+			v, err = c.Find(ctx, name)
+		}
+	}
+	return v, err
+}
