@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 // Controller makes volumes and snapshots, and says on which nodes they are.
@@ -25,7 +26,13 @@ type Controller struct {
 	Cluster string // its name in the topology
 	MaxSize int64  // of a volume, in bytes
 
-	// Run runs a command of `graven volume`.
+	// Volumes changes the volumes. Logger gets its warnings; slog.Default() if nil.
+	Volumes *manage.Manager
+	Logger  *slog.Logger
+
+	// Run runs a command of `graven volume`, if Volumes is nil.
+	//
+	// Deprecated: Set Volumes.
 	Run func(ctx context.Context, args ...string) error
 	// Fence opens and closes a volume's log as the gateway of a listed host would. If it is nil, a node can write until the next one opens the volume.
 	Fence func(ctx context.Context, v *openapi.Volume, host, entryID string) error
@@ -202,7 +209,7 @@ func (c *Controller) ControllerExpandVolume(ctx context.Context, r *spec.Control
 		return nil, err
 	}
 	if size > v.SizeBytes {
-		err = c.Run(ctx, "resize", v.VolumeID, strconv.FormatInt(size, 10))
+		err = c.change().resize(ctx, v.VolumeID, size)
 	}
 	return &spec.ControllerExpandVolumeResponse{CapacityBytes: max(size, v.SizeBytes), NodeExpansionRequired: true}, err
 }
@@ -231,9 +238,9 @@ func (c *Controller) delete(ctx context.Context, v *openapi.Volume) error {
 		return err
 	}
 	if len(kept) > 0 && v.State != openapi.VolumeDeleting {
-		return c.Run(ctx, "rename", v.VolumeID, deletedPrefix+v.Name)
+		return c.change().rename(ctx, v.VolumeID, deletedPrefix+v.Name)
 	}
-	return c.Run(ctx, "rm", v.VolumeID, "--yes", "--snapshots")
+	return c.change().delete(ctx, v.VolumeID, true)
 }
 
 // reap deletes a volume that has stayed only for snapshots, and has none.
@@ -245,5 +252,5 @@ func (c *Controller) reap(ctx context.Context, id string) error {
 	if kept, err := c.snapshotsOf(ctx, v); err != nil || len(kept) > 0 {
 		return err
 	}
-	return c.Run(ctx, "rm", v.VolumeID, "--yes", "--snapshots")
+	return c.change().delete(ctx, v.VolumeID, true)
 }

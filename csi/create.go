@@ -5,9 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
@@ -15,13 +13,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 // clonePrefix begins the name of a snapshot that is taken only to clone a volume.
 const clonePrefix = "csi-clone-"
-
-// parameters are the flags of `graven volume create` that a StorageClass can set.
-const parameters = "ack block-size capacity failure-domain label media min-copies replicas store transport"
 
 // source is what a new volume begins as.
 type source struct {
@@ -33,17 +29,17 @@ type source struct {
 
 // CreateVolume implements the CSI.
 func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeRequest) (*spec.CreateVolumeResponse, error) {
-	flags, err := flagsOf(r)
+	class, err := classOf(r)
 	if err := cmp.Or(need("name", r.GetName()), checkCapabilities(r.GetVolumeCapabilities()...), err, c.checkTopology(r.GetAccessibilityRequirements())); err != nil {
 		return nil, err
 	}
 	name := volumeName(r.GetName())
 	v, err := c.find(ctx, name)
 	if err == nil && v != nil && (v.State == openapi.VolumeDeleting || v.ClonedFrom != nil && !v.ClonedFrom.Held) { // an earlier call was cut off
-		v, err = nil, c.Run(ctx, "rm", v.VolumeID, "--yes")
+		v, err = nil, c.change().delete(ctx, v.VolumeID, false)
 	}
 	if err == nil && v == nil {
-		v, err = c.create(ctx, name, r, flags)
+		v, err = c.create(ctx, name, r, class)
 	}
 	if err == nil {
 		err = c.complete(ctx, v, r)
@@ -54,22 +50,6 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	made := c.describe(v)
 	made.ContentSource = r.GetVolumeContentSource()
 	return &spec.CreateVolumeResponse{Volume: made}, nil
-}
-
-func flagsOf(r *spec.CreateVolumeRequest) (flags []string, err error) {
-	if len(r.GetMutableParameters()) > 0 {
-		return nil, status.Error(codes.InvalidArgument, "volumes have no mutable parameters: remove the VolumeAttributesClass")
-	}
-	for _, key := range slices.Sorted(maps.Keys(r.GetParameters())) {
-		switch {
-		case strings.HasPrefix(key, "csi.storage.k8s.io/"), (key == "store" || key == "block-size") && r.GetVolumeContentSource() != nil: // a clone has its origin's
-		case slices.Contains(strings.Fields(parameters), key):
-			flags = append(flags, "--"+key+"="+strings.TrimSpace(r.GetParameters()[key]))
-		default:
-			return nil, status.Errorf(codes.InvalidArgument, "the StorageClass has the parameter %.80q: must be one of %s", key, parameters)
-		}
-	}
-	return flags, nil
 }
 
 func (c *Controller) checkTopology(r *spec.TopologyRequirement) error {
@@ -102,7 +82,7 @@ func (c *Controller) sourceOf(ctx context.Context, name string, from *spec.Volum
 	return source{}, nil
 }
 
-func (c *Controller) create(ctx context.Context, name string, r *spec.CreateVolumeRequest, flags []string) (*openapi.Volume, error) {
+func (c *Controller) create(ctx context.Context, name string, r *spec.CreateVolumeRequest, class map[string]string) (*openapi.Volume, error) {
 	from, err := c.sourceOf(ctx, name, r.GetVolumeContentSource())
 	if err != nil {
 		return nil, err
@@ -116,18 +96,19 @@ func (c *Controller) create(ctx context.Context, name string, r *spec.CreateVolu
 			return nil, tooSmall(codes.OutOfRange, fsOf(want), size)
 		}
 	}
+	var origin manage.SnapshotName
+	if from.volume != nil {
+		origin = manage.SnapshotName{Volume: from.volume.Name, Snapshot: from.snapshot}
+	}
 	if from.brief {
 		if err := c.removeSnapshot(ctx, from.volume.VolumeID, from.snapshot); err != nil { // of an earlier call
 			return nil, err
 		}
-		if err := c.Run(ctx, "snapshot", "create", from.volume.Name+"@"+from.snapshot); err != nil {
+		if err := c.change().createSnapshot(ctx, origin); err != nil {
 			return nil, err
 		}
 	}
-	if from.volume != nil {
-		flags = append(flags, "--from="+from.volume.Name+"@"+from.snapshot)
-	}
-	if err := c.Run(ctx, append([]string{"create", name, "--size=" + strconv.FormatInt(size, 10)}, flags...)...); err != nil {
+	if err := c.change().create(ctx, name, size, origin, class); err != nil {
 		if from.brief { // Kubernetes may not ask again
 			_ = c.removeSnapshot(ctx, from.volume.VolumeID, from.snapshot)
 		}
@@ -150,7 +131,7 @@ func (c *Controller) complete(ctx context.Context, v *openapi.Volume, r *spec.Cr
 	if v.SizeBytes < sizes.GetRequiredBytes() { // a clone grows after it is made
 		size, err := c.sizeFor(sizes, 0)
 		if err == nil {
-			v.SizeBytes, err = size, c.Run(ctx, "resize", v.VolumeID, strconv.FormatInt(size, 10))
+			v.SizeBytes, err = size, c.change().resize(ctx, v.VolumeID, size)
 		}
 		if err != nil {
 			return err

@@ -59,9 +59,9 @@ func (c *Controller) ControllerPublishVolume(ctx context.Context, r *spec.Contro
 	switch hosts := publishedOn(now.Hosts); {
 	case slices.Contains(hosts, host):
 	case len(hosts) == 0:
-		err = c.Run(ctx, "takeover", v.VolumeID, "--hostname="+host)
+		err = c.change().addHost(ctx, v.VolumeID, host, openapi.HostTakeover)
 	case len(hosts) == 1 && migrates(r.GetVolumeCapability()):
-		err = c.Run(ctx, "join", v.VolumeID, "--hostname="+host)
+		err = c.change().addHost(ctx, v.VolumeID, host, openapi.HostJoin)
 	default:
 		err = status.Errorf(codes.FailedPrecondition, "volume %s is published to %s", v.Name, strings.Join(hosts, " and "))
 	}
@@ -98,11 +98,11 @@ func (c *Controller) unpublish(ctx context.Context, v *openapi.Volume, leaves fu
 		if err := c.Fence(ctx, v, nowhere, r.EntryID); err != nil {
 			return err
 		}
-		return c.Run(ctx, "release", v.VolumeID, "--entry="+r.EntryID)
+		return c.change().removeHost(ctx, v.VolumeID, r.EntryID)
 	}
 	for _, h := range now.Hosts {
 		if err == nil && leaves(h.Host) {
-			err = c.Run(ctx, "release", v.VolumeID, "--entry="+h.EntryID)
+			err = c.change().removeHost(ctx, v.VolumeID, h.EntryID)
 		}
 	}
 	return err

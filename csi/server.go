@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 const (
@@ -111,7 +112,7 @@ func withCode(err error) error {
 		return err
 	}
 	code := codes.Internal
-	if errors.Is(err, ErrInvalid) {
+	if errors.Is(err, ErrInvalid) || errors.Is(err, manage.ErrInvalid) {
 		code = codes.InvalidArgument
 	}
 	for problem, c := range map[openapi.ProblemType]codes.Code{

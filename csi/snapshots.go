@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 // allSnapshots returns those of a volume, the oldest first.
@@ -106,7 +107,7 @@ func (c *Controller) CreateSnapshot(ctx context.Context, r *spec.CreateSnapshotR
 	if err != nil {
 		return nil, err
 	}
-	if err := c.Run(ctx, "snapshot", "create", v.Name+"@"+name); err != nil {
+	if err := c.change().createSnapshot(ctx, manage.SnapshotName{Volume: v.Name, Snapshot: name}); err != nil {
 		return nil, err
 	}
 	_, s, err := c.snapshot(ctx, v.VolumeID+"@"+name)
@@ -124,7 +125,7 @@ func (c *Controller) removeSnapshot(ctx context.Context, volume, name string) er
 	if err != nil {
 		return err
 	}
-	return c.Run(ctx, "snapshot", "rm", v.Name+"@"+s.Name)
+	return c.change().deleteSnapshot(ctx, manage.SnapshotName{Volume: v.Name, Snapshot: s.Name})
 }
 
 // DeleteSnapshot implements the CSI.

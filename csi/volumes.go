@@ -1,0 +1,97 @@
+package csi
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// volumes changes volumes for a Controller.
+type volumes interface {
+	// create makes an empty volume, or a clone unless from is zero.
+	create(ctx context.Context, name string, size int64, from manage.SnapshotName, class map[string]string) error
+	resize(ctx context.Context, id string, size int64) error
+	rename(ctx context.Context, id, name string) error
+	delete(ctx context.Context, id string, withSnapshots bool) error
+	createSnapshot(ctx context.Context, name manage.SnapshotName) error
+	deleteSnapshot(ctx context.Context, name manage.SnapshotName) error
+	addHost(ctx context.Context, id, host string, action openapi.HostAction) error
+	removeHost(ctx context.Context, id, entryID string) error
+}
+
+func (c *Controller) change() volumes {
+	if c.Volumes == nil {
+		return commands(c.Run)
+	}
+	return library{c.Volumes, cmp.Or(c.Logger, slog.Default())}
+}
+
+// library implements volumes with package manage, and logs the warnings of the operations.
+type library struct {
+	m   *manage.Manager
+	log *slog.Logger
+}
+
+func (l library) warn(volume, text string) { l.log.Warn(text, "volume", volume) }
+
+func (l library) on(volume string) *manage.Manager {
+	return l.m.WithFeedback(func(n manage.Notice) {
+		if n.Level >= manage.LevelNote {
+			l.warn(volume, n.Text)
+		}
+	}, nil)
+}
+
+func (l library) create(ctx context.Context, name string, size int64, from manage.SnapshotName, class map[string]string) error {
+	o, err := optionsOf(class)
+	if err != nil {
+		return err
+	}
+	o.Size, o.From = size, from
+	r, err := l.m.Create(ctx, name, o)
+	if err != nil {
+		return err
+	}
+	for _, text := range r.Warnings {
+		l.warn(name, text)
+	}
+	return nil
+}
+
+func (l library) resize(ctx context.Context, id string, size int64) error {
+	_, err := l.on(id).Resize(ctx, id, size, manage.ResizeOptions{})
+	return err
+}
+
+func (l library) rename(ctx context.Context, id, name string) error {
+	_, err := l.on(id).Rename(ctx, id, name)
+	return err
+}
+
+func (l library) delete(ctx context.Context, id string, withSnapshots bool) error {
+	_, err := l.on(id).Delete(ctx, id, manage.DeleteOptions{Snapshots: withSnapshots})
+	return err
+}
+
+func (l library) createSnapshot(ctx context.Context, name manage.SnapshotName) error {
+	_, err := l.on(name.Volume).CreateSnapshot(ctx, name)
+	return err
+}
+
+func (l library) deleteSnapshot(ctx context.Context, name manage.SnapshotName) error {
+	_, err := l.on(name.Volume).DeleteSnapshots(ctx, name.Volume, name.Snapshot)
+	return err
+}
+
+func (l library) addHost(ctx context.Context, id, host string, action openapi.HostAction) error {
+	_, err := l.on(id).AddHost(ctx, id, host, action)
+	return err
+}
+
+func (l library) removeHost(ctx context.Context, id, entryID string) error {
+	_, err := l.on(id).RemoveHost(ctx, id, "", entryID)
+	return err
+}
