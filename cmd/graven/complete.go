@@ -15,9 +15,11 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 // completePatience is how long a shell waits for the names of logs, volumes and daemons.
@@ -56,7 +58,7 @@ func completeArgs(a *ui.App, c *cobra.Command, first string) cobra.CompletionFun
 		case first == "NAME" && group == "volume":
 			complete = completeNames(a, volumeNames)
 		case first == "KIND":
-			complete = cobra.FixedCompletions(append([]string{"server", "etcd"}, words(identity.Roles()...)...), cobra.ShellCompDirectiveNoFileComp)
+			complete = cobra.FixedCompletions(append([]string{"server", "etcd"}, wordsOf(identity.Roles()...)...), cobra.ShellCompDirectiveNoFileComp)
 		case first == "VOLUME":
 			complete = completeNames(a, volumeNames)
 		case first == "TASK":
@@ -105,9 +107,9 @@ func flagValues(c *cobra.Command, flag string) []string {
 		return []string{ui.OutputTable, ui.OutputJSON}
 	case "format":
 		if c.Name() == "export" {
-			return []string{formatDiff, formatRaw}
+			return []string{"diff", "raw"}
 		}
-		return []string{formatRaw}
+		return []string{"raw"}
 	case "log-level":
 		return []string{"debug", "info", "warn", "error"}
 	case "media":
@@ -116,23 +118,23 @@ func flagValues(c *cobra.Command, flag string) []string {
 		}
 		return []string{agent.MediaFile, agent.MediaPmem, agent.MediaVolatile}
 	case "durability":
-		return words(pmemlog.Durabilities()...)
+		return wordsOf(pmemlog.Durabilities()...)
 	case "failure-domain":
-		return words(openapi.DomainHost, openapi.DomainRack, openapi.DomainZone, openapi.DomainDaemon)
+		return wordsOf(openapi.DomainHost, openapi.DomainRack, openapi.DomainZone, openapi.DomainDaemon)
 	case "transport":
-		return words(openapi.TransportTCP, openapi.TransportVerbs)
+		return wordsOf(openapi.TransportTCP, openapi.TransportVerbs)
 	case "via":
-		return words(verbs.Modes()...)
+		return wordsOf(verbs.Modes()...)
 	case "progress":
 		return []string{logcmd.ProgressAuto, logcmd.ProgressBar, logcmd.ProgressJSON, logcmd.ProgressNone}
 	case "role":
-		return words(identity.Roles()...)
+		return wordsOf(identity.Roles()...)
 	case "kind":
 		switch c.Parent().Name() {
 		case "operator":
-			return words(openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub)
+			return wordsOf(openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub)
 		case "events":
-			return words(
+			return wordsOf(
 				openapi.JournalDaemonDeleted, openapi.JournalDaemonDraining, openapi.JournalDaemonLost,
 				openapi.JournalDaemonRefused, openapi.JournalDaemonRegistered, openapi.JournalDaemonUndrained,
 				openapi.JournalDataLossAccepted, openapi.JournalEtcdRestored, openapi.JournalGrantKeyRotated,
@@ -148,17 +150,17 @@ func flagValues(c *cobra.Command, flag string) []string {
 	case "state":
 		switch c.Parent().Name() {
 		case "daemon":
-			return words(openapi.DaemonUp, openapi.DaemonDown, openapi.DaemonDraining)
+			return wordsOf(openapi.DaemonUp, openapi.DaemonDown, openapi.DaemonDraining)
 		case "log":
-			return words(openapi.LogClosed, openapi.LogOpen, openapi.LogDegraded, openapi.LogRecovering, openapi.LogUnavailable)
+			return wordsOf(openapi.LogClosed, openapi.LogOpen, openapi.LogDegraded, openapi.LogRecovering, openapi.LogUnavailable)
 		case "operator":
-			return words(openapi.OperatorPlanned, openapi.OperatorRunning, openapi.OperatorDone, openapi.OperatorFailed, openapi.OperatorCancelled)
+			return wordsOf(openapi.OperatorPlanned, openapi.OperatorRunning, openapi.OperatorDone, openapi.OperatorFailed, openapi.OperatorCancelled)
 		}
 	}
 	return nil
 }
 
-func words[T ~string](values ...T) []string {
+func wordsOf[T ~string](values ...T) []string {
 	var all []string
 	for _, v := range values {
 		all = append(all, string(v))
@@ -217,7 +219,7 @@ func (c completer) completeSnapshots(cmd *cobra.Command, args []string, begun st
 func (c completer) completeOldSnapshots(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
 	volume, snapshot, named := strings.Cut(begun, "@")
 	names, directive := completeNames(c.app, func(ctx context.Context, api *openapi.ClientWithResponses) []string {
-		return snapshotNames(ctx, api, snapshotName{volume, snapshot}, named)
+		return snapshotNames(ctx, api, manage.SnapshotName{Volume: volume, Snapshot: snapshot}, named)
 	})(cmd, args, begun)
 	if !named {
 		directive |= cobra.ShellCompDirectiveNoSpace
@@ -274,6 +276,25 @@ func taskNames(ctx context.Context, api *openapi.ClientWithResponses) (names []s
 	})
 	for _, o := range list.Items {
 		names = append(names, o.OperatorID)
+	}
+	return names
+}
+
+// snapshotNames returns how a begun argument VOLUME@SNAPSHOT can go on.
+func snapshotNames(ctx context.Context, api *openapi.ClientWithResponses, begun manage.SnapshotName, named bool) (names []string) {
+	if !named {
+		for _, v := range volumeNames(ctx, api) {
+			names = append(names, v+"@")
+		}
+		return names
+	}
+	rsp, err := apicall.Checked(api.ListSnapshotsWithResponse(ctx, begun.Volume))
+	if err != nil {
+		return nil
+	}
+	list, _ := apicall.Decoded[openapi.SnapshotList](rsp.Body)
+	for _, s := range list.Items {
+		names = append(names, begun.Volume+"@"+s.Name)
 	}
 	return names
 }

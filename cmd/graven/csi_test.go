@@ -25,6 +25,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven/csi"
+	gatewaysocket "github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // paperNode stands in for disks and mounts, which need a kernel with the modules. `make disktest` has the real ones.
@@ -119,7 +121,7 @@ func TestCSISanity(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := &paperNode{mounts: map[string]csi.Mount{}}
-	defer runAside(t.Context(), func(ctx context.Context) {
+	defer wait.Background(t.Context(), func(ctx context.Context) {
 		if err := csi.Serve(ctx, ln, csi.Options{Version: "1", Logger: slog.New(slog.DiscardHandler), Node: &csi.Node{Host: "h1", Cluster: "graven", Disks: n, Mounts: n}}); err != nil {
 			t.Error(err)
 		}
@@ -168,7 +170,7 @@ func (h *csiHost) serve(volume, host string) (*process, func(commands ...string)
 	p := start(h.t, nil, "volume", "serve", volume, "--api", h.api, "--socket", socket, "--hostname", host, "--migration-listen", "127.0.0.1:0")
 	p.await(h.t, "is ready at")
 	return p, func(commands ...string) error {
-		args := []string{"-f", "raw", export{volume, socket}.uri()}
+		args := []string{"-f", "raw", gatewaysocket.Export{Volume: volume, Socket: socket}.URI()}
 		for _, c := range commands {
 			args = append(args, "-c", c)
 		}

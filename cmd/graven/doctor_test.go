@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/doctorcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -31,11 +32,11 @@ func TestDoctorDaemons(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer api.Close()
-	s, err := ui.Checked(api.API().GetStatusWithResponse(t.Context()))
+	s, err := apicall.Checked(api.API().GetStatusWithResponse(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	d1, err := ui.Checked(api.API().GetDaemonWithResponse(t.Context(), "d1"))
+	d1, err := apicall.Checked(api.API().GetDaemonWithResponse(t.Context(), "d1"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,14 +7,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
 // holders are the daemons that have a replica of the log.
 func holders(t *testing.T, shown string) []string {
 	t.Helper()
-	l, err := ui.Decoded[openapi.Log]([]byte(shown))
+	l, err := apicall.Decoded[openapi.Log]([]byte(shown))
 	if err != nil {
 		t.Fatal(err)
 	}

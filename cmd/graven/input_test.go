@@ -9,17 +9,18 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/openapi"
 )
 
 func TestLabelsHoweverTheyAreTyped(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"a=b c=d", "a=b, c=d;", "a = b c= d", `a="b" c='d'`, "a =b\r\nc=d\n"} {
-		if got, err := ui.ParseLabels([]string{text}); err != nil || fmt.Sprint(got) != "map[a:b c:d]" {
+		if got, err := labels.Parse([]string{text}); err != nil || fmt.Sprint(got) != "map[a:b c:d]" {
 			t.Errorf("%q is %v, %v", text, got, err)
 		}
 	}
-	if got, err := ui.ParseLabels([]string{"a= c=d"}); err != nil || fmt.Sprint(got) != "map[a: c:d]" {
+	if got, err := labels.Parse([]string{"a= c=d"}); err != nil || fmt.Sprint(got) != "map[a: c:d]" {
 		t.Errorf("an empty value: %v, %v", got, err)
 	}
 
@@ -47,15 +48,6 @@ func TestLabelsHoweverTheyAreTyped(t *testing.T) {
 		var out bytes.Buffer
 		if status := run(t.Context(), append(c.args, "--api", "http://127.0.0.1:1"), ui.Streams{Out: &out, Err: &out}); status != ui.ExitUsage || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%q: status %d, %s; want %q", c.args, status, &out, c.want)
-		}
-	}
-}
-
-func TestClusterStoreHoweverItIsTyped(t *testing.T) {
-	t.Parallel()
-	for _, text := range []string{"cluster://", "Cluster://\n"} {
-		if got, _, err := newStore(t.Context(), nil, text); got.URL != clusterStore || err != nil {
-			t.Errorf("as --store, %q is %q, %v", text, got.URL, err)
 		}
 	}
 }

@@ -239,7 +239,16 @@ func hookCluster(t *testing.T, volumes ...string) (c *cluster, h1, h2 *hookHost)
 func (c *cluster) isListedOn(want string, volumes ...string) {
 	c.t.Helper()
 	for _, name := range volumes {
-		if got := listedText(c.volume(name).Hosts); got != want {
+		got := "none"
+		switch hosts := c.volume(name).Hosts; {
+		case len(hosts) > 1:
+			got = hosts[0].Host + ", migrating to " + hosts[1].Host
+		case len(hosts) == 1 && hosts[0].Pinned:
+			got = hosts[0].Host + ", pinned"
+		case len(hosts) == 1:
+			got = hosts[0].Host
+		}
+		if got != want {
 			c.t.Fatalf("the host of %s is %q, want %q", name, got, want)
 		}
 	}
@@ -386,7 +395,7 @@ func TestReadDisks(t *testing.T) {
 		strings.Replace(v1, "nbd", "gluster", 1):                                  "",
 		"<metadata>" + v1 + "</metadata>":                                         "",
 	} {
-		if d, err := hypervisor.ReadDisks(strings.NewReader(xml), unitSocket); err != nil || strings.Join(d.Volumes, " ") != want {
+		if d, err := hypervisor.ReadDisks(strings.NewReader(xml)); err != nil || strings.Join(d.Volumes, " ") != want {
 			t.Errorf("%s: %q, %v, want %q", xml, d.Volumes, err, want)
 		}
 	}
@@ -396,7 +405,7 @@ func FuzzReadDisks(f *testing.F) {
 	f.Add("<disk><source protocol='nbd' name='v1'><host socket='/run/graven-v1/v1.sock'/><reconnect delay='1'/></source></disk>")
 	f.Add("<source protocol='nbd'><host socket='/run/graven-../a/../a.sock'/></source>")
 	f.Fuzz(func(t *testing.T, xml string) {
-		d, _ := hypervisor.ReadDisks(strings.NewReader(xml), unitSocket)
+		d, _ := hypervisor.ReadDisks(strings.NewReader(xml))
 		for _, name := range d.Volumes {
 			if strings.Contains(name, "/") {
 				t.Errorf("%q would name a file outside the hook's folder", name)

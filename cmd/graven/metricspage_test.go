@@ -23,6 +23,7 @@ import (
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/golden"
@@ -96,7 +97,7 @@ func TestMetricsPage(t *testing.T) {
 	defer func() { check(a.Close()) }()
 	page, err := os.ReadFile(metricsPage)
 	check(err)
-	tables := []string{metricsTable(t, ofServer), metricsTable(t, ofAgent), metricsTable(t, newVolumeMetrics("v1"), ui.NewWriterMetrics(&replog.Writer{}))}
+	tables := []string{metricsTable(t, ofServer), metricsTable(t, ofAgent), metricsTable(t, volumecmd.NewMetrics("v1"), ui.NewWriterMetrics(&replog.Writer{}))}
 	golden.Text(t, metricsPage, regexp.MustCompile(`(?m)^\| Metric \|.*\n(\|.*\n)*`).ReplaceAllStringFunc(string(page), func(string) (table string) {
 		table, tables = tables[0], tables[1:]
 		return table

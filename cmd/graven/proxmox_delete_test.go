@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -30,7 +30,7 @@ func TestProxmoxDeletion(t *testing.T) {
 	}
 	hasVolumes := func(want int) {
 		t.Helper()
-		list, err := ui.Decoded[openapi.VolumeList]([]byte(must(t, "volume", "ls", "--api", p.api, "-o", "json")))
+		list, err := apicall.Decoded[openapi.VolumeList]([]byte(must(t, "volume", "ls", "--api", p.api, "-o", "json")))
 		if err != nil || len(list.Items) != want {
 			t.Fatalf("%d volumes, want %d; %v", len(list.Items), want, err)
 		}
@@ -41,7 +41,7 @@ func TestProxmoxDeletion(t *testing.T) {
 	a.systemd([]string{"stop", name})
 	api, err := openapi.NewClientWithResponses(p.api)
 	p.check(err)
-	_, err = ui.Checked(api.DeleteVolumeWithResponse(t.Context(), id, nil))
+	_, err = apicall.Checked(api.DeleteVolumeWithResponse(t.Context(), id, nil))
 	p.check(err)
 	a.hasDisks("gv", nil, volid)
 	a.call("vdisk_free", volid)

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/disk"
 )
 
@@ -242,7 +242,7 @@ func (n *proxmoxNode) io(path string, commands ...string) {
 // hasDisks checks the disks of a storage.
 func (n *proxmoxNode) hasDisks(storage string, vmid any, want ...string) {
 	n.t.Helper()
-	lists, err := ui.Decoded[map[string][]struct{ Volid string }]([]byte(n.encode(n.call("vdisk_list", storage, vmid))))
+	lists, err := apicall.Decoded[map[string][]struct{ Volid string }]([]byte(n.encode(n.call("vdisk_list", storage, vmid))))
 	n.check(err)
 	got := map[string]bool{}
 	for _, image := range lists[storage] {

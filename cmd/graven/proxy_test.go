@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 )
 
 // tunnels is a proxy that passes connections on.
@@ -55,7 +56,7 @@ func TestCertificatesBehindAProxy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ui.Checked(client.API().GetStatusWithResponse(t.Context())); err != nil {
+	if _, err := apicall.Checked(client.API().GetStatusWithResponse(t.Context())); err != nil {
 		t.Error(err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -170,7 +171,7 @@ func (r *released) checkVolumes() {
 		r.t.Errorf("%d volumes, want %d", len(got), len(want))
 	}
 	for _, v := range want {
-		if !inCluster(&v) {
+		if !apicall.InCluster(&v) {
 			must(r.t, "volume", "set", v.Name, "--store", filepath.Join(r.dir, "store"), "--api", r.api)
 		}
 		if now := r.volume(v.Name); now.VolumeID != v.VolumeID || now.SizeBytes != v.SizeBytes {

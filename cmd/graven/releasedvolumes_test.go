@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -91,7 +92,7 @@ func (r *releasedVolumes) checkList() {
 		r.t.Errorf("volumes:\n%s\nwant\n%s", got, want)
 	}
 	for _, v := range want.Items {
-		if !inCluster(&v) {
+		if !apicall.InCluster(&v) {
 			r.run("volume", "set", v.Name, "--store", r.folder())
 		}
 	}
@@ -161,7 +162,7 @@ func (r *releasedVolumes) changeVolumes() {
 	r.run("volume", "rm", "folder-grandchild", "--yes")
 	r.has("folder-child", "folder-child")
 
-	r.run("volume", "move", "upgraded", "--store", clusterStore)
+	r.run("volume", "move", "upgraded", "--store", apicall.ClusterStore)
 	r.has("upgraded@mixed", "upgraded@mixed")
 	r.run("volume", "move", "moved", "--store", r.t.TempDir())
 	r.has("moved@before", "moved@before")

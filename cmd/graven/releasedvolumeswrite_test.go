@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"github.com/gravenio/graven/internal/apicall"
 )
 
 // volumesWriter lets a released program make volumes. Each change also goes to a model, so that
@@ -29,7 +31,7 @@ func TestWriteReleasedVolumes(t *testing.T) {
 	w.start(3)
 	w.writeUpgraded()
 	w.writeRolledBack()
-	w.writeClones("", clusterStore)
+	w.writeClones("", apicall.ClusterStore)
 	w.writeClones("folder-", w.folder())
 	w.writeChanged()
 	w.writeMerged()
@@ -97,7 +99,7 @@ func (w *volumesWriter) writeUpgraded() {
 
 // writeRolledBack leaves a disk that descends from a deleted snapshot, which a later snapshot keeps hidden.
 func (w *volumesWriter) writeRolledBack() {
-	w.create("rolled", clusterStore)
+	w.create("rolled", apicall.ClusterStore)
 	w.snapshot("rolled", "first", 0)
 	w.snapshot("rolled", "abandoned", 64)
 	w.run("volume", "snapshot", "rollback", "rolled@first", "--yes")
@@ -127,7 +129,7 @@ func (w *volumesWriter) writeClones(prefix, store string) {
 
 // writeChanged leaves a volume that was shrunk and has grown again, and another that was renamed and moved.
 func (w *volumesWriter) writeChanged() {
-	w.create("resized", clusterStore)
+	w.create("resized", apicall.ClusterStore)
 	w.snapshot("resized", "before", smallDisk/2/sector-64)
 	w.run("volume", "resize", "resized", fmt.Sprint(smallDisk/2), "--shrink", "--yes")
 	w.run("volume", "resize", "resized", fmt.Sprint(2*smallDisk))
@@ -139,7 +141,7 @@ func (w *volumesWriter) writeChanged() {
 	w.disks["moved"] = w.disks["former"]
 	delete(w.disks, "former")
 	w.snapshot("moved", "before", 0)
-	w.run("volume", "move", "moved", "--store", clusterStore)
+	w.run("volume", "move", "moved", "--store", apicall.ClusterStore)
 	w.write("moved", 64, syscall.SIGTERM)
 }
 
@@ -171,12 +173,12 @@ func (w *volumesWriter) writeMerged() {
 
 // writeExports leaves a full export, an increment on it, and a volume that has imported the full export.
 func (w *volumesWriter) writeExports() {
-	w.create("exported", clusterStore)
+	w.create("exported", apicall.ClusterStore)
 	w.snapshot("exported", "full", 0)
 	w.snapshot("exported", "next", 64)
 	w.run("volume", "export", "exported@full", "--out", w.file("full.diff"))
 	w.run("volume", "export", "exported@next", "--from", "full", "--out", w.file("next.diff"))
-	w.createSmall("imported", "--from", w.file("full.diff"), "--store", clusterStore)
+	w.createSmall("imported", "--from", w.file("full.diff"), "--store", apicall.ClusterStore)
 	w.disks["imported"], w.disks["imported@full"] = w.disks["exported@full"], w.disks["exported@full"]
 }
 

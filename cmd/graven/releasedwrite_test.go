@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -226,7 +227,7 @@ func (w *releaseWriter) writeHistory() {
 	if !w.can("store", "format") {
 		return
 	}
-	disk := w.createVolume("history", clusterStore)
+	disk := w.createVolume("history", apicall.ClusterStore)
 	for _, day := range []string{"monday", "tuesday", "wednesday"} {
 		w.writeDisk("history", disk, syscall.SIGTERM)
 		w.run("volume", "snapshot", "create", "history@"+day)

@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
 )
 
 func newRootCommand(a *ui.App) *cobra.Command {
@@ -42,13 +43,11 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	}
 	a.Build = thisBuild()
 	a.InitRoot(root)
-	volumes := bridge(a)
-	volumes.follow(root)
-	addGroup(root, "Volumes", newVolume(volumes))
+	addGroup(root, "Volumes", volumecmd.New(a))
 	addGroup(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
 	addGroup(root, "Look at a cluster", clustercmd.NewStatus(a), clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))
-	addGroup(root, "Run a cluster", servicecmd.NewDev(a), servicecmd.NewServer(a), servicecmd.NewAgent(a, volumes.tend), servicecmd.NewCSI(a, newCSIController(volumes)), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a, volumes.catalogs()), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
-	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a, hypervisor.Sockets{OfUnit: unitSocket, IsPrivate: isPrivate, Share: shareSocket}))
+	addGroup(root, "Run a cluster", servicecmd.NewDev(a), servicecmd.NewServer(a), servicecmd.NewAgent(a), servicecmd.NewCSI(a), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
+	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a))
 	ui.ReadDecimal(root)
 	complete(a, root)
 	root.Version = a.Build.String()

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/settings"
 )
 
@@ -110,7 +111,7 @@ func TestConfigFileHoweverItIsSaved(t *testing.T) {
 			continue
 		}
 		given, _ := cmd.Flags().GetStringArray(ui.LabelName)
-		labels, err := ui.ParseLabels(given)
+		labels, err := labels.Parse(given)
 		if id := cmd.Flags().Lookup("id").Value.String(); err != nil || id != "010" || len(labels) != 2 || labels["host"] != "h1" || labels["Row"] != "1.10" {
 			t.Errorf("%s: id %s, labels %v, %v", name, id, labels, err)
 		}

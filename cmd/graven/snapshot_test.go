@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/format"
 )
 
 // snapshotServer is an API server with the served volume v1, which has a snapshot. What would change something is refused with problem.
@@ -26,7 +26,7 @@ type snapshotServer struct {
 func newSnapshotServer() *snapshotServer {
 	return &snapshotServer{volume: openapi.Volume{
 		VolumeID: "00000000-0000-4000-8000-000000000001", Name: "v1", State: openapi.VolumeServed, SizeBytes: 1 << 30, SnapshotCount: 1, CreatedAt: at,
-		Stores: []openapi.VolumeStore{{URL: "file:///srv"}}, Report: &openapi.VolumeReport{At: at, FormatVersion: newestFormat},
+		Stores: []openapi.VolumeStore{{URL: "file:///srv"}}, Report: &openapi.VolumeReport{At: at, FormatVersion: format.Version2},
 		Log: openapi.Log{Name: "v-1", Writer: &openapi.Writer{Name: "volume serve", Host: "h1", PID: 7, Since: at}},
 	}}
 }
@@ -113,25 +113,25 @@ func TestSnapshotErrors(t *testing.T) {
 		status  int
 		want    string
 	}{
-		{"snapshot create", "", exitUsage, "VOLUME@SNAPSHOT is missing"},
-		{"snapshot create v1", "", exitUsage, "such as v1@monday"},
-		{"snapshot create v1@", "", exitUsage, "has no name after the @"},
-		{"snapshot create @x", "", exitUsage, "names no volume"},
-		{"snapshot create v1@a/b", "", exitUsage, "can't be a snapshot's name"},
-		{"snapshot create v1@a@b", "", exitUsage, "can't be a snapshot's name"},
-		{"snapshot create v1@00000000-0000-4000-8000-000000000002", "", exitUsage, "have IDs of this form"},
+		{"snapshot create", "", ui.ExitUsage, "VOLUME@SNAPSHOT is missing"},
+		{"snapshot create v1", "", ui.ExitUsage, "such as v1@monday"},
+		{"snapshot create v1@", "", ui.ExitUsage, "has no name after the @"},
+		{"snapshot create @x", "", ui.ExitUsage, "names no volume"},
+		{"snapshot create v1@a/b", "", ui.ExitUsage, "can't be a snapshot's name"},
+		{"snapshot create v1@a@b", "", ui.ExitUsage, "can't be a snapshot's name"},
+		{"snapshot create v1@00000000-0000-4000-8000-000000000002", "", ui.ExitUsage, "have IDs of this form"},
 		{"snapshot create v2@a", "", exitFailed, "`graven volume ls` lists the volumes"},
 		{"snapshot create v1@a", openapi.ProblemNameTaken, exitFailed, "`graven volume snapshot rm v1@a`"},
 		{"snapshot create v1@a", openapi.ProblemGatewaySilent, exitFailed, "upgrade and restart it"},
 		{"snapshot create v1@a", openapi.ProblemNotFound, exitFailed, "too old for this command"},
-		{"snapshot ls v1@monday", "", exitUsage, "name only its volume, v1"},
-		{"snapshot rm", "", exitUsage, "VOLUME@SNAPSHOT is missing"},
+		{"snapshot ls v1@monday", "", ui.ExitUsage, "name only its volume, v1"},
+		{"snapshot rm", "", ui.ExitUsage, "VOLUME@SNAPSHOT is missing"},
 		{"snapshot rm v1@monday v1@tuesday", "", exitFailed, "`graven volume snapshot ls v1` lists them"},
-		{"snapshot rm v1@monday v1", "", exitUsage, "such as v1@monday"},
+		{"snapshot rm v1@monday v1", "", ui.ExitUsage, "such as v1@monday"},
 		{"snapshot rollback v1@monday --yes", "", exitFailed, "served by volume serve (process 7 on h1)"},
 		{"snapshot rollback v1@monday --yes", "", exitFailed, "hint: stop the guest, then that gateway"},
 		{"rm v1 --yes", "", exitFailed, "add --snapshots"},
-		{"snapshots", "", exitUsage, "did you mean snapshot?"},
+		{"snapshots", "", ui.ExitUsage, "did you mean snapshot?"},
 	} {
 		s := newSnapshotServer()
 		s.problem = c.problem
@@ -153,12 +153,8 @@ func TestSnapshotErrors(t *testing.T) {
 	}
 	idle := newSnapshotServer()
 	idle.volume.State, idle.volume.Log.Writer = openapi.VolumeIdle, nil
-	if status, said := idle.graven(t, "volume", "snapshot", "rollback", "v1@monday"); status != exitUsage || !strings.Contains(said, "--yes") {
+	if status, said := idle.graven(t, "volume", "snapshot", "rollback", "v1@monday"); status != ui.ExitUsage || !strings.Contains(said, "--yes") {
 		t.Errorf("a rollback that nobody has confirmed: %d, %s", status, said)
-	}
-	c := &snapshots{volume: old.volume}
-	if err := c.explain(volume.ErrSnapshots, "a"); !errors.Is(err, volume.ErrSnapshots) || !strings.Contains(hintFor("", err), "volume upgrade v1") {
-		t.Errorf("opened by the command itself: %v", err)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/golden"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/volume/control"
@@ -46,7 +47,7 @@ func newScene(t *testing.T, daemons int, o store.Options) *scene {
 	o.Lease, o.Logger, o.DaemonTTL, o.WriterTTL, o.RecoverAfter, o.GatherOutages = s.etcd.Lease, quiet, time.Hour, time.Hour, time.Hour, time.Millisecond
 	s.store, err = store.New(s.etcd.Client, o)
 	s.must(err)
-	t.Cleanup(runAside(context.Background(), func(ctx context.Context) { _ = s.store.Run(ctx) }))
+	t.Cleanup(wait.Background(context.Background(), func(ctx context.Context) { _ = s.store.Run(ctx) }))
 	s.must(s.store.WaitReady(t.Context()))
 	srv, err := server.New(s.store, server.Options{Logger: quiet, Version: "1.0"})
 	s.must(err)

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -107,12 +108,12 @@ func TestReaderOfTheLogHangs(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	eventually(t, func() string { return "the server has read the cluster's state" }, func() bool {
-		_, err := ui.Checked(api.ListLogsWithResponse(ctx, nil))
+		_, err := apicall.Checked(api.ListLogsWithResponse(ctx, nil))
 		return err == nil
 	})
 	for i := range 100 { // each leaves a line of the audit log
 		name := fmt.Sprint("none", i)
-		if _, err := ui.Checked(api.DeleteLogWithResponse(ctx, name, nil)); !openapi.IsProblem(err, openapi.ProblemNotFound) {
+		if _, err := apicall.Checked(api.DeleteLogWithResponse(ctx, name, nil)); !openapi.IsProblem(err, openapi.ProblemNotFound) {
 			t.Fatalf("request %d: %v", i, err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fleet"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
@@ -104,7 +105,7 @@ func (u *upgrade) checkVersions(today, old string) {
 	u.t.Helper()
 	u.restart(u.Agents()[0].Process, old)
 	u.whole()
-	reported, err := ui.Decoded[ui.Build]([]byte(runOf(u.t, old, "version", "-o", "json")))
+	reported, err := apicall.Decoded[ui.Build]([]byte(runOf(u.t, old, "version", "-o", "json")))
 	u.ok(err)
 	want := regexp.MustCompile(fmt.Sprintf(`(?m)^d1 .* %s\nd2 .* %s$`, regexp.QuoteMeta(release.Number(reported.Version)), release.Version()))
 	u.until("daemon ls shows the version of each agent", func() bool { return want.MatchString(u.run(today, "daemon", "ls")) })

@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -28,10 +29,10 @@ func TestCopiesOfADeletedOrigin(t *testing.T) {
 	h.addAgent(true)
 	h.until("the new disk is known", func() bool { return len(h.disks()) == 3 })
 	h.ok(h.agentOf("d1").Kill())
-	api, err := bridge(&ui.App{Endpoints: h.api}).client()
+	api, err := (&ui.App{Endpoints: h.api}).Client()
 	h.ok(err)
 	h.tended("the origin has a new copy", func() bool {
-		rsp, err := checked(api.ChangeCopiesWithResponse(h.ctx(), id, openapi.ChangeCopiesRequest{}))
+		rsp, err := apicall.Checked(api.ChangeCopiesWithResponse(h.ctx(), id, openapi.ChangeCopiesRequest{}))
 		h.ok(err)
 		return slices.ContainsFunc(rsp.JSON200.Copies, func(c openapi.VolumeCopy) bool { return c.DaemonID == "d4" && c.Complete })
 	})
@@ -50,9 +51,9 @@ func TestIdleVolumeIsRepairedDuringAMove(t *testing.T) {
 	content, folder := h.written("v1", 1<<20), t.TempDir()
 	id, err := objects.CreateFolder(folder, uuid.NewString())
 	h.ok(err)
-	api, err := bridge(&ui.App{Endpoints: h.api}).client()
+	api, err := (&ui.App{Endpoints: h.api}).Client()
 	h.ok(err)
-	_, err = checked(api.MoveVolumeWithResponse(h.ctx(), "v1", openapi.VolumeStore{StoreID: id, URL: objects.Location{Dir: folder}.String()}))
+	_, err = apicall.Checked(api.MoveVolumeWithResponse(h.ctx(), "v1", openapi.VolumeStore{StoreID: id, URL: objects.Location{Dir: folder}.String()}))
 	h.ok(err)
 	h.addAgent(true)
 	h.until("the new disk is known", func() bool { return len(h.disks()) == 3 })

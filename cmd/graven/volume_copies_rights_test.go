@@ -13,6 +13,7 @@ import (
 
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -132,12 +133,12 @@ type copyUser struct {
 
 func newCopyUser(t *testing.T, c *cluster, name string) *copyUser {
 	t.Helper()
-	a := bridge(&ui.App{Endpoints: c.api, Credentials: ui.Credentials{Files: c.files(name)}})
-	api, err := a.client()
+	a := &ui.App{Endpoints: c.api, Credentials: ui.Credentials{Files: c.files(name)}}
+	api, err := a.Client()
 	if err != nil {
 		t.Fatal(err)
 	}
-	reach, err := a.reach(way{via: "tcp"})
+	reach, err := a.Daemons(ui.TransportFlags{Via: "tcp"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +147,7 @@ func newCopyUser(t *testing.T, c *cluster, name string) *copyUser {
 
 func (u *copyUser) grant(volume string, r openapi.ChangeCopiesRequest) (*openapi.CopySet, error) {
 	r.ClientKey, _ = u.reach.Proof()
-	rsp, err := checked(u.api.ChangeCopiesWithResponse(u.t.Context(), volume, r))
+	rsp, err := apicall.Checked(u.api.ChangeCopiesWithResponse(u.t.Context(), volume, r))
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -86,14 +87,14 @@ func TestVolumeRmWaitsForAgent(t *testing.T) {
 	}
 	log := c.volume("v1").Log.LogID
 	r := openapi.OpenLogRequest{Writer: openapi.WriterInfo{Host: "h1"}, Volume: true, Recovering: true, LeaseTTLSeconds: 600}
-	opened, err := checked(api.OpenLogWithResponse(t.Context(), log, nil, r))
+	opened, err := apicall.Checked(api.OpenLogWithResponse(t.Context(), log, nil, r))
 	if err != nil {
 		t.Fatal(err)
 	}
 	rm := start(t, nil, "volume", "rm", "v1", "--yes", "--api", c.api)
 	rm.await(t, "an agent repairs volume v1; waiting")
 	w := opened.JSON200
-	if _, err := checked(api.CloseLogWithResponse(t.Context(), log, openapi.WriterRequest{WriterID: w.WriterID, Epoch: w.Epoch, Nonce: w.Nonce})); err != nil {
+	if _, err := apicall.Checked(api.CloseLogWithResponse(t.Context(), log, openapi.WriterRequest{WriterID: w.WriterID, Epoch: w.Epoch, Nonce: w.Nonce})); err != nil {
 		t.Fatal(err)
 	}
 	if status := rm.exit(t); status != exitOK {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/miniotest"
+	"github.com/gravenio/graven/internal/words"
 )
 
 var (
@@ -74,7 +75,7 @@ func launch(t *testing.T, initramfs, options string) *guest {
 		-accel tcg,thread=multi -cpu max -m 256M -nodefaults -display none -no-reboot \
 		-kernel %s/vmlinuz -initrd %s -append "panic=-1 mitigations=off tsc=unstable" \
 		-device virtio-serial-pci -chardev stdio,id=commands,signal=off -device virtserialport,chardev=commands \
-		%s`, shellWord(*guestKernel), shellWord(initramfs), options))}
+		%s`, words.Shell(*guestKernel), words.Shell(initramfs), options))}
 }
 
 func (g *guest) send(command string) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -110,7 +111,7 @@ func benchHostsFor(b *testing.B, load string) (*benchHosts, uint64) {
 	}
 	store := b.TempDir()
 	h := newBenchHosts(b, "--store", store)
-	v, err := decoded[openapi.Volume]([]byte(must(b, "volume", "show", "v1", "--api", h.api, "-o", "json")))
+	v, err := apicall.Decoded[openapi.Volume]([]byte(must(b, "volume", "show", "v1", "--api", h.api, "-o", "json")))
 	if err == nil {
 		err = os.WriteFile(filepath.Join(store, v.VolumeID), nil, 0o600) // in the place of a folder
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -23,7 +25,7 @@ type vmHost struct {
 	gateway *process // nil while it should not run
 	disk    string   // QEMU's options
 	guest   *guest
-	monitor *monitor
+	monitor *hypervisor.Monitor
 }
 
 // migrating is a cluster with a guest on one of two hosts.
@@ -86,7 +88,7 @@ func TestVolumeMigrates(t *testing.T) {
 	}
 	g := m.source.guest
 	g.must("touch /tmp/stop; while [ ! -s /tmp/stop ]; do sleep 0.1; done; sync")
-	m.source.monitor.close()
+	m.source.monitor.Close()
 	m.graven("volume", "resize", "v1", "512MiB", "--qmp", filepath.Join(m.source.dir, "qmp"))
 	g.must("until [ $(cat /sys/block/vda/size) = 1048576 ]; do sleep 0.1; done; dd if=/dev/zero of=/dev/vda bs=4k seek=100000 count=1 conv=fsync")
 	g.must("echo 3 >/proc/sys/vm/drop_caches; cat /tmp/sum* >/disk/sums && sha1sum -c -s /disk/sums && umount /disk && e2fsck -fn /dev/vda")
@@ -153,13 +155,13 @@ func (m *migrating) restartControl() {
 func (m *migrating) launch(h *vmHost, options string) {
 	m.t.Helper()
 	qmp := filepath.Join(h.dir, "qmp")
-	h.guest = launch(m.t, m.initramfs, fmt.Sprintf("%s -qmp unix:%s,server=on,wait=off %s", h.disk, shellWord(qmp), options))
+	h.guest = launch(m.t, m.initramfs, fmt.Sprintf("%s -qmp unix:%s,server=on,wait=off %s", h.disk, words.Shell(qmp), options))
 	eventually(m.t, func() string { return "QEMU does not start: " + h.guest.qemu.stderr() + m.logs() }, func() bool {
 		var err error
-		h.monitor, err = dialMonitor(m.t.Context(), qmp)
+		h.monitor, err = hypervisor.DialMonitor(m.t.Context(), qmp)
 		return err == nil
 	})
-	m.t.Cleanup(h.monitor.close)
+	m.t.Cleanup(h.monitor.Close)
 }
 
 func (m *migrating) logs() (text string) {
@@ -173,7 +175,7 @@ func (m *migrating) logs() (text string) {
 
 func (m *migrating) call(h *vmHost, command string, arguments map[string]any) {
 	m.t.Helper()
-	if err := h.monitor.call(m.t.Context(), command, arguments, nil); err != nil {
+	if err := h.monitor.Call(m.t.Context(), command, arguments, nil); err != nil {
 		m.t.Fatalf("%s: %v\n%s%s", h.name, err, h.guest.qemu.stderr(), m.logs())
 	}
 }
@@ -183,7 +185,7 @@ func (m *migrating) awaitStatus(h *vmHost, query, want string) {
 	m.t.Helper()
 	var got struct{ Status string }
 	eventuallyWithin(m.t, guestPatience, func() string { return fmt.Sprintf("%s on %s: %s%s", query, h.name, got.Status, m.logs()) }, func() bool {
-		if err := h.monitor.call(m.t.Context(), query, nil, &got); err != nil || got.Status == "failed" || got.Status == "io-error" {
+		if err := h.monitor.Call(m.t.Context(), query, nil, &got); err != nil || got.Status == "failed" || got.Status == "io-error" {
 			m.t.Fatalf("%s on %s: %v, %s\n%s%s", query, h.name, err, got.Status, h.guest.qemu.stderr(), m.logs())
 		}
 		return got.Status == want
@@ -222,7 +224,7 @@ func (m *migrating) migrate(givenUp, reads bool, after func()) {
 	after()
 	m.serveOn(to)
 	after()
-	m.launch(to, "-incoming "+shellWord(way))
+	m.launch(to, "-incoming "+words.Shell(way))
 	after()
 	speed := 1 << 40
 	if givenUp {
@@ -247,7 +249,7 @@ func (m *migrating) migrate(givenUp, reads bool, after func()) {
 		from.guest.qemu.signal(m.t, syscall.SIGTERM) // it flushes its disk
 		from.guest.qemu.exit(m.t)
 	}
-	m.target.monitor.close()
+	m.target.monitor.Close()
 	m.stopOn(m.target, syscall.SIGTERM)
 	m.graven("volume", "release", "v1", "--hostname", m.target.name)
 	m.source.guest.must("rm -f /tmp/read; sleep 0.1; rm -f /tmp/reads")
@@ -267,12 +269,12 @@ func (m *migrating) loseHost() {
 	m.serveOn(m.target)
 	old.gateway.signal(m.t, syscall.SIGCONT)
 	var err error
-	old.monitor, err = dialMonitor(m.t.Context(), filepath.Join(old.dir, "qmp"))
+	old.monitor, err = hypervisor.DialMonitor(m.t.Context(), filepath.Join(old.dir, "qmp"))
 	m.ok(err)
-	defer old.monitor.close()
+	defer old.monitor.Close()
 	m.until("the old guest is paused by an error", func() bool {
 		var got struct{ Status string }
-		m.ok(old.monitor.call(m.t.Context(), "query-status", nil, &got))
+		m.ok(old.monitor.Call(m.t.Context(), "query-status", nil, &got))
 		return got.Status == "io-error"
 	})
 	g := launch(m.t, m.initramfs, m.target.disk)

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/miniotest"
 	"github.com/gravenio/graven/openapi"
@@ -87,7 +88,7 @@ func (c *cluster) volume(name string) openapi.Volume {
 // hasNoCopies checks that no volume has a copy on record.
 func (c *cluster) hasNoCopies() {
 	c.t.Helper()
-	list, err := decoded[openapi.DaemonList]([]byte(must(c.t, "daemon", "ls", "--api", c.api, "-o", "json")))
+	list, err := apicall.Decoded[openapi.DaemonList]([]byte(must(c.t, "daemon", "ls", "--api", c.api, "-o", "json")))
 	if err != nil || len(list.Items) != 3 {
 		c.t.Fatalf("%d daemons, %v", len(list.Items), err)
 	}

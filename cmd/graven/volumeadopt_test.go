@@ -1,18 +1,22 @@
 package main
 
 import (
-	"io"
+	"context"
+	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/poolcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/adoption"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 // family is volumes of each kind in one store, with what each has at its beginning.
@@ -110,10 +114,10 @@ func (h idleSite) awaitNames(daemon string, want ...string) {
 }
 
 // stored returns what `store ls` lists, by ID.
-func (h idleSite) stored(place string) map[string]poolcmd.StoredVolume {
+func (h idleSite) stored(place string) map[string]manage.StoredVolume {
 	h.t.Helper()
-	all := map[string]poolcmd.StoredVolume{}
-	for _, v := range shown[struct{ Items []poolcmd.StoredVolume }](h.site, "store", "ls", place).Items {
+	all := map[string]manage.StoredVolume{}
+	for _, v := range shown[struct{ Items []manage.StoredVolume }](h.site, "store", "ls", place).Items {
 		all[v.VolumeID] = v
 	}
 	return all
@@ -138,24 +142,24 @@ func (f *family) check(names map[string]string) {
 		f.has(names[was], f.content[was]) // after its relatives have gone
 		f.graven("volume", "rm", names[was], "--snapshots", "--yes")
 	}
-	if f.store != clusterStore && len(f.stored(f.store)) > 0 {
+	if f.store != apicall.ClusterStore && len(f.stored(f.store)) > 0 {
 		f.t.Errorf("left in the store: %+v", f.stored(f.store))
 	}
 	f.until("no copy is listed", func() bool {
-		return shown[openapi.Daemon](f.site, "daemon", "show", "d1").Store.VolumeCount == 0 && len(f.stored(clusterStore)) == 0
+		return shown[openapi.Daemon](f.site, "daemon", "show", "d1").Store.VolumeCount == 0 && len(f.stored(apicall.ClusterStore)) == 0
 	})
 }
 
 // With etcd lost, the stores have names, sizes, snapshots and origins as they were last.
 func TestAdoptAfterEtcdIsLost(t *testing.T) {
 	skipShort(t)
-	for name, store := range map[string]string{"disks": clusterStore, "folder": t.TempDir()} {
+	for name, store := range map[string]string{"disks": apicall.ClusterStore, "folder": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			f := newFamily(newIdleSite(t), store, "graven")
 			f.graven("volume", "resize", "plain", "48MiB")
 			f.graven("volume", "rename", "plain", "db")
 			for _, id := range []string{"d1", "d2"} {
-				if store == clusterStore {
+				if store == apicall.ClusterStore {
 					f.awaitNames(id, "base", "db", "gone", "leaf", "twin")
 				}
 			}
@@ -167,7 +171,7 @@ func TestAdoptAfterEtcdIsLost(t *testing.T) {
 				t.Fatalf("the list: %+v", all)
 			}
 			f.graven("volume", "create", "db", "--size", "4MiB", "--capacity", "64MiB", "--replicas", "1", "--store", t.TempDir())
-			if store == clusterStore && f.stored(f.disk("d1"))[f.ids["plain"]].Name != "db" {
+			if store == apicall.ClusterStore && f.stored(f.disk("d1"))[f.ids["plain"]].Name != "db" {
 				t.Errorf("the list of one disk: %+v", f.stored(f.disk("d1")))
 			}
 			f.fails("has the name db", "volume", "adopt", f.ids["plain"], "--store", store, "--yes")
@@ -199,7 +203,7 @@ func TestAdoptFromABucket(t *testing.T) { // not in parallel: it sets keys in th
 func TestAdoptVolumesWithoutDescriptions(t *testing.T) {
 	skipShort(t)
 	old := releasedProgram(t, beforeGuard)
-	for name, store := range map[string]string{"disks": clusterStore, "folder": t.TempDir()} {
+	for name, store := range map[string]string{"disks": apicall.ClusterStore, "folder": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			h := newIdleSite(t)
 			for _, a := range h.Agents() {
@@ -236,7 +240,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 	skipShort(t)
 	h := newIdleSite(t)
 	f := &family{idleSite: h, program: "graven", content: map[string][]byte{}, ids: map[string]string{}}
-	f.add("base", "--size", "32MiB", "--store", clusterStore)
+	f.add("base", "--size", "32MiB", "--store", apicall.ClusterStore)
 	f.write("base", 1<<20)
 	backup := filepath.Join(h.Dir(), "yesterday")
 	restarted := func() {
@@ -264,25 +268,31 @@ func TestAdoptAfterARestore(t *testing.T) {
 	h.ok(other.Start())
 	h.ok(h.agentOf(at.DaemonID).Start())
 	restarted()
-	h.until("both copies are reported", func() bool { return len(h.stored(clusterStore)[at.VolumeID].Daemons) == 2 })
+	h.until("both copies are reported", func() bool { return len(h.stored(apicall.ClusterStore)[at.VolumeID].Daemons) == 2 })
 	if texts := strings.Join(h.alarmTexts(), "\n"); !strings.Contains(texts, "graven volume adopt") {
 		t.Errorf("the alarms: %s", texts)
 	}
 
-	a := bridge(&ui.App{Endpoints: h.api})
-	a.err = io.Discard
-	api, err := a.client()
+	// The adoption is cut off when the clone has its record.
+	var created atomic.Bool
+	cutOff := errors.New("cut off")
+	o, err := (&ui.App{Endpoints: h.api}).VolumeOptions(ui.TransportFlags{})
 	h.ok(err)
-	known, err := knownVolumes(h.ctx(), api)
+	o.Logger = nil
+	o.API, err = openapi.NewClientWithResponses(strings.Split(h.api, ",")[0], openapi.WithRequestEditorFn(func(_ context.Context, r *http.Request) error {
+		if created.Load() {
+			return cutOff
+		}
+		created.Store(r.Method == http.MethodPost && r.URL.Path == "/v1/volumes")
+		return nil
+	}))
 	h.ok(err)
-	c, store, err := a.readCatalog(h.ctx(), api, &known, clusterStore)
+	m, err := manage.New(o)
 	h.ok(err)
-	plan, err := c.Plan([]adoption.Pick{{Volume: at.VolumeID, Name: "clone"}}, false)
-	h.ok(err)
-	req := plan.Steps[0].Request
-	req.Stores, req.LogCapacityBytes = []openapi.VolumeStore{store}, 64<<20
-	_, err = checked(api.CreateVolumeWithResponse(h.ctx(), nil, req))
-	h.ok(err)
+	_, err = m.Adopt(h.ctx(), apicall.ClusterStore, manage.AdoptOptions{Volumes: []manage.Pick{{Volume: at.VolumeID, Name: "clone"}}, LogCapacity: 64 << 20})
+	if !errors.Is(err, cutOff) {
+		t.Fatalf("the adoption that is cut off: %v", err)
+	}
 	h.until("both servers know the volume", func() bool { return strings.Contains(h.graven("volume", "ls"), "clone") })
 	h.fails("repeat `graven volume adopt clone`", "volume", "serve", "clone", "--socket", filepath.Join(t.TempDir(), "s"))
 	h.graven("volume", "adopt", "clone", "base", "--yes")

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/disk"
 )
 
@@ -75,7 +76,7 @@ func TestTimeoutOfAttachNamesItsCause(t *testing.T) {
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	for name, call := range map[string]func(context.Context) error{
-		"systemctl": func(ctx context.Context) error { return systemctl(ctx, "start", "v1") },
+		"systemctl": func(ctx context.Context) error { return ui.Systemctl(ctx, "start", "v1") },
 		"graven":    func(ctx context.Context) error { return servicecmd.HostDisks{}.Detach(ctx, "v1") },
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())

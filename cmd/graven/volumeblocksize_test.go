@@ -5,6 +5,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	gatewaysocket "github.com/gravenio/graven/internal/socket"
 )
 
 // A volume keeps its block size through an upgrade and back, whatever the older server rewrites.
@@ -33,7 +36,7 @@ func TestBlockSizeAcrossReleases(t *testing.T) {
 	}
 	store := " --store " + t.TempDir()
 	run("create old --block-size 4K"+store, exitOK, "")
-	run("create new --block-size 512"+store, exitUsage, "block_size_bytes")
+	run("create new --block-size 512"+store, ui.ExitUsage, "block_size_bytes")
 	run("set old --block-size 512", exitFailed, "too old")
 
 	next("graven")
@@ -41,12 +44,12 @@ func TestBlockSizeAcrossReleases(t *testing.T) {
 	run("snapshot create old@monday", exitOK, "")
 	run("create clone --from old@monday", exitOK, "block size +4096")
 	run("create new"+store, exitOK, "block size +512")
-	run("set old --block-size 1024", exitUsage, "must be 512 or 4096")
+	run("set old --block-size 1024", ui.ExitUsage, "must be 512 or 4096")
 	run("set old --block-size 512", exitOK, "block size +512")
 	run("show clone", exitOK, "block size +4096")
 	socket := filepath.Join(t.TempDir(), "s")
 	s := c.serveVolumeAt(t, "new", socket)
-	if r, err := readLockFile(socket); r.BlockSize != 512 {
+	if r, err := gatewaysocket.ReadRecord(socket); r.BlockSize != 512 {
 		t.Errorf("a keeper finds %+v, %v", r, err)
 	}
 	run("set new --block-size 4096", exitFailed, "stop its gateway")

@@ -14,17 +14,9 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/volume/nbd"
 )
-
-// QEMU and libnbd read a plus as a plus.
-func TestExportURI(t *testing.T) {
-	t.Parallel()
-	const want = "nbd+unix:///v1?socket=/run/my%20vms/a%2Bb.sock"
-	if got := (export{"v1", "/run/my vms/a+b.sock"}).uri(); got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-}
 
 // zeroes is an empty disk.
 type zeroes struct{}
@@ -42,12 +34,12 @@ func TestQEMUOptions(t *testing.T) {
 	for i, name := range []string{"v1", "1.0-data", strings.Repeat("l", 31), strings.Repeat("l", 32), strings.Repeat("9", 31), strings.Repeat("9", 63)} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) { // the name would make the socket's path too long
 			t.Parallel()
-			e := export{name, filepath.Join(t.TempDir(), "s")}
-			ln, err := net.Listen("unix", e.socket)
+			e := socket.Export{Volume: name, Socket: filepath.Join(t.TempDir(), "s")}
+			ln, err := net.Listen("unix", e.Socket)
 			if err != nil {
 				t.Fatal(err)
 			}
-			options := regexp.MustCompile(`(?s)QEMU +(-blockdev .*?-device \S+)\n`).FindStringSubmatch(e.clients())[1]
+			options := regexp.MustCompile(`(?s)QEMU +(-blockdev .*?-device \S+)\n`).FindStringSubmatch(e.Clients())[1]
 			qemu := startProgram(t, strings.NewReader(`{"execute": "qmp_capabilities"} {"execute": "query-block"} {"execute": "quit"}`),
 				"sh", "-c", "exec qemu-system-x86_64 -accel tcg -S -nodefaults -display none -qmp stdio "+options)
 			go func() {

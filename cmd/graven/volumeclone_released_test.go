@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -38,7 +39,7 @@ func TestClonesBesideReleased(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := openapi.CreateVolumeRequest{Name: "v2", From: &openapi.SnapshotOf{Volume: "v1", Snapshot: "monday"}, LogCapacityBytes: 64 << 20}
-	if _, err := checked(api.CreateVolumeWithResponse(t.Context(), nil, r)); err != nil {
+	if _, err := apicall.Checked(api.CreateVolumeWithResponse(t.Context(), nil, r)); err != nil {
 		t.Fatal(err)
 	}
 	refused("v2", "is a clone") // its log is empty, like that of a new disk

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -17,13 +18,13 @@ func TestCloneErrors(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"create v2", exitUsage, "--size is missing"},
-		{"create v2 --from v1", exitUsage, "write VOLUME@SNAPSHOT, such as v1@monday"},
-		{"create v2 --from missing.img", exitUsage, "there is no file missing.img"},
+		{"create v2", ui.ExitUsage, "--size is missing"},
+		{"create v2 --from v1", ui.ExitUsage, "write VOLUME@SNAPSHOT, such as v1@monday"},
+		{"create v2 --from missing.img", ui.ExitUsage, "there is no file missing.img"},
 		{"create v2 --from ./missing.img", exitFailed, "no such file"},
-		{"create v2 --from v1@monday --store /srv", exitUsage, "in the store of the other volume"},
-		{"create v2 --from v1@monday --size 512MiB", exitUsage, "can't begin smaller"},
-		{"create v2 --from v1@monday --size 5000", exitUsage, "multiple of 4KiB"},
+		{"create v2 --from v1@monday --store /srv", ui.ExitUsage, "in the store of the other volume"},
+		{"create v2 --from v1@monday --size 512MiB", ui.ExitUsage, "can't begin smaller"},
+		{"create v2 --from v1@monday --size 5000", ui.ExitUsage, "multiple of 4KiB"},
 		{"create v2 --from v1@sunday", exitFailed, "`graven volume snapshot ls v1` lists them"},
 		{"create v2 --from v2@monday", exitFailed, "`graven volume ls` lists the volumes"},
 		{"show v1", exitOK, "\nclones v2\n"},

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -24,7 +25,7 @@ func TestWaitingCloneKeepsItsSnapshot(t *testing.T) {
 	clone := func(name, snapshot string) {
 		t.Helper()
 		r := openapi.CreateVolumeRequest{Name: name, From: &openapi.SnapshotOf{Volume: "v1", Snapshot: snapshot}, LogCapacityBytes: 64 << 20}
-		if _, err := checked(api.CreateVolumeWithResponse(t.Context(), nil, r)); err != nil {
+		if _, err := apicall.Checked(api.CreateVolumeWithResponse(t.Context(), nil, r)); err != nil {
 			t.Fatal(err)
 		}
 	}

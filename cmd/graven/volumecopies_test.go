@@ -7,6 +7,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestCopiesAreShown(t *testing.T) {
 	t.Parallel()
 	s := newSnapshotServer()
-	s.volume.Stores[0].URL, s.volume.Log.Epoch = clusterStore, 3
+	s.volume.Stores[0].URL, s.volume.Log.Epoch = apicall.ClusterStore, 3
 	s.volume.Report.UncopiedBytes, s.volume.Report.UncopiedSeconds = 3<<30, 90
 	s.volume.Copies = []openapi.VolumeCopy{
 		{DaemonID: "d1", State: openapi.CopyOK, Complete: true, Bytes: 4 << 30, Damaged: 2},
@@ -67,7 +68,7 @@ func TestStoreDiskIsShown(t *testing.T) {
 		t.Errorf("cut off, with copies that no volume lists: %s", got)
 	}
 	d.Store.Error = "input/output error"
-	if got := shown(func(t *ui.Table) { clustercmd.DaemonDetails(t, &d) }) + diskText(d.Store); !strings.Contains(got, "\nstore disk's error input/output error\n") || !strings.HasSuffix(got, "failed") {
+	if got := shown(func(t *ui.Table) { clustercmd.DaemonDetails(t, &d) }) + shown(func(t *ui.Table) { clustercmd.DaemonRows(t, []openapi.Daemon{d}) }); !strings.Contains(got, "\nstore disk's error input/output error\n") || !strings.Contains(got, " failed ") {
 		t.Errorf("with an error: %s", got)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 // checkpointLog is a volume's log that tells when a head names a checkpoint.
@@ -50,14 +51,16 @@ func (c *cluster) writeWithCheckpoint(t *testing.T, name string, p []byte) {
 			t.Fatal(err)
 		}
 	}
-	a := bridge(&ui.App{Endpoints: c.api})
+	a := &ui.App{Endpoints: c.api}
 	client, err := a.Dialer()
 	check(err)
 	defer client.Close()
-	reach, err := a.reach(way{via: string(verbs.TCP)})
+	reach, err := a.Daemons(ui.TransportFlags{Via: string(verbs.TCP)})
 	check(err)
 	v := c.volume(name)
-	store, err := a.openStore(ctx, client.API(), &v)
+	where, err := objects.ParseLocation(v.Stores[0].URL)
+	check(err)
+	store, err := objects.Open(ctx, where, v.Stores[0].StoreID)
 	check(err)
 	defer store.Close()
 	quiet := slog.New(slog.DiscardHandler)
@@ -174,19 +177,5 @@ func TestVolumeCannotBeOpened(t *testing.T) {
 		s.must("read -P 1 0 512k", "read -P 2 512k 1M")
 		eventually(t, func() string { return one.what + ", put back: the alarm is still " + alarm() }, func() bool { return alarm() == "" })
 		s.stop()
-	}
-}
-
-// The hint names an object's file, or its key in S3, as other programs want it.
-func TestObjectPlace(t *testing.T) {
-	t.Parallel()
-	for store, want := range map[string]string{
-		"file:///srv/my%20volumes":                                  "/srv/my volumes/id/c/1",
-		"s3://volumes/a%20b/c?endpoint=https://s3.example&region=r": "s3://volumes/a b/c/id/c/1",
-		"s3://volumes": "s3://volumes/id/c/1",
-	} {
-		if got := objectPlace(store, "id/c/1"); got != want {
-			t.Errorf("%s: %s, want %s", store, got, want)
-		}
 	}
 }

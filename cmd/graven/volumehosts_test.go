@@ -10,7 +10,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/disk"
+	gatewaysocket "github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -50,8 +53,8 @@ func TestVolumeHosts(t *testing.T) {
 	on("h2", "join v1", exitFailed, "no gateway serves it")
 	on("h2", "join v2", exitFailed, "`graven volume ls` lists the volumes")
 	on("h2", "release v1", exitOK, "Nothing was changed")
-	on("h2", "release v1 --entry 7", exitUsage, "must be the ID that")
-	on("h2", "serve v1 --migration-listen 0.0.0.0:7100", exitUsage, "that the other hosts can connect to")
+	on("h2", "release v1 --entry 7", ui.ExitUsage, "must be the ID that")
+	on("h2", "serve v1 --migration-listen 0.0.0.0:7100", ui.ExitUsage, "that the other hosts can connect to")
 	h1 := serve("h1", "serving")
 	h1.must("write -P 1 0 40M")
 	must(t, append([]string{"volume", "snapshot", "create", "v1@monday"}, c.as("h1")...)...)
@@ -61,7 +64,10 @@ func TestVolumeHosts(t *testing.T) {
 	on("h1", "join v1", exitFailed, "on host h1 already")
 	on("h4", "join v1", exitFailed, "certificate")
 
-	first, err := decoded[hostsResult]([]byte(on("h2", "join v1 -o json", exitOK, "")))
+	type entry struct {
+		EntryID string `json:"entry_id"`
+	}
+	first, err := apicall.Decoded[entry]([]byte(on("h2", "join v1 -o json", exitOK, "")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +175,7 @@ func TestHostsBesideReleased(t *testing.T) {
 		socket := filepath.Join(t.TempDir(), "v1")
 		p := startProgram(t, nil, old, append([]string{"volume", "serve", "v1", "--socket", socket, "--api", c.api}, flags...)...)
 		p.await(t, "(?m)^error: .*\n|is ready")
-		return &served{t, p, export{"v1", socket}.uri()}
+		return &served{t, p, gatewaysocket.Export{Volume: "v1", Socket: socket}.URI()}
 	}
 	machine, err := os.Hostname()
 	if err != nil {
@@ -199,29 +205,4 @@ func TestHostsBesideReleased(t *testing.T) {
 		t.Error("it has opened a volume that is pinned to another host")
 	}
 	serveOld("--takeover").must("read -P 3 0 1M")
-}
-
-func TestPorts(t *testing.T) {
-	t.Parallel()
-	var p ports
-	for text, want := range map[string]string{
-		":7100-7199": ":7100-7199", " 127.0.0.1:7100 ": "127.0.0.1:7100", "[::1]:0": "[::1]:0",
-		"7100": "", ":7199-7100": "", ":65536": "", ":a": "", "h1:7100": "", "[::]:7100": "", ":": "",
-	} {
-		if err := p.Set(text); (err == nil) != (want != "") || err == nil && p.String() != want {
-			t.Errorf("%q: %v, %s", text, err, &p)
-		}
-	}
-	p = ports{}
-	ln, err := p.listen([]string{"", "127.0.0.1:7071"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	if err := p.Set(ln.Addr().String()); err != nil || !p.address.IsLoopback() {
-		t.Fatalf("it listens at %s: %v", ln.Addr(), err)
-	}
-	if _, err := p.listen(nil); err == nil || !strings.Contains(err.Error(), "are in use") {
-		t.Errorf("a port that is in use: %v", err)
-	}
 }

@@ -93,7 +93,7 @@ func TestInterruptedOpen(t *testing.T) {
 	eventually(t, p.stderr, func() bool { return strings.Contains(p.stderr(), "waiting for them") })
 	p.signal(t, syscall.SIGINT)
 	status := p.exit(t)
-	if _, hint, _ := strings.Cut(p.stderr(), "hint: "); status != exitFailed || !strings.Contains(hint, afterInterruption["volume snapshot create"]) {
+	if _, hint, _ := strings.Cut(p.stderr(), "hint: "); status != exitFailed || !strings.Contains(hint, "the snapshot may have been taken") {
 		t.Errorf("status %d: %s", status, p.stderr())
 	}
 }

@@ -1,23 +1,19 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"os"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/replog"
+	gatewaysocket "github.com/gravenio/graven/internal/socket"
 )
 
 func TestNoLockFileIsLeft(t *testing.T) {
 	skipShort(t)
 	c := volumeCluster(t)
 	name := "lock-" + filepath.Base(filepath.Dir(c.data))[len(t.Name()):] // the usual folder is the whole machine's
-	socket := defaultSocket(name)
+	socket := gatewaysocket.Default(name)
 	t.Cleanup(func() { _ = os.Remove(socket + ".lock"); _ = os.Remove(socket) })
 	leaves := func(what string, want bool) {
 		t.Helper()
@@ -42,7 +38,7 @@ func TestNoLockFileIsLeft(t *testing.T) {
 
 	s = c.serveVolumeAt(t, name, socket)
 	guest := startProgram(t, nil, "qemu-io", "-f", "raw", "-c", "sleep 600000", s.uri)
-	eventually(t, guest.stderr, func() bool { r, _ := readLockFile(socket); return r.HasClients() })
+	eventually(t, guest.stderr, func() bool { r, _ := gatewaysocket.ReadRecord(socket); return r.HasClients() })
 	s.stop()
 	volume("snapshot", "create", name+"@b")
 	leaves("a gateway and a command under a guest", true)
@@ -60,7 +56,7 @@ func TestRenameKeepsTheLockFileOfACrash(t *testing.T) {
 	skipShort(t)
 	c := volumeCluster(t)
 	name := "lock-" + filepath.Base(filepath.Dir(c.data))[len(t.Name()):] // the usual folder is the whole machine's
-	socket := defaultSocket(name)
+	socket := gatewaysocket.Default(name)
 	t.Cleanup(func() { _ = os.Remove(socket + ".lock"); _ = os.Remove(socket) })
 	must(t, "volume", "create", name, "--size", "8MiB", "--capacity", "64MiB", "--api", c.api)
 	gateway := start(t, nil, "volume", "serve", name, "--hostname", "container", "--api", c.api)
@@ -72,90 +68,5 @@ func TestRenameKeepsTheLockFileOfACrash(t *testing.T) {
 	must(t, "volume", "rm", "renamed", "--yes", "--api", c.api)
 	if _, err := os.Stat(socket + ".lock"); err == nil {
 		t.Error("the lock file has outlasted the volume")
-	}
-}
-
-// lockAsBefore takes a socket as the previous release does, which does not look whether the file still has its name.
-func lockAsBefore(socket string) (release func() error, err error) {
-	file, err := os.OpenFile(socket+".lock", os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return file.Close, nil
-}
-
-func TestLockFileStaysWhileItIsOpened(t *testing.T) {
-	t.Parallel()
-	socket := filepath.Join(t.TempDir(), "s")
-	l, err := lockSocket(socket, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	older, err := os.OpenFile(socket+".lock", os.O_RDWR, 0) // and is about to lock it
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer older.Close()
-	if err := errors.Join(l.remove(), syscall.Flock(int(older.Fd()), syscall.LOCK_EX)); err != nil {
-		t.Fatal(err)
-	}
-	if release, err := lockAsBefore(socket); err == nil {
-		t.Error("two have the socket", release())
-	}
-}
-
-func TestOneHasTheSocketWhileLockFilesAreRemoved(t *testing.T) {
-	t.Parallel()
-	socket := filepath.Join(t.TempDir(), "s")
-	var holders atomic.Int32
-	var all sync.WaitGroup
-	for range 4 {
-		all.Go(func() {
-			for range 300 {
-				l, err := lockSocket(socket, false)
-				if errors.Is(err, errSocketInUse) {
-					continue
-				}
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				alone := holders.Add(1) == 1
-				err = l.record("v", func(*gatewayRecord) {})
-				holders.Add(-1)
-				if err := errors.Join(err, l.remove()); err != nil || !alone {
-					t.Errorf("alone: %v, %v", alone, err)
-				}
-			}
-		})
-	}
-	all.Wait()
-}
-
-// slowOpen grants the log, and answers when it is told to.
-type slowOpen struct {
-	replog.Control
-	granted func()
-}
-
-func (c slowOpen) Open(ctx context.Context, _ replog.OpenRequest) (replog.Grant, error) {
-	c.granted()
-	return replog.Grant{Writer: "w"}, ctx.Err()
-}
-
-// The next gateway on the socket must not wait for a lease that the last one got while it was being stopped.
-func TestOpenIsRecordedAfterASignal(t *testing.T) {
-	t.Parallel()
-	l, err := lockSocket(filepath.Join(t.TempDir(), "s"), false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, signal := context.WithCancel(t.Context())
-	_, _ = recordedOpen{slowOpen{granted: signal}, &gateway{lock: l}}.Open(ctx, replog.OpenRequest{})
-	if err := l.release(); err != nil || l.left("").WriterID != "w" {
-		t.Errorf("the lock file has %+v, %v", l.left(""), err)
 	}
 }

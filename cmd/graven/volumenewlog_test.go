@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,16 +77,4 @@ func TestVolumeNewLog(t *testing.T) {
 	s.must("read -P 1 0 4M", "read -P 4 4M 8M", "read -P 2 12M 12M", "read -P 0 24M 40M")
 	s.stop()
 	must(t, "volume", "check", "v1", "--api", c.api)
-}
-
-// A recovery asks about the log and then about the disk. What is typed ahead is the second answer.
-func TestTwoConfirmations(t *testing.T) {
-	t.Parallel()
-	q := question{in: strings.NewReader("v1\nv2\n"), out: io.Discard}
-	if err := q.confirm(t.Context(), "replace its log", "changed", "volume's name", "v1"); err != nil {
-		t.Error(err)
-	}
-	if err := q.confirm(t.Context(), "recover it", "recovered", "volume's name", "v1"); err == nil || !strings.Contains(err.Error(), "nothing was recovered") {
-		t.Errorf("another name: %v", err)
-	}
 }

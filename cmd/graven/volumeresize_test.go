@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -16,16 +17,16 @@ func TestResizeErrors(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"v1", false, exitUsage, "SIZE is missing"},
-		{"v1 20", false, exitUsage, "has no unit: write 20GiB"},
-		{"v1 -1", false, exitUsage, ""},
-		{"v1 much", false, exitUsage, "must be a number of bytes"},
-		{"v1 5000", false, exitUsage, "must be a multiple of 4KiB"},
-		{"v1 17TiB", false, exitUsage, "4KiB to 16TiB"},
+		{"v1", false, ui.ExitUsage, "SIZE is missing"},
+		{"v1 20", false, ui.ExitUsage, "has no unit: write 20GiB"},
+		{"v1 -1", false, ui.ExitUsage, ""},
+		{"v1 much", false, ui.ExitUsage, "must be a number of bytes"},
+		{"v1 5000", false, ui.ExitUsage, "must be a multiple of 4KiB"},
+		{"v1 17TiB", false, ui.ExitUsage, "4KiB to 16TiB"},
 		{"v1 1GiB", false, exitOK, "has 1 GiB already"},
 		{"v1 512MiB", false, exitFailed, "add --shrink"},
 		{"v1 512MiB --shrink --yes", false, exitFailed, "served by volume serve (process 7 on h1)"},
-		{"v1 512MiB --shrink", true, exitUsage, "or with --yes"},
+		{"v1 512MiB --shrink", true, ui.ExitUsage, "or with --yes"},
 		{"v2 2GiB", false, exitFailed, "`graven volume ls` lists the volumes"},
 		{"v1 2GiB", false, exitOK, "QEMU learns a size only when it connects"},
 		{"v1 2GiB -o json", false, exitOK, `"size_bytes": 2147483648`},

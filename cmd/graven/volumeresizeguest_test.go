@@ -9,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/internal/disk"
 )
 
 // idleGuest is a paused QEMU with two monitors: the test's, and one for the command.
 type idleGuest struct {
-	*monitor
+	*hypervisor.Monitor
 	t   *testing.T
 	qmp string
 }
@@ -26,10 +27,10 @@ func startIdleGuest(t *testing.T, options string) *idleGuest {
 	qemu := startProgram(t, nil, "qemu-system-x86_64", strings.Fields(fmt.Sprintf(
 		"-accel tcg -S -m 16 -nodefaults -display none -qmp unix:%s,server=on,wait=off -qmp unix:%s,server=on,wait=off %s", g.qmp, own, options))...)
 	eventually(t, qemu.stderr, func() bool {
-		g.monitor, _ = dialMonitor(t.Context(), own)
-		return g.monitor != nil
+		g.Monitor, _ = hypervisor.DialMonitor(t.Context(), own)
+		return g.Monitor != nil
 	})
-	t.Cleanup(g.close)
+	t.Cleanup(g.Close)
 	return g
 }
 
@@ -43,7 +44,7 @@ func (g *idleGuest) sees(mib int) {
 			} `json:"image"`
 		} `json:"inserted"`
 	}
-	if err := g.call(g.t.Context(), "query-block", nil, &devices); err != nil || len(devices) != 1 || devices[0].Inserted.Image.Size != mib<<20 {
+	if err := g.Call(g.t.Context(), "query-block", nil, &devices); err != nil || len(devices) != 1 || devices[0].Inserted.Image.Size != mib<<20 {
 		g.t.Fatalf("the guest has %+v, want %d MiB: %v", devices, mib, err)
 	}
 }
@@ -89,12 +90,12 @@ func TestResizeTellsQEMU(t *testing.T) {
 
 	options, way := "-blockdev node-name=top,"+nbd("")+guestDevice, "unix:"+filepath.Join(t.TempDir(), "way")
 	source, target := startIdleGuest(t, options), startIdleGuest(t, options+" -incoming "+way)
-	if err := source.call(t.Context(), "migrate", map[string]any{"uri": way}, nil); err != nil {
+	if err := source.Call(t.Context(), "migrate", map[string]any{"uri": way}, nil); err != nil {
 		t.Fatal(err)
 	}
 	var status map[string]any
 	eventually(t, func() string { return fmt.Sprint("the target has ", status) }, func() bool {
-		return target.call(t.Context(), "query-migrate", nil, &status) == nil && status["status"] == "completed"
+		return target.Call(t.Context(), "query-migrate", nil, &status) == nil && status["status"] == "completed"
 	})
 	runOf(t, "qemu-img", "create", "-f", "qcow2", s.uri, "1G")
 	qcow2 := "-object throttle-group,id=g -blockdev node-name=top,driver=throttle,throttle-group=g,file.driver=qcow2," + nbd("file.file.")
@@ -117,7 +118,7 @@ func TestResizeTellsQEMU(t *testing.T) {
 	if got := c.volume("v1").SizeBytes >> 20; got != int64(now) {
 		t.Errorf("the volume has %d MiB after commands that failed, want %d", got, now)
 	}
-	if err := target.call(t.Context(), "cont", nil, nil); err != nil {
+	if err := target.Call(t.Context(), "cont", nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	must(t, resize(now+4, "--qmp", target.qmp)...)
@@ -150,7 +151,7 @@ func TestResizeTellsDomain(t *testing.T) {
 		case request.Execute == "":
 			return "", true
 		}
-		reply, err := g.exchange(t.Context(), []byte(args[len(args)-1]))
+		reply, err := g.Exchange(t.Context(), []byte(args[len(args)-1]))
 		if err != nil {
 			t.Fatal(err)
 		}

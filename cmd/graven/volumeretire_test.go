@@ -70,27 +70,3 @@ func TestDeleteWhileClonesChange(t *testing.T) {
 		}
 	}
 }
-
-// The other volume is deleted while the first gateway of its clone looks for its checkpoint.
-func TestOriginDeletedMeanwhile(t *testing.T) {
-	t.Parallel()
-	v := newSnapshotServer().volume
-	v.ClonedFrom = &openapi.ClonedFrom{VolumeID: "00000000-0000-4000-8000-000000000009", SnapshotID: "00000000-0000-4000-8000-000000000002", Held: true}
-	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, v.ClonedFrom.VolumeID) {
-			v.ClonedFrom.Retired = &openapi.RetiredVolume{Checkpoint: "last"}
-			problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
-			return
-		}
-		answerJSON(w, http.StatusOK, v)
-	}))
-	defer web.Close()
-	api, err := openapi.NewClientWithResponses(web.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	g := gateway{api: api, record: v}
-	if o, err := g.origin(t.Context()); err != nil || o.Checkpoint != "last" {
-		t.Errorf("%+v, %v", o, err)
-	}
-}

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	gatewaysocket "github.com/gravenio/graven/internal/socket"
 )
 
 // The named user can use the disk, and no other one, not even of the gateway's group.
@@ -17,14 +20,14 @@ func TestSocketUser(t *testing.T) {
 	dir := t.TempDir()
 	socket := filepath.Join(dir, "v1")
 	_, said, status := graven(t, nil, "volume", "serve", "v1", "--api", c.api, "--socket", socket, "--socket-user", "no such user")
-	if status != exitUsage || !strings.Contains(said, "this host has no such user") {
+	if status != ui.ExitUsage || !strings.Contains(said, "this host has no such user") {
 		t.Errorf("an unknown user: %d, %s", status, said)
 	}
 	for _, user := range []string{"", "root", "64001"} {
 		s := c.serveVolumeAt(t, "v1", socket, "--socket-user", user)
 		s.must("write -P 1 0 4k")
-		if isPrivate(socket) != (user == "") {
-			t.Errorf("--socket-user %q: private is %t", user, isPrivate(socket))
+		if gatewaysocket.IsPrivate(socket) != (user == "") {
+			t.Errorf("--socket-user %q: private is %t", user, gatewaysocket.IsPrivate(socket))
 		}
 		if os.Getuid() == 0 { // only root can be other users
 			if err := os.Chmod(dir, 0o711); err != nil {

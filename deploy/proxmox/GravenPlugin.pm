@@ -172,7 +172,7 @@ sub try_graven {
     my $problem = eval { $JSON->decode($error) };
     $problem = { detail => $error || "graven @$arguments has failed" } if ref $problem ne 'HASH';
     my $kind = ($problem->{type} // '') =~ /^urn:graven:problem:(.+)/ ? $1 : '';
-    $kind = 'unavailable' if !$kind && ($problem->{detail} // '') =~ /API .* does not answer/;
+    $kind = 'unavailable' if !$kind && ($problem->{cause} // '') eq 'no-answer';
     my $hint = $kind eq 'unavailable' ? 'check the servers, and GRAVEN_API in /etc/graven/volume.env' : $problem->{hint};
     return (undef, { kind => $kind, text => join('; ', grep { length } $problem->{detail} // $problem->{title}, $hint) . "\n" });
 }

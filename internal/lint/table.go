@@ -31,39 +31,57 @@ func Table() []Package {
 	return []Package{
 		{Path: "cmd/graven", Imports: []string{Everything}},
 		{Path: "cmd/graven/internal/doctorcmd", Imports: []string{
-			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity", "internal/release", "internal/settings", "internal/textfile", "openapi", "pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
+			"agent", "apiclient", "cmd/graven/internal/clustercmd", "cmd/graven/internal/poolcmd", "cmd/graven/internal/servicecmd", "cmd/graven/internal/ui", "identity",
+			"internal/apicall", "internal/fault", "internal/release", "internal/settings", "internal/textfile", "internal/words", "openapi",
+			"pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{
-			"agent", "apiclient", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity", "internal/subprocess", "pmemlog", "rdmaio/tcp", "server", "store", "volume/kernel", "volume/objects",
+			"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity",
+			"internal/fault", "internal/hostname", "internal/labels", "internal/logopen", "internal/subprocess", "internal/wait", "internal/words",
+			"openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format",
+			"volume/kernel", "volume/manage", "volume/objects",
+		}},
+		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
+			"cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/hostname", "internal/limits",
+			"internal/ports", "internal/settings", "internal/socket", "internal/words", "openapi", "rdmaio/verbs", "replog",
+			"volume", "volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
 		}},
 		{Path: "cmd/graven/internal/logcmd", Imports: []string{
-			".", "cmd/graven/internal/ui", "internal/bench", "openapi", "pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/verbs", "replog", "replog/control", "replog/core",
+			".", "cmd/graven/internal/ui", "internal/apicall", "internal/bench", "internal/fault", "internal/labels", "internal/logopen",
+			"internal/words", "openapi", "pmemlog/format", "rdmaio", "rdmaio/card", "rdmaio/verbs", "replog",
+			"replog/control", "replog/core",
 		}},
 		{Path: "cmd/graven/internal/clustercmd", Imports: []string{
-			"apiclient", "cmd/graven/internal/ui", "internal/release", "openapi",
+			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/labels", "internal/release", "internal/wait",
+			"internal/words", "openapi",
 		}},
 		{Path: "cmd/graven/internal/poolcmd", Imports: []string{
-			"agent", "cmd/graven/internal/ui", "internal/adoption", "openapi", "pmemlog", "pmemlog/format", "store", "volume/copies",
+			"agent", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/words", "openapi", "pmemlog",
+			"pmemlog/format", "volume/copies", "volume/manage",
 		}},
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
-			"cmd/graven/internal/ui", "identity", "openapi",
+			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/words", "openapi",
 		}},
 		{Path: "cmd/graven/internal/benchcmd", Imports: []string{
-			".", "agent", "cmd/graven/internal/ui", "internal/bench", "openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
+			".", "agent", "cmd/graven/internal/ui", "internal/apicall", "internal/bench", "internal/fault", "internal/words",
+			"openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
 		}},
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
-			"cmd/graven/internal/ui", "internal/settings", "openapi",
+			"cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi",
+		}},
+		{Path: "cmd/graven/internal/attach", Imports: []string{
+			"cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume/kernel",
 		}},
 		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
 		{Path: "cmd/graven/internal/ui", Imports: []string{
-			".", "agent", "apiclient", "identity", "internal/settings", "internal/textfile", "openapi", "pmemlog", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/core", "volume/kernel",
+			".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/hostname",
+			"internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/words", "openapi", "pmemlog",
+			"rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage",
 		}, Tests: []string{"pmemlog/format"}},
-		{
-			Path: ".", Imports: []string{
-				"apiclient", "identity", "openapi", "pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "internal/settings", "internal/textfile",
-				"settings", "textfile",
-			}, Tests: []string{"agent", "server", "store"},
-		},
+		{Path: ".", Imports: []string{
+			"apiclient", "identity", "internal/fault", "internal/settings", "internal/textfile", "internal/words", "openapi",
+			"pmemlog/format", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/manage",
+		}},
 		{Path: "history", Imports: []string{"store/history"}, Forwards: true},
 		{Path: "hostlist", Imports: []string{"volume/hostlist"}, Forwards: true},
 		{Path: "httplog", Imports: []string{"internal/httplog"}, Forwards: true},
@@ -71,6 +89,9 @@ func Table() []Package {
 		{Path: "planner", Imports: []string{"store/planner"}, Forwards: true},
 		{Path: "settings", Imports: []string{"internal/settings"}, Forwards: true},
 		{Path: "textfile", Imports: []string{"internal/textfile"}, Forwards: true},
+		{Path: "internal/testcluster", Imports: []string{
+			"agent", "internal/wait", "server", "store", "volume/copies",
+		}, Harness: true},
 		{Path: "internal/bench", Imports: []string{
 			"openapi", "pmemlog", "pmemlog/format", "replog", "server", "store", "internal/subprocess", "volume/objects",
 		}},
@@ -80,8 +101,41 @@ func Table() []Package {
 		{Path: "agent", Imports: []string{
 			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "internal/httplog", "volume/copies",
 		}, Tests: []string{"server", "store", "store/placement", "identity"}},
+		{Path: "csi", Imports: []string{
+			"internal/labels", "internal/limits", "internal/words", "openapi", "volume/manage",
+		}},
+		{Path: "volume/manage", Imports: []string{
+			"apiclient", "internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/hostname",
+			"internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/socket", "internal/wait", "internal/words",
+			"openapi", "replog", "volume", "volume/copies", "volume/format", "volume/internal/feedback", "volume/internal/gateway",
+			"volume/internal/image", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
+		}, Tests: []string{"."}},
 		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},
-		{Path: "csi", Imports: []string{"openapi"}},
+		{Path: "volume/internal/image", Imports: []string{
+			"internal/diskimage", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume", "volume/format",
+			"volume/internal/feedback", "volume/internal/gateway", "volume/nbd", "volume/rbddiff",
+		}},
+		{Path: "volume/internal/gateway", Imports: []string{
+			"apiclient", "internal/apicall", "internal/description", "internal/fault", "internal/imported", "internal/logopen", "internal/ports",
+			"internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio", "rdmaio/tcp", "replog",
+			"replog/core", "volume", "volume/control", "volume/format", "volume/hostlist", "volume/internal/feedback", "volume/mirror",
+			"volume/move", "volume/nbd", "volume/objects", "volume/serving",
+		}},
+		{Path: "volume/internal/feedback", Imports: []string{"internal/wait"}},
+		{Path: "internal/socket", Imports: []string{
+			"internal/fault", "internal/wait", "internal/words", "openapi", "volume/kernel", "volume/serving",
+		}},
+		{Path: "internal/logopen", Imports: []string{
+			"internal/apicall", "internal/fault", "openapi", "rdmaio", "replog", "replog/control", "replog/core",
+		}, Tests: []string{"apiclient"}},
+		{Path: "internal/apicall", Imports: []string{"internal/fault", "internal/wait", "openapi"}},
+		{Path: "internal/limits", Imports: []string{"internal/fault", "internal/words", "volume/format"}},
+		{Path: "internal/labels", Imports: []string{"internal/fault", "internal/textfile", "openapi"}},
+		{Path: "internal/hostname", Imports: []string{"internal/fault"}},
+		{Path: "internal/ports"},
+		{Path: "internal/words", Imports: []string{"openapi"}},
+		{Path: "internal/wait"},
+		{Path: "internal/fault"},
 		{Path: "volume/kernel", Imports: []string{"volume/nbd"}},
 		{Path: "volume/control", Imports: []string{"apiclient", "volume/hostlist", "openapi", "volume", "volume/format", "volume/mirror", "volume/serving"}},
 		{Path: "volume/serving", Imports: []string{"volume/hostlist", "volume/nbd", "volume/relay"}, Tests: []string{"rdmaio/tcp"}},

@@ -16,6 +16,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 )
 
 // The names of an authority's files in its folder.
@@ -51,7 +53,7 @@ files are not overwritten.`,
 	ui.DurationVar(f, &validity, "validity", identity.DefaultAuthorityValidity, "how long the certificate is valid")
 	cmd.RunE = func(*cobra.Command, []string) error {
 		if validity <= 0 {
-			return ui.Usagef("--validity must be positive")
+			return fault.Invalidf("--validity must be positive")
 		}
 		if err := MakeAuthority(dir, name, validity); err != nil {
 			return err
@@ -79,7 +81,7 @@ func OpenAuthority(dir string) (*identity.Authority, error) {
 	for name, to := range map[string]*[]byte{CACertName: &files.Cert, caKeyName: &files.Key} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
-			return nil, ui.WithHint(err, "make an authority with `graven ca init --dir %s`", ui.ShellWord(dir))
+			return nil, fault.WithHint(err, "make an authority with `graven ca init --dir %s`", words.Shell(dir))
 		}
 		*to = b
 	}
@@ -187,24 +189,24 @@ var hostName = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-
 func (fl *issueFlags) request(kind, name string) (identity.Request, error) {
 	r := identity.Request{Principal: identity.Principal{Name: name, Groups: fl.groups}, Hosts: fl.hosts, Validity: fl.validity}
 	if !slices.Contains(kinds(), kind) {
-		return r, ui.Usagef("KIND is %q: must be one of %s", kind, strings.Join(kinds(), ", "))
+		return r, fault.Invalidf("KIND is %q: must be one of %s", kind, strings.Join(kinds(), ", "))
 	}
 	for _, n := range append([]string{name}, fl.groups...) {
 		if err := identity.CheckName(n); err != nil {
-			return r, ui.Usagef("%s", ui.TrimIdentityError(err))
+			return r, fault.Invalidf("%s", ui.TrimIdentityError(err))
 		}
 	}
 	for _, h := range fl.hosts {
 		if net.ParseIP(h) == nil && !hostName.MatchString(h) {
-			return r, ui.Usagef("--host is %q: must be a host name or an address, without https:// and port", h)
+			return r, fault.Invalidf("--host is %q: must be a host name or an address, without https:// and port", h)
 		}
 	}
 	if fl.validity <= 0 {
-		return r, ui.Usagef("--validity must be positive")
+		return r, fault.Invalidf("--validity must be positive")
 	}
 	reached := kind == kindServer || kind == kindEtcd || kind == string(identity.RoleDaemon)
 	if reached && len(fl.hosts) == 0 {
-		return r, ui.Usagef("--host is missing: name the hosts and addresses at which clients connect to the %s", kind)
+		return r, fault.Invalidf("--host is missing: name the hosts and addresses at which clients connect to the %s", kind)
 	}
 	if kind != kindServer && kind != kindEtcd {
 		r.Principal.Roles = []identity.Role{identity.Role(kind)}
@@ -219,7 +221,7 @@ func IssueTo(ca *identity.Authority, r identity.Request, cert, key string, renew
 		return ui.TrimIdentityError(err)
 	}
 	if !renew {
-		return ui.WithHint(writePair(cert, key, p, false), "replace it with --renew, or choose another folder with --out")
+		return fault.WithHint(writePair(cert, key, p, false), "replace it with --renew, or choose another folder with --out")
 	}
 	if _, err := os.Stat(cert); err != nil {
 		return fmt.Errorf("--renew: %w", err)

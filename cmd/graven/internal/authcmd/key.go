@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -35,7 +37,7 @@ func newKeyLs(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(api.ListKeysWithResponse(cmd.Context()))
+			rsp, err := apicall.Checked(api.ListKeysWithResponse(cmd.Context()))
 			if err != nil {
 				return err
 			}
@@ -45,7 +47,7 @@ func newKeyLs(a *ui.App) *cobra.Command {
 }
 
 func showKeys(a *ui.App, body []byte) error {
-	ring, err := ui.Decoded[openapi.KeyRing](body)
+	ring, err := apicall.Decoded[openapi.KeyRing](body)
 	if err != nil {
 		return err
 	}
@@ -91,16 +93,16 @@ func rotateKeys(ctx context.Context, a *ui.App, noWait bool) error {
 	if err != nil {
 		return err
 	}
-	rsp, err := ui.Checked(api.RotateKeysWithResponse(ctx))
+	rsp, err := apicall.Checked(api.RotateKeysWithResponse(ctx))
 	if openapi.IsProblem(err, openapi.ProblemKeyInUse) {
-		return ui.WithHint(err, "list the keys with `graven key ls`, and retire old ones with `graven key retire KEY`")
+		return fault.WithHint(err, "list the keys with `graven key ls`, and retire old ones with `graven key retire KEY`")
 	}
 	if err != nil {
 		return err
 	}
 	body := rsp.Body
 	for told := ""; ; {
-		ring, err := ui.Decoded[openapi.KeyRing](body)
+		ring, err := apicall.Decoded[openapi.KeyRing](body)
 		if err != nil {
 			return err
 		}
@@ -114,10 +116,10 @@ func rotateKeys(ctx context.Context, a *ui.App, noWait bool) error {
 		select {
 		case <-time.After(keyPoll):
 		case <-ctx.Done():
-			return ui.WithHint(fmt.Errorf("the new key is not in use yet, %s: %w", waitingText(told), context.Cause(ctx)),
+			return fault.WithHint(fmt.Errorf("the new key is not in use yet, %s: %w", waitingText(told), context.Cause(ctx)),
 				"it will be when those daemons have stored it or are down; check with `graven key ls`")
 		}
-		now, err := ui.Checked(api.ListKeysWithResponse(ctx))
+		now, err := apicall.Checked(api.ListKeysWithResponse(ctx))
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
@@ -158,12 +160,12 @@ their lease.`,
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(api.RetireKeyWithResponse(cmd.Context(), args[0]))
+			rsp, err := apicall.Checked(api.RetireKeyWithResponse(cmd.Context(), args[0]))
 			if openapi.IsProblem(err, openapi.ProblemKeyInUse) {
-				return ui.WithHint(err, "rotate the keys first, with `graven key rotate`")
+				return fault.WithHint(err, "rotate the keys first, with `graven key rotate`")
 			}
 			if openapi.IsProblem(err, openapi.ProblemNotFound) {
-				return ui.WithHint(err, "list the keys with `graven key ls`")
+				return fault.WithHint(err, "list the keys with `graven key ls`")
 			}
 			if err != nil {
 				return err

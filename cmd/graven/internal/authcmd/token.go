@@ -11,6 +11,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 )
 
 // NewToken returns the command `graven token`.
@@ -46,10 +48,10 @@ token itself is not stored; if it is lost, create a new one.`,
 	ui.DurationVar(f, &expires, "expires", 0, "how long the token is valid (default until it is revoked)")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if expires < 0 {
-			return ui.Usagef("--expires must be positive")
+			return fault.Invalidf("--expires must be positive")
 		}
 		if len(roles) == 0 {
-			return ui.Usagef("--role is missing: name viewer, client, daemon or admin")
+			return fault.Invalidf("--role is missing: name viewer, client, daemon or admin")
 		}
 		p := identity.Principal{Name: args[0], Groups: groups}
 		for _, r := range roles {
@@ -61,7 +63,7 @@ token itself is not stored; if it is lost, create a new one.`,
 		}
 		token, entry, err := identity.NewToken(p, until)
 		if err != nil {
-			return ui.Usagef("%s", ui.TrimIdentityError(err))
+			return fault.Invalidf("%s", ui.TrimIdentityError(err))
 		}
 		if err := identity.AddToken(file, entry); err != nil {
 			return ui.TrimIdentityError(err)
@@ -132,7 +134,7 @@ func newTokenRm(a *ui.App) *cobra.Command {
 			return ui.TrimIdentityError(err)
 		}
 		if n == 0 {
-			return ui.WithHint(fmt.Errorf("%s has no token of %s", file, args[0]), "list the tokens with `graven token ls --file %s`", ui.ShellWord(file))
+			return fault.WithHint(fmt.Errorf("%s has no token of %s", file, args[0]), "list the tokens with `graven token ls --file %s`", words.Shell(file))
 		}
 		return a.ShowValue(map[string]int{"removed": n}, func(t *ui.Table) { t.Row(fmt.Sprintf("%d revoked", n)) })
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/internal/fault"
 )
 
 func newBenchAPI(a *ui.App) *cobra.Command {
@@ -56,7 +57,7 @@ func checkBenchAPI(o *bench.APIOptions) error {
 		{"clients", o.Clients, 1, 1000},
 	} {
 		if f.v < f.min || f.v > f.max {
-			return ui.Usagef("--%s is %d: must be %d to %d", f.name, f.v, f.min, f.max)
+			return fault.Invalidf("--%s is %d: must be %d to %d", f.name, f.v, f.min, f.max)
 		}
 	}
 	return nil

@@ -14,7 +14,9 @@ import (
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -120,16 +122,16 @@ func benchFlags(cmd *cobra.Command, o *bench.Options) {
 // checkBench checks the flags, and sets --ack to a majority by default.
 func checkBench(o *bench.Options) error {
 	if len(o.Depths) == 0 || len(o.Media) == 0 {
-		return ui.Usagef("--depth and --media need at least one value")
+		return fault.Invalidf("--depth and --media need at least one value")
 	}
 	for _, d := range o.Depths {
 		if d < 1 || d > maxBenchDepth {
-			return ui.Usagef("--depth is %d: must be 1 to %d", d, maxBenchDepth)
+			return fault.Invalidf("--depth is %d: must be 1 to %d", d, maxBenchDepth)
 		}
 	}
 	for _, m := range o.Media {
 		if m == "" {
-			return ui.Usagef("--media is empty: must be volatile, file or pmem")
+			return fault.Invalidf("--media is empty: must be volatile, file or pmem")
 		}
 		if err := ui.OneOf("media", m, agent.MediaVolatile, agent.MediaFile, agent.MediaPmem); err != nil {
 			return err
@@ -142,16 +144,16 @@ func checkBench(o *bench.Options) error {
 	}
 	switch {
 	case o.Block < 1 || o.Block > maxBenchBlock:
-		return ui.Usagef("--block is %s: must be 1 byte to 1MiB", (*ui.Size)(&o.Block))
+		return fault.Invalidf("--block is %s: must be 1 byte to 1MiB", (*ui.Size)(&o.Block))
 	case o.Replicas < 1 || o.Replicas > 7:
-		return ui.Usagef("--replicas is %d: must be 1 to 7", o.Replicas)
+		return fault.Invalidf("--replicas is %d: must be 1 to 7", o.Replicas)
 	}
 	if err := checkRounds(o.Rounds, o.Duration); err != nil {
 		return err
 	}
 	majority := o.Replicas/2 + 1
 	if o.Ack = cmp.Or(o.Ack, majority); o.Ack < majority || o.Ack > o.Replicas {
-		return ui.Usagef("--ack is %d: must be %d, a majority of the replicas, to %d, all of them", o.Ack, majority, o.Replicas)
+		return fault.Invalidf("--ack is %d: must be %d, a majority of the replicas, to %d, all of them", o.Ack, majority, o.Replicas)
 	}
 	return nil
 }
@@ -159,9 +161,9 @@ func checkBench(o *bench.Options) error {
 func checkRounds(rounds int, duration time.Duration) error {
 	switch {
 	case rounds < 1 || rounds > 1000:
-		return ui.Usagef("--rounds is %d: must be 1 to 1000", rounds)
+		return fault.Invalidf("--rounds is %d: must be 1 to 1000", rounds)
 	case duration < time.Millisecond:
-		return ui.Usagef("--duration is %v: must be at least 1ms", duration)
+		return fault.Invalidf("--duration is %v: must be at least 1ms", duration)
 	}
 	return nil
 }
@@ -181,7 +183,7 @@ func newBenchServe(a *ui.App) *cobra.Command {
 	f.Var((*ui.Size)(&o.Ring), "ring", "size of the file for the blocks, which is a ring")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.Block < 1 || o.Block > maxBenchBlock || o.Ring < o.Block {
-			return ui.Usagef("--block must be 1 byte to 1MiB, and at most --ring")
+			return fault.Invalidf("--block must be 1 byte to 1MiB, and at most --ring")
 		}
 		return bench.Serve(cmd.Context(), o, a.Out)
 	}
@@ -225,7 +227,7 @@ type benchLogs struct {
 
 // Create implements bench.Logs.
 func (l *benchLogs) Create(ctx context.Context, r openapi.CreateLogRequest) error {
-	_, err := ui.Checked(l.api.CreateLogWithResponse(ctx, &openapi.CreateLogParams{}, r))
+	_, err := apicall.Checked(l.api.CreateLogWithResponse(ctx, &openapi.CreateLogParams{}, r))
 	return err
 }
 

@@ -8,6 +8,8 @@ import (
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 )
 
 func newBenchFailover(a *ui.App) *cobra.Command {
@@ -30,7 +32,7 @@ and removes it afterwards.`,
 	f.StringVar(&o.Dir, "dir", "", "`FOLDER` on the disk to measure, for temporary files (default the system's)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.Ring < 1<<20 || o.Ring > 16<<30 || o.Ring%4096 != 0 {
-			return ui.Usagef("--capacity is %s: must be a multiple of 4KiB, from 1MiB to 16GiB", ui.HumanSize(o.Ring))
+			return fault.Invalidf("--capacity is %s: must be a multiple of 4KiB, from 1MiB to 16GiB", words.Size(o.Ring))
 		}
 		shared := bench.Options{Depths: []int{1}, Block: 4 << 10, Media: o.Media, Durability: o.Durability, Replicas: 3, Rounds: o.Rounds, Duration: 1e9}
 		if err := checkBench(&shared); err != nil {
@@ -50,7 +52,7 @@ and removes it afterwards.`,
 }
 
 func benchFailoverRows(t *ui.Table, r *bench.FailoverResult) {
-	fmt.Fprintf(t, "a log of %s, 3 replicas, 2 acknowledge; %d CPUs; medians of %d rounds\n\n", ui.HumanSize(r.Ring), r.CPUs, r.Rounds)
+	fmt.Fprintf(t, "a log of %s, 3 replicas, 2 acknowledge; %d CPUs; medians of %d rounds\n\n", words.Size(r.Ring), r.CPUs, r.Rounds)
 	t.Row("MEDIA", "TOTAL", "GRANT", "RECOVER", "LOAD", "ALIGN", "APPEND")
 	for _, i := range r.Items {
 		t.Row(i.Media, ui.SecondsText(i.Total), ui.SecondsText(i.Grant), ui.SecondsText(i.Recover), ui.SecondsText(i.Load), ui.SecondsText(i.Align), ui.SecondsText(i.Append))

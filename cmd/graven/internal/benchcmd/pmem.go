@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -68,11 +69,11 @@ Programs that are not installed are reported as missing.`,
 
 func checkBenchPMem(o *bench.PMemOptions) error {
 	if len(o.Media) == 0 {
-		return ui.Usagef("--media needs at least one value")
+		return fault.Invalidf("--media needs at least one value")
 	}
 	for _, m := range o.Media {
 		if m == "" {
-			return ui.Usagef("--media is empty: must be pmem, volatile or file")
+			return fault.Invalidf("--media is empty: must be pmem, volatile or file")
 		}
 		if err := ui.CheckPoolMedia(m, string(pmemlog.DurabilityAuto)); err != nil {
 			return err
@@ -83,11 +84,11 @@ func checkBenchPMem(o *bench.PMemOptions) error {
 	}
 	switch {
 	case o.Appenders < 2 || o.Appenders > maxAppenders:
-		return ui.Usagef("--appenders is %d: must be 2 to %d", o.Appenders, maxAppenders)
+		return fault.Invalidf("--appenders is %d: must be 2 to %d", o.Appenders, maxAppenders)
 	case o.Ring < minPMemRing || o.Ring > maxPMemRing:
-		return ui.Usagef("--ring is %s: must be 4MiB to 64GiB", (*ui.Size)(&o.Ring))
+		return fault.Invalidf("--ring is %s: must be 4MiB to 64GiB", (*ui.Size)(&o.Ring))
 	case o.OpenRing < minPMemRing || o.OpenRing > maxPMemRing:
-		return ui.Usagef("--open-ring is %s: must be 4MiB to 64GiB", (*ui.Size)(&o.OpenRing))
+		return fault.Invalidf("--open-ring is %s: must be 4MiB to 64GiB", (*ui.Size)(&o.OpenRing))
 	}
 	return checkRounds(o.Rounds, o.Duration)
 }

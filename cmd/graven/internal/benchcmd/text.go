@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/internal/words"
 )
 
 // showBench prints the result of `bench log` or `bench fabric`.
@@ -18,7 +19,7 @@ func showBench(a *ui.App, r *bench.Result, err error) error {
 
 func benchRows(t *ui.Table, r *bench.Result) {
 	fmt.Fprintf(t, "%s blocks, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
-		ui.HumanSize(r.Block), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
+		words.Size(r.Block), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
 	t.Row("MEDIA", "DEPTH", "", "OPS/S", "P50", "P99", "CPU/OP")
 	for _, i := range r.Items {
 		figure := func(name string, f *bench.Figure) {
@@ -40,7 +41,7 @@ func benchRows(t *ui.Table, r *bench.Result) {
 }
 
 func benchPMemRows(t *ui.Table, r *bench.PMemResult) {
-	fmt.Fprintf(t, "%s rings; %d CPUs; medians of %d rounds of %v\n", ui.HumanSize(r.Ring), r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
+	fmt.Fprintf(t, "%s rings; %d CPUs; medians of %d rounds of %v\n", words.Size(r.Ring), r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
 	for _, n := range r.Notes {
 		fmt.Fprintf(t, "note: %s\n", n)
 	}
@@ -55,11 +56,11 @@ func benchPMemRows(t *ui.Table, r *bench.PMemResult) {
 	t.Row("MEDIA", "WHAT", "SIZE", "BY", "", "OPS/S", "TIME/OP", "BYTES/S")
 	for _, i := range r.Items {
 		row := func(name string, figures ...any) {
-			t.Row(append([]any{i.Media, i.What, ui.HumanSize(i.Size), i.Appenders, name}, figures...)...)
+			t.Row(append([]any{i.Media, i.What, words.Size(i.Size), i.Appenders, name}, figures...)...)
 		}
 		figure := func(name string, f *bench.PMemFigure) {
 			if f != nil {
-				row(name, rate(f.Rate), ui.SecondsText(f.Time), ui.HumanSize(int64(f.Bytes)))
+				row(name, rate(f.Rate), ui.SecondsText(f.Time), words.Size(int64(f.Bytes)))
 			}
 		}
 		figure("graven", i.Graven)

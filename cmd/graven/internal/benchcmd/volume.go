@@ -10,6 +10,8 @@ import (
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -84,11 +86,11 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	o.Ack = shared.Ack
 	switch {
 	case o.Size < 1<<20 || o.Size%(1<<20) != 0 || o.Size > format.MaxSize:
-		return ui.Usagef("--size is %s: must be a multiple of 1MiB, up to %s", (*ui.Size)(&o.Size), new(ui.Size(format.MaxSize)))
+		return fault.Invalidf("--size is %s: must be a multiple of 1MiB, up to %s", (*ui.Size)(&o.Size), new(ui.Size(format.MaxSize)))
 	case o.Ring < minVolumeRing || o.Ring > maxVolumeRing:
-		return ui.Usagef("--capacity is %s: must be 64MiB to 64GiB", (*ui.Size)(&o.Ring))
+		return fault.Invalidf("--capacity is %s: must be 64MiB to 64GiB", (*ui.Size)(&o.Ring))
 	case o.Laps < 1 || o.Laps > 1000:
-		return ui.Usagef("--laps is %d: must be 1 to 1000", o.Laps)
+		return fault.Invalidf("--laps is %d: must be 1 to 1000", o.Laps)
 	}
 	return nil
 }
@@ -96,7 +98,7 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 // VolumeRows prints the result of `bench volume`.
 func VolumeRows(t *ui.Table, r *bench.VolumeResult) {
 	fmt.Fprintf(t, "4 KiB blocks, 1 MiB in sequence; a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
-		ui.HumanSize(r.Size), ui.HumanSize(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
+		words.Size(r.Size), words.Size(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
 	t.Row("MEDIA", "WHAT", "DEPTH", "", "OPS/S", "P50", "P99.9", "LONGEST", "CPU/OP", "AIM")
 	for _, i := range r.Items {
 		what := i.What
@@ -115,7 +117,7 @@ func VolumeRows(t *ui.Table, r *bench.VolumeResult) {
 	}
 	fmt.Fprintln(t)
 	for _, g := range r.Gateways {
-		fmt.Fprintf(t, "%s: a gateway used up to %s of memory; after its SIGKILL, the next one served within %s (aim: 3s)\n", g.Media, ui.HumanSize(g.Memory), ui.SecondsText(g.Open))
+		fmt.Fprintf(t, "%s: a gateway used up to %s of memory; after its SIGKILL, the next one served within %s (aim: 3s)\n", g.Media, words.Size(g.Memory), ui.SecondsText(g.Open))
 	}
 }
 

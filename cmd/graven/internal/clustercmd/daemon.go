@@ -10,7 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -22,7 +27,7 @@ func NewDaemon(a *ui.App) *cobra.Command {
 
 func newDaemonLs(a *ui.App) *cobra.Command {
 	var state, media, transport string
-	var labels []string
+	var selectors []string
 	cmd := &cobra.Command{
 		Use:   "ls",
 		Short: "List the daemons",
@@ -34,7 +39,7 @@ func newDaemonLs(a *ui.App) *cobra.Command {
 	f.StringVar(&state, "state", "", "only daemons in this `STATE`: up, down or draining")
 	f.StringVar(&media, "media", "", "only daemons on this `MEDIUM`: pmem, file or volatile")
 	f.StringVar(&transport, "transport", "", "only daemons with this `TRANSPORT`: tcp or verbs")
-	f.StringArrayVar(&labels, ui.LabelName, nil, "only daemons with this label, `KEY=VALUE`; repeatable, all must match")
+	f.StringArrayVar(&selectors, ui.LabelName, nil, "only daemons with this label, `KEY=VALUE`; repeatable, all must match")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := ui.OneOf("state", state, openapi.DaemonUp, openapi.DaemonDown, openapi.DaemonDraining); err != nil {
 			return err
@@ -45,7 +50,7 @@ func newDaemonLs(a *ui.App) *cobra.Command {
 		if err := ui.CheckTransport(transport); err != nil {
 			return err
 		}
-		wanted, err := ui.ParseLabels(labels)
+		wanted, err := labels.Parse(selectors)
 		if err != nil {
 			return err
 		}
@@ -53,7 +58,7 @@ func newDaemonLs(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 			return api.ListDaemonsWithResponse(cmd.Context(), &openapi.ListDaemonsParams{
 				State:     ui.Optional(openapi.DaemonState(state)),
 				Media:     ui.Optional(openapi.Media(media)),
@@ -66,7 +71,7 @@ func newDaemonLs(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		list, err := ui.Decoded[openapi.DaemonList](body)
+		list, err := apicall.Decoded[openapi.DaemonList](body)
 		if err != nil {
 			return err
 		}
@@ -83,7 +88,7 @@ func DaemonRows(t *ui.Table, daemons []openapi.Daemon) {
 		if d.Store != nil {
 			copies = strconv.Itoa(int(d.Store.CopyCount))
 		}
-		t.Row(d.DaemonID, daemonState(&d), d.Media, ui.HumanSize(d.CapacityBytes), ui.HumanSize(d.FreeBytes), d.ReplicaCount, storeDiskText(d.Store), copies,
+		t.Row(d.DaemonID, daemonState(&d), d.Media, words.Size(d.CapacityBytes), words.Size(d.FreeBytes), d.ReplicaCount, storeDiskText(d.Store), copies,
 			DaemonAddress(&d), ui.LabelText(d.Labels), release.Number(d.Version))
 	}
 }
@@ -115,11 +120,11 @@ func newDaemonShow(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
+			rsp, err := apicall.Checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return err
 			}
-			d, err := ui.Decoded[openapi.Daemon](rsp.Body)
+			d, err := apicall.Decoded[openapi.Daemon](rsp.Body)
 			if err != nil {
 				return err
 			}
@@ -141,15 +146,15 @@ func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 	t.Row("transports", transportText(d))
 	t.Row("pool", d.PoolID)
 	t.Row("media", d.Media)
-	t.Row("capacity", ui.HumanSize(d.CapacityBytes))
-	t.Row("free", ui.HumanSize(d.FreeBytes))
-	t.Row("reserved", ui.HumanSize(d.ReservedBytes))
+	t.Row("capacity", words.Size(d.CapacityBytes))
+	t.Row("free", words.Size(d.FreeBytes))
+	t.Row("reserved", words.Size(d.ReservedBytes))
 	t.Row("replicas", d.ReplicaCount)
 	if len(d.Missing) > 0 {
 		t.Row("missing replicas", d.Missing)
 	}
 	if len(d.Quarantined) > 0 {
-		t.Row("quarantined", ui.HumanSize(d.QuarantinedBytes), d.Quarantined)
+		t.Row("quarantined", words.Size(d.QuarantinedBytes), d.Quarantined)
 	}
 	storeDiskRows(t, d.Store)
 	t.Row("labels", ui.LabelText(d.Labels))
@@ -187,7 +192,7 @@ func removeDaemon(ctx context.Context, a *ui.App, api *openapi.ClientWithRespons
 		if !told {
 			ui.Note(a.Err, "note: waiting until other daemons have checked the remaining copies of the volumes")
 		}
-		if ui.Sleep(ctx, time.Second) != nil {
+		if wait.Sleep(ctx, time.Second) != nil {
 			return err
 		}
 	}
@@ -213,7 +218,7 @@ host returns, its agent stops and leaves its pool unchanged.`,
 	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "with --lost: give up a copy although the remaining copy has damaged or missing objects")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if acceptLoss && !lost {
-			return ui.Usagef("--accept-data-loss needs --lost")
+			return fault.Invalidf("--accept-data-loss needs --lost")
 		}
 		api, err := a.Client()
 		if err != nil {
@@ -222,9 +227,9 @@ host returns, its agent stops and leaves its pool unchanged.`,
 		err = removeDaemon(cmd.Context(), a, api, args[0], &openapi.DeleteDaemonParams{Lost: ui.Optional(lost), AcceptDataLoss: ui.Optional(acceptLoss)})
 		switch {
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost && isDown(cmd.Context(), api, args[0]):
-			return ui.WithHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is permanently lost, use `graven daemon rm %[1]s --lost`", args[0])
+			return fault.WithHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is permanently lost, use `graven daemon rm %[1]s --lost`", args[0])
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost:
-			return ui.WithHint(err, "empty it with `graven daemon drain %s --wait`, then stop its agent", args[0])
+			return fault.WithHint(err, "empty it with `graven daemon drain %s --wait`, then stop its agent", args[0])
 		case err != nil:
 			return err
 		}
@@ -235,6 +240,6 @@ host returns, its agent stops and leaves its pool unchanged.`,
 
 // isDown reports whether the API shows the daemon as down.
 func isDown(ctx context.Context, api *openapi.ClientWithResponses, id string) bool {
-	rsp, err := ui.Checked(api.GetDaemonWithResponse(ctx, id))
+	rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, id))
 	return err == nil && rsp.JSON200 != nil && rsp.JSON200.State == openapi.DaemonDown
 }

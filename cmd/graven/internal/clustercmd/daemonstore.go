@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -16,7 +17,7 @@ func storeDiskText(s *openapi.DaemonStore) string {
 	case s.Error != "":
 		return "failed"
 	}
-	return ui.HumanSize(s.FreeBytes) + " of " + ui.HumanSize(s.SizeBytes)
+	return words.Size(s.FreeBytes) + " of " + words.Size(s.SizeBytes)
 }
 
 // storeDiskRows shows the disk that a daemon offers for copies of volumes.
@@ -35,14 +36,14 @@ func storeDiskRows(t *ui.Table, s *openapi.DaemonStore) {
 	if s.Volatile {
 		t.Row("store disk is", "volatile: its copies are lost when the host restarts")
 	}
-	t.Row("store size", ui.HumanSize(s.SizeBytes))
-	t.Row("store free", ui.HumanSize(s.FreeBytes))
-	t.Row("copies", fmt.Sprintf("%d, %s", s.CopyCount, ui.HumanSize(s.UsedBytes)))
+	t.Row("store size", words.Size(s.SizeBytes))
+	t.Row("store free", words.Size(s.FreeBytes))
+	t.Row("copies", fmt.Sprintf("%d, %s", s.CopyCount, words.Size(s.UsedBytes)))
 	if s.UnlistedCount > 0 {
-		t.Row("unlisted copies", fmt.Sprintf("%d, %s, which no volume lists", s.UnlistedCount, ui.HumanSize(s.UnlistedBytes)))
+		t.Row("unlisted copies", fmt.Sprintf("%d, %s, which no volume lists", s.UnlistedCount, words.Size(s.UnlistedBytes)))
 	}
 	for _, c := range s.Unlisted {
-		t.Row("", fmt.Sprintf("%s of volume %s, %s", c.CopyID, c.VolumeID, ui.HumanSize(c.Bytes)))
+		t.Row("", fmt.Sprintf("%s of volume %s, %s", c.CopyID, c.VolumeID, words.Size(c.Bytes)))
 	}
 	if s.DamagedCount > 0 {
 		t.Row("damaged objects", s.DamagedCount)

@@ -9,6 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -41,7 +44,7 @@ that volumes need.`,
 		if err != nil {
 			return err
 		}
-		rsp, err := ui.Checked(api.DrainDaemonWithResponse(ctx, args[0], nil))
+		rsp, err := apicall.Checked(api.DrainDaemonWithResponse(ctx, args[0], nil))
 		if err != nil {
 			return err
 		}
@@ -65,7 +68,7 @@ func newDaemonUndrain(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(api.UndrainDaemonWithResponse(cmd.Context(), args[0], nil))
+			rsp, err := apicall.Checked(api.UndrainDaemonWithResponse(cmd.Context(), args[0], nil))
 			if err != nil {
 				return err
 			}
@@ -75,7 +78,7 @@ func newDaemonUndrain(a *ui.App) *cobra.Command {
 }
 
 func showDaemon(a *ui.App, body []byte) error {
-	d, err := ui.Decoded[openapi.Daemon](body)
+	d, err := apicall.Decoded[openapi.Daemon](body)
 	if err != nil {
 		return err
 	}
@@ -99,7 +102,7 @@ type drainWait struct {
 // after errors of the API, since the control plane works without this command.
 func (w *drainWait) run(ctx context.Context) error {
 	for {
-		rsp, err := ui.Checked(w.api.GetDaemonWithResponse(ctx, w.daemon))
+		rsp, err := apicall.Checked(w.api.GetDaemonWithResponse(ctx, w.daemon))
 		switch {
 		case ctx.Err() != nil:
 			return w.interrupted(ctx)
@@ -121,7 +124,7 @@ func (w *drainWait) run(ctx context.Context) error {
 }
 
 func (w *drainWait) look(ctx context.Context, body []byte) (done bool, err error) {
-	d, err := ui.Decoded[openapi.Daemon](body)
+	d, err := apicall.Decoded[openapi.Daemon](body)
 	switch {
 	case err != nil:
 		return false, w.Ended(err)
@@ -148,7 +151,7 @@ func volumesOn(d *openapi.Daemon) int32 {
 
 // left lists the replicas and copies that still have to move.
 func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
-	text := fmt.Sprintf("%s: %s left; %s", w.daemon, ui.HumanSize(d.ReservedBytes), w.operators(ctx))
+	text := fmt.Sprintf("%s: %s left; %s", w.daemon, words.Size(d.ReservedBytes), w.operators(ctx))
 	switch n := volumesOn(d); {
 	case n == 1:
 		text += "; the copy of a volume has to move" + w.noDisk(ctx)
@@ -160,13 +163,13 @@ func (w *drainWait) left(ctx context.Context, d *openapi.Daemon) string {
 
 // noDisk says why copies can't move if fewer than two other daemons have a usable store disk.
 func (w *drainWait) noDisk(ctx context.Context) string {
-	body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		return w.api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{State: ui.Optional(openapi.DaemonUp), Limit: limit, Continue: from})
 	})
 	if err != nil {
 		return ""
 	}
-	list, err := ui.Decoded[openapi.DaemonList](body)
+	list, err := apicall.Decoded[openapi.DaemonList](body)
 	n := 0
 	for _, d := range list.Items {
 		if d.Store != nil && d.Store.Error == "" {
@@ -181,8 +184,8 @@ func (w *drainWait) noDisk(ctx context.Context) string {
 
 // operators counts the tasks, and says what the waiting tasks are waiting for.
 func (w *drainWait) operators(ctx context.Context) string {
-	limit := int32(ui.PageSize)
-	rsp, err := ui.Checked(w.api.ListOperatorsWithResponse(ctx, &openapi.ListOperatorsParams{Daemon: &w.daemon, Limit: &limit}))
+	limit := int32(apicall.PageSize)
+	rsp, err := apicall.Checked(w.api.ListOperatorsWithResponse(ctx, &openapi.ListOperatorsParams{Daemon: &w.daemon, Limit: &limit}))
 	if err != nil || rsp.JSON200 == nil {
 		return "its tasks are unknown"
 	}
@@ -205,7 +208,7 @@ func (w *drainWait) interrupted(ctx context.Context) error {
 	if cause := context.Cause(ctx); !errors.Is(cause, ui.ErrSignal) {
 		why = cause.Error()
 	}
-	return w.Ended(ui.WithHint(fmt.Errorf("%s while waiting; daemon %s keeps draining", why, w.daemon),
+	return w.Ended(fault.WithHint(fmt.Errorf("%s while waiting; daemon %s keeps draining", why, w.daemon),
 		"follow it with `graven operator ls --daemon %s`, stop it with `graven daemon undrain %s`", w.daemon, w.daemon))
 }
 

@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -65,7 +68,7 @@ func (fl *eventsFlags) params(now time.Time) (openapi.ListJournalParams, error) 
 	for _, k := range fl.kinds {
 		kind := openapi.JournalKind(k)
 		if !kind.Valid() {
-			return p, ui.Usagef("--kind has the unknown kind %q: the KIND column of `graven events ls` has examples", k)
+			return p, fault.Invalidf("--kind has the unknown kind %q: the KIND column of `graven events ls` has examples", k)
 		}
 		p.Kind = append(p.Kind, kind)
 	}
@@ -79,26 +82,26 @@ func (fl *eventsFlags) params(now time.Time) (openapi.ListJournalParams, error) 
 
 // pastTime parses a point in time, or how long ago it was.
 func pastTime(text string, now time.Time) (time.Time, error) {
-	if d, err := ui.ParseDuration(text); err == nil && d >= 0 {
+	if d, err := words.ParseDuration(text); err == nil && d >= 0 {
 		return now.Add(-d).UTC(), nil
 	}
-	for _, layout := range []string{time.RFC3339, ui.StampLayout, time.DateOnly} {
+	for _, layout := range []string{time.RFC3339, words.TimeLayout, time.DateOnly} {
 		if at, err := time.Parse(layout, text); err == nil {
 			return at.UTC(), nil
 		}
 	}
-	return time.Time{}, ui.Usagef("--since is %q: must be a time such as 2026-05-01T12:00:00Z, or how long ago, such as 90m", text)
+	return time.Time{}, fault.Invalidf("--since is %q: must be a time such as 2026-05-01T12:00:00Z, or how long ago, such as 90m", text)
 }
 
 func listEvents(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, p openapi.ListJournalParams) error {
-	body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+	body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		p.Continue, p.Limit = from, limit
 		return api.ListJournalWithResponse(ctx, &p)
 	})
 	if err != nil {
 		return err
 	}
-	list, err := ui.Decoded[openapi.JournalList](body)
+	list, err := apicall.Decoded[openapi.JournalList](body)
 	if err != nil {
 		return err
 	}

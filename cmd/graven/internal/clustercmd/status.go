@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -34,11 +36,11 @@ of its complete copies can be read). Other alarms do not change the exit status.
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(api.GetStatusWithResponse(cmd.Context()))
+			rsp, err := apicall.Checked(api.GetStatusWithResponse(cmd.Context()))
 			if err != nil {
 				return err
 			}
-			s, err := ui.Decoded[openapi.Status](rsp.Body)
+			s, err := apicall.Decoded[openapi.Status](rsp.Body)
 			if err != nil {
 				return err
 			}
@@ -86,15 +88,15 @@ func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 		t.Row("hosts", fmt.Sprintf("%d up, %d down", h.Total-h.Down, h.Down))
 	}
 	t.Row("daemons", fmt.Sprintf("%d up, %d down, %d draining", s.Daemons.Up, s.Daemons.Down, s.Daemons.Draining))
-	t.Row("space", fmt.Sprintf("%s free of %s, %s reserved", ui.HumanSize(s.Bytes.Free), ui.HumanSize(s.Bytes.Capacity), ui.HumanSize(s.Bytes.Reserved)))
+	t.Row("space", fmt.Sprintf("%s free of %s, %s reserved", words.Size(s.Bytes.Free), words.Size(s.Bytes.Capacity), words.Size(s.Bytes.Reserved)))
 	if s.Bytes.Condemned > 0 {
-		t.Row("to be freed", ui.HumanSize(s.Bytes.Condemned)+" of the reserved space")
+		t.Row("to be freed", words.Size(s.Bytes.Condemned)+" of the reserved space")
 	}
 	if s.Bytes.Quarantined > 0 {
-		t.Row("quarantined", ui.HumanSize(s.Bytes.Quarantined))
+		t.Row("quarantined", words.Size(s.Bytes.Quarantined))
 	}
 	if b := s.StoreBytes; b != nil && b.Size > 0 {
-		t.Row("store disks", fmt.Sprintf("%s free of %s", ui.HumanSize(b.Free), ui.HumanSize(b.Size)))
+		t.Row("store disks", fmt.Sprintf("%s free of %s", words.Size(b.Free), words.Size(b.Size)))
 	}
 	if v := s.Volumes; v != nil {
 		t.Row("volumes", fmt.Sprintf("%d served, %d idle, %d being deleted; %d with alarms", v.Served, v.Idle, v.Deleting, v.Troubled))

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -50,7 +52,7 @@ func newTaskLs(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 			return api.ListOperatorsWithResponse(cmd.Context(), &openapi.ListOperatorsParams{
 				State: ui.Optional(openapi.OperatorState(state)), Kind: ui.Optional(openapi.OperatorPurpose(kind)),
 				Daemon: ui.Optional(daemon), Log: ui.Optional(log), Limit: limit, Continue: from,
@@ -59,7 +61,7 @@ func newTaskLs(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		list, err := ui.Decoded[openapi.OperatorList](body)
+		list, err := apicall.Decoded[openapi.OperatorList](body)
 		if err != nil {
 			return err
 		}
@@ -112,11 +114,11 @@ func newTaskShow(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(api.GetOperatorWithResponse(cmd.Context(), args[0]))
+			rsp, err := apicall.Checked(api.GetOperatorWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return taskHint(err)
 			}
-			o, err := ui.Decoded[openapi.OperatorStatus](rsp.Body)
+			o, err := apicall.Decoded[openapi.OperatorStatus](rsp.Body)
 			if err != nil {
 				return err
 			}
@@ -158,9 +160,9 @@ func taskDetails(t *ui.Table, o *openapi.OperatorStatus) {
 func taskHint(err error) error {
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNotFound):
-		return ui.WithHint(err, "list the tasks with `graven operator ls`; those that ended hours ago are no longer listed")
+		return fault.WithHint(err, "list the tasks with `graven operator ls`; those that ended hours ago are no longer listed")
 	case openapi.IsProblem(err, openapi.ProblemConflict):
-		return ui.WithHint(err, "check its state with `graven operator ls`")
+		return fault.WithHint(err, "check its state with `graven operator ls`")
 	}
 	return err
 }
@@ -180,7 +182,7 @@ tasks.`,
 			if err != nil {
 				return err
 			}
-			if _, err := ui.Checked(api.CancelOperatorWithResponse(cmd.Context(), args[0])); err != nil {
+			if _, err := apicall.Checked(api.CancelOperatorWithResponse(cmd.Context(), args[0])); err != nil {
 				return taskHint(err)
 			}
 			return a.ShowValue(map[string]any{"operator_id": args[0], "cancelled": true}, func(t *ui.Table) { t.Row("cancelled", args[0]) })
@@ -214,7 +216,7 @@ func newTaskSwitch(a *ui.App, use, short, long string, call func(context.Context
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(call(cmd.Context(), api))
+			rsp, err := apicall.Checked(call(cmd.Context(), api))
 			if err != nil {
 				return err
 			}
@@ -255,20 +257,20 @@ at once, but not to running tasks.`,
 		if err != nil {
 			return err
 		}
-		rsp, err := ui.Checked(api.GetOperatorSettingsWithResponse(cmd.Context()))
+		rsp, err := apicall.Checked(api.GetOperatorSettingsWithResponse(cmd.Context()))
 		if err != nil {
 			return err
 		}
-		now, err := ui.Decoded[openapi.OperatorSettings](rsp.Body)
+		now, err := apicall.Decoded[openapi.OperatorSettings](rsp.Body)
 		if err != nil {
 			return err
 		}
 		if !f.named() {
 			return showTaskSettings(a, rsp.Body)
 		}
-		set, err := ui.Checked(api.SetOperatorLimitsWithResponse(cmd.Context(), unchangedSince(rsp), f.apply(now.Limits)))
+		set, err := apicall.Checked(api.SetOperatorLimitsWithResponse(cmd.Context(), unchangedSince(rsp), f.apply(now.Limits)))
 		if openapi.IsProblem(err, openapi.ProblemPreconditionFailed) {
-			return ui.WithHint(err, "another client has changed the settings in the meantime: check them with `graven operator limits`, and repeat the command")
+			return fault.WithHint(err, "another client has changed the settings in the meantime: check them with `graven operator limits`, and repeat the command")
 		}
 		if err != nil {
 			return err
@@ -295,7 +297,7 @@ func (f *limitFlags) check() error {
 		least time.Duration
 	}{{"grace", f.grace, time.Second}, {"stuck-after", f.stuck, time.Second}, {"scrub-every", f.scrub, 0}} {
 		if f.set.Changed(d.flag) && (d.value < d.least || d.value%time.Second != 0) {
-			return ui.Usagef("--%s is %v: must be whole seconds, at least %d, such as 90s or 10m", d.flag, d.value, int(d.least.Seconds()))
+			return fault.Invalidf("--%s is %v: must be whole seconds, at least %d, such as 90s or 10m", d.flag, d.value, int(d.least.Seconds()))
 		}
 	}
 	return nil
@@ -333,7 +335,7 @@ func (f *limitFlags) setters(l *openapi.OperatorLimits) map[string]func() {
 }
 
 func showTaskSettings(a *ui.App, body []byte) error {
-	s, err := ui.Decoded[openapi.OperatorSettings](body)
+	s, err := apicall.Decoded[openapi.OperatorSettings](body)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -66,11 +68,11 @@ type shownLine struct {
 // follow returns only errors that a retry does not solve.
 func (w *watcher) follow(ctx context.Context) error {
 	if w.rev < 0 {
-		rsp, err := ui.Checked(w.api.GetStatusWithResponse(ctx))
+		rsp, err := apicall.Checked(w.api.GetStatusWithResponse(ctx))
 		if err != nil {
 			return err
 		}
-		status, err := ui.Decoded[openapi.Status](rsp.Body)
+		status, err := apicall.Decoded[openapi.Status](rsp.Body)
 		if err != nil {
 			return err
 		}
@@ -208,7 +210,7 @@ func (w *watcher) print(e openapi.Event) error {
 	if e.Journal != nil {
 		at = e.Journal.At // the entry may be old
 	}
-	_, err := fmt.Fprintf(w.app.Out, "%s  %-6d  %s\n", ui.StampIn(at, w.app.Zone()), e.Revision, text)
+	_, err := fmt.Fprintf(w.app.Out, "%s  %-6d  %s\n", words.TimeIn(at, w.app.Zone()), e.Revision, text)
 	return err
 }
 
@@ -237,12 +239,12 @@ func eventText(e *openapi.Event) string {
 		return string(e.Kind) + " " + e.ID + " deleted"
 	case e.Daemon != nil:
 		d := e.Daemon
-		return fmt.Sprintf("daemon %s %s, %s free, %d replicas", d.DaemonID, d.State, ui.HumanSize(d.FreeBytes), d.ReplicaCount)
+		return fmt.Sprintf("daemon %s %s, %s free, %d replicas", d.DaemonID, d.State, words.Size(d.FreeBytes), d.ReplicaCount)
 	case e.Log != nil:
 		l := e.Log
 		text := "log " + l.Name + " " + string(l.State) + ", epoch " + strconv.FormatInt(l.Epoch, 10) + ", replicas " + ui.ReplicaText(l.Replicas)
 		if l.Writer != nil {
-			text += ", writer " + ui.WriterText(l.Writer)
+			text += ", writer " + words.Writer(l.Writer)
 		}
 		return text
 	case e.Volume != nil:
@@ -258,7 +260,7 @@ func eventText(e *openapi.Event) string {
 
 // volumeSummary describes a volume in one line.
 func volumeSummary(v *openapi.Volume) string {
-	text := fmt.Sprintf("volume %s %s, %s", v.Name, v.State, ui.HumanSize(v.SizeBytes))
+	text := fmt.Sprintf("volume %s %s, %s", v.Name, v.State, words.Size(v.SizeBytes))
 	if v.Report != nil {
 		for _, f := range [][2]string{{", store: ", v.Report.StoreError}, {", damage: ", v.Report.Damage}} {
 			if f[1] != "" {

@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -104,7 +105,7 @@ func (d *doctor) pool(ctx context.Context, fl *servicecmd.AgentFlags) (inUse boo
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if fl.Path != "" {
-			d.fail("pool", err, "check that its device exists and its file system is mounted, or create it with `graven pool format "+ui.ShellWord(path)+" --media "+fl.Media+"`")
+			d.fail("pool", err, "check that its device exists and its file system is mounted, or create it with `graven pool format "+words.Shell(path)+" --media "+fl.Media+"`")
 			return false
 		}
 		if fl.ID == "" {
@@ -141,17 +142,17 @@ func (d *doctor) pool(ctx context.Context, fl *servicecmd.AgentFlags) (inUse boo
 func (d *doctor) readPool(v *poolcmd.View, fl *servicecmd.AgentFlags) {
 	switch id := v.Identity; {
 	case v.Refused != nil:
-		d.fail("pool", v.Refused, "see `graven pool check "+ui.ShellWord(v.Path)+"`")
+		d.fail("pool", v.Refused, "see `graven pool check "+words.Shell(v.Path)+"`")
 	case fl.ID == "" && id.Daemon == "":
 		d.unnamed("the pool " + v.Path)
 	case fl.ID != "" && id.Daemon != "" && id.Daemon != fl.ID:
 		d.add(checkFailed, "pool", fmt.Sprintf("%s belongs to daemon %s, not to %s", v.Path, id.Daemon, fl.ID), "correct --id, or name another folder for this daemon")
 	case fl.Sized && int64(fl.Pool) < id.Size:
-		d.add(checkWarning, "pool", fmt.Sprintf("%s has %s, more than --pool-size, and can't shrink", v.Path, ui.HumanSize(id.Size)), "set --pool-size to its size")
+		d.add(checkWarning, "pool", fmt.Sprintf("%s has %s, more than --pool-size, and can't shrink", v.Path, words.Size(id.Size)), "set --pool-size to its size")
 	case fl.Sized && int64(fl.Pool) > id.Size:
-		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.Path, ui.HumanSize(id.Size), ui.HumanSize(fl.Pool))
+		d.ok("pool", "%s can be used; if it is a file with room on its file system, the agent's next start lets it grow from %s to %s", v.Path, words.Size(id.Size), words.Size(fl.Pool))
 	default:
-		d.ok("pool", "%s can be used, %s free of %s", v.Path, ui.HumanSize(v.Space.Free), ui.HumanSize(id.Size))
+		d.ok("pool", "%s can be used, %s free of %s", v.Path, words.Size(v.Space.Free), words.Size(id.Size))
 	}
 }
 
@@ -181,7 +182,7 @@ func (d *doctor) room(path string) {
 	case err != nil:
 		d.fail(check, err, "")
 	case limited && room < info.Size():
-		d.add(checkWarning, check, fmt.Sprintf("%s can grow to %s, but its size is %s", path, ui.HumanSize(room), ui.HumanSize(info.Size())), "make room on its file system before it is full: then writes fail")
+		d.add(checkWarning, check, fmt.Sprintf("%s can grow to %s, but its size is %s", path, words.Size(room), words.Size(info.Size())), "make room on its file system before it is full: then writes fail")
 	default:
 		d.ok(check, "enough for all of the pool")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -66,11 +67,11 @@ func (d *doctor) server(ctx context.Context, url string, api *openapi.ClientWith
 	if rsp != nil && rsp.HTTPResponse != nil {
 		d.clock(url, rsp.HTTPResponse.Header.Get("Date"), sent, time.Now())
 	}
-	if rsp, err = ui.Checked(rsp, err); err != nil {
+	if rsp, err = apicall.Checked(rsp, err); err != nil {
 		d.fail(check, err, "")
 		return ""
 	}
-	s, err := ui.Decoded[openapi.Status](rsp.Body)
+	s, err := apicall.Decoded[openapi.Status](rsp.Body)
 	if err != nil {
 		d.fail(check, err, "check the address: another program answers there")
 		return ""

@@ -10,6 +10,8 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -53,12 +55,11 @@ func (d *doctor) add(state, check, found, remedy string) {
 
 // fail adds a failed check. The error's own hint, if it has one, replaces the given remedy.
 func (d *doctor) fail(check string, err error, remedy string) {
-	var hint *ui.HintError
 	var problem *openapi.ProblemError
 	var silent *apiclient.NoAnswerError
 	switch {
-	case errors.As(err, &hint):
-		remedy = hint.Hint
+	case fault.HasHint(err):
+		remedy = ui.HintFor("", err)
 	case errors.As(err, &problem):
 		remedy = cmp.Or(ui.ProblemHint(&problem.Problem), remedy)
 	case errors.As(err, &silent):
@@ -83,7 +84,7 @@ func (d *doctor) show(all bool) error {
 		}
 	})
 	if failed > 0 {
-		err = errors.Join(err, fmt.Errorf("%s of %d must be repaired", ui.Count(uint64(failed), "check"), len(d.checks)))
+		err = errors.Join(err, fmt.Errorf("%s of %d must be repaired", words.Count(uint64(failed), "check"), len(d.checks)))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/store"
 )
 
@@ -58,19 +59,19 @@ func noEtcd(ctx context.Context, endpoint string, o store.DialOptions) error {
 	case ctx.Err() != nil:
 		return nil
 	case err == nil && rsp.StatusCode != http.StatusOK:
-		return ui.WithHint(fmt.Errorf("another program answers at %s", endpoint), "correct --etcd-endpoints")
+		return fault.WithHint(fmt.Errorf("another program answers at %s", endpoint), "correct --etcd-endpoints")
 	case errors.Is(err, io.EOF) && o.TLS == nil:
-		return ui.WithHint(fmt.Errorf("%s closes connections without TLS", endpoint), "if this member uses TLS, write https:// before its address, and set --etcd-ca, --etcd-cert and --etcd-key")
+		return fault.WithHint(fmt.Errorf("%s closes connections without TLS", endpoint), "if this member uses TLS, write https:// before its address, and set --etcd-ca, --etcd-cert and --etcd-key")
 	case errors.Is(err, io.EOF):
-		return ui.WithHint(fmt.Errorf("%s closes connections with TLS", endpoint), "if this member does not use TLS, write http:// before its address, and set no --etcd-ca, --etcd-cert and --etcd-key")
+		return fault.WithHint(fmt.Errorf("%s closes connections with TLS", endpoint), "if this member does not use TLS, write http:// before its address, and set no --etcd-ca, --etcd-cert and --etcd-key")
 	case ui.IsType[x509.HostnameError](err):
-		return ui.WithHint(err, "issue this member's certificate for the host in --etcd-endpoints, or name a host that it has")
+		return fault.WithHint(err, "issue this member's certificate for the host in --etcd-endpoints, or name a host that it has")
 	case ui.IsType[x509.UnknownAuthorityError](err):
-		return ui.WithHint(err, "set --etcd-ca to the authority of this member's certificate")
+		return fault.WithHint(err, "set --etcd-ca to the authority of this member's certificate")
 	case ui.IsType[x509.CertificateInvalidError](err):
-		return ui.WithHint(err, "this member's certificate is not valid: issue a new one, or compare the clocks of both hosts")
+		return fault.WithHint(err, "this member's certificate is not valid: issue a new one, or compare the clocks of both hosts")
 	case ui.IsTLSAlert(err):
-		return ui.WithHint(err, "etcd refuses the certificate: set --etcd-cert and --etcd-key to a client's certificate of the authority that etcd trusts")
+		return fault.WithHint(err, "etcd refuses the certificate: set --etcd-cert and --etcd-key to a client's certificate of the authority that etcd trusts")
 	}
 	return err
 }

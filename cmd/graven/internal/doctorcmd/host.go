@@ -14,7 +14,8 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
 
@@ -87,7 +88,7 @@ func (d *doctor) port(flag, address string, running func() string) {
 		}
 	}
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
-		err = ui.WithHint(err, "name an address of this host")
+		err = fault.WithHint(err, "name an address of this host")
 	}
 	d.fail(check, err, "")
 }
@@ -106,9 +107,9 @@ func (d *doctor) space(check, dir string, need int64, lacking, remedy string) {
 	case err != nil:
 		d.fail(check, fmt.Errorf("%s: %w", dir, err), "create the folder for the user that the process runs as")
 	case fs.Blocks > 0 && free < need:
-		d.add(lacking, check, fmt.Sprintf("%s has %s free, and %s are needed", dir, ui.HumanSize(free), ui.HumanSize(need)), remedy)
+		d.add(lacking, check, fmt.Sprintf("%s has %s free, and %s are needed", dir, words.Size(free), words.Size(need)), remedy)
 	default:
-		d.ok(check, "%s has %s free", dir, ui.HumanSize(free))
+		d.ok(check, "%s has %s free", dir, words.Size(free))
 	}
 }
 

@@ -16,6 +16,8 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -93,7 +95,7 @@ func (d *doctor) servesAPI(ctx context.Context, address string) string {
 		return ""
 	}
 	defer client.Close()
-	_, err = ui.Checked(client.API().GetStatusWithResponse(ctx))
+	_, err = apicall.Checked(client.API().GetStatusWithResponse(ctx))
 	if err != nil && !ui.IsType[*openapi.ProblemError](err) {
 		return ""
 	}
@@ -136,6 +138,6 @@ func (d *doctor) etcd(ctx context.Context, endpoint string, o store.DialOptions)
 		d.add(checkFailed, check, "alarm "+strings.ToLower(al.Alarm.String()), remedy)
 		return
 	}
-	d.ok(check, "healthy, version %s, database of %s", status.Version, ui.HumanSize(status.DbSize))
+	d.ok(check, "healthy, version %s, database of %s", status.Version, words.Size(status.DbSize))
 	d.etcdClock(ctx, endpoint, o)
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 )
 
 // supportFlags are the flags of `graven support`.
@@ -53,7 +55,7 @@ FILE is graven-support-TIME.tar.gz by default, or - for the standard output.`,
 	f.StringArrayVar(&fl.metrics, "metrics", nil, "`ADDRESS` of an agent's or a gateway's --metrics-listen; repeatable")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if fl.since <= 0 {
-			return ui.Usagef("--since is %v: must be more than 0, such as 2h", fl.since)
+			return fault.Invalidf("--since is %v: must be more than 0, such as 2h", fl.since)
 		}
 		b := &bundle{App: a, supportFlags: fl, known: ui.SettingNames(cmd.Root()), now: time.Now()}
 		file := b.folder() + ".tar.gz"
@@ -130,7 +132,7 @@ func (b *bundle) tell(file string) error {
 		missing = append(missing, string(withoutSecrets([]byte(text), b.secrets)))
 	}
 	return b.ShowValue(map[string]any{"file": file, "files": names, "missing": missing}, func(t *ui.Table) {
-		t.Row(fmt.Sprintf("wrote %s with %s; it has names and addresses, but no keys or tokens", filepath.Clean(file), ui.Count(uint64(len(names)), "file")))
+		t.Row(fmt.Sprintf("wrote %s with %s; it has names and addresses, but no keys or tokens", filepath.Clean(file), words.Count(uint64(len(names)), "file")))
 		for _, text := range missing {
 			t.Row("missing: " + ui.Printable(text))
 		}

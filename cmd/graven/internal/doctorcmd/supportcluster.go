@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -49,7 +50,7 @@ func (b *bundle) collectCluster(ctx context.Context) {
 		return
 	}
 	list := func(name string, fetch func(from *string, limit *int32) (openapi.Response, error)) {
-		body, err := ui.FetchAll(fetch)
+		body, err := apicall.FetchAll(fetch)
 		b.addJSON(name, body, err)
 	}
 	list("daemons.json", func(from *string, limit *int32) (openapi.Response, error) {
@@ -67,7 +68,7 @@ func (b *bundle) collectCluster(ctx context.Context) {
 	list("journal.json", func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListJournalWithResponse(ctx, &openapi.ListJournalParams{Limit: limit, Continue: from, From: new(b.now.Add(-b.since))})
 	})
-	if rsp, err := ui.Checked(api.GetHistoryWithResponse(ctx, nil)); err != nil {
+	if rsp, err := apicall.Checked(api.GetHistoryWithResponse(ctx, nil)); err != nil {
 		b.add("history.json", nil, err)
 	} else {
 		b.addJSON("history.json", rsp.Body, nil)
@@ -75,12 +76,12 @@ func (b *bundle) collectCluster(ctx context.Context) {
 }
 
 func (b *bundle) collectStatus(ctx context.Context, api *openapi.ClientWithResponses) error {
-	rsp, err := ui.Checked(api.GetStatusWithResponse(ctx))
+	rsp, err := apicall.Checked(api.GetStatusWithResponse(ctx))
 	if err != nil {
 		return err
 	}
 	b.addJSON("status.json", rsp.Body, nil)
-	s, err := ui.Decoded[openapi.Status](rsp.Body)
+	s, err := apicall.Decoded[openapi.Status](rsp.Body)
 	var text bytes.Buffer
 	err = errors.Join(err, (&ui.App{Streams: ui.Streams{Out: &text}}).ShowTable(func(t *ui.Table) { clustercmd.StatusRows(t, &s, ui.ServerTime(rsp.HTTPResponse), true) }))
 	b.add("status.txt", text.Bytes(), err)

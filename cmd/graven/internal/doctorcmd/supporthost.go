@@ -16,10 +16,10 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/words"
 )
 
 const (
@@ -36,7 +36,7 @@ func (b *bundle) collectHost(ctx context.Context) {
 	host, _ := os.Hostname() // what is not known stays empty
 	kernel, _ := os.ReadFile("/proc/version")
 	system, _ := os.ReadFile("/etc/os-release")
-	b.add("versions.txt", fmt.Appendf(nil, "%s\nhost %s with %d CPUs, at %s\n%s\n%s", b.Build, host, runtime.NumCPU(), ui.Stamp(b.now), kernel, system), nil)
+	b.add("versions.txt", fmt.Appendf(nil, "%s\nhost %s with %d CPUs, at %s\n%s\n%s", b.Build, host, runtime.NumCPU(), words.Time(b.now), kernel, system), nil)
 	if token, err := b.Token(); err == nil {
 		b.secrets = append(b.secrets, token)
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/gravenio/graven/internal/socket"
 )
 
 // DomainDisks are the volumes that a domain uses at the sockets of their units.
@@ -18,7 +20,7 @@ type DomainDisks struct {
 
 // ReadDisks reads the XML of a domain, or of one disk. A volume may also be the backing store of an
 // overlay.
-func ReadDisks(in io.Reader, unitSocket func(volume string) string) (DomainDisks, error) {
+func ReadDisks(in io.Reader) (DomainDisks, error) {
 	d := DomainDisks{Impatient: map[string]bool{}}
 	for text := xml.NewDecoder(io.LimitReader(in, maxDomain)); ; {
 		token, err := text.Token()
@@ -31,7 +33,7 @@ func ReadDisks(in io.Reader, unitSocket func(volume string) string) (DomainDisks
 		case xml.Name{Local: "source"}:
 			var s diskSource
 			err = text.DecodeElement(&s, &e)
-			if name := s.volume(unitSocket); name != "" && !slices.Contains(d.Volumes, name) {
+			if name := s.volume(); name != "" && !slices.Contains(d.Volumes, name) {
 				d.Volumes, d.Impatient[name] = append(d.Volumes, name), s.Reconnect.Delay == "" || s.Reconnect.Delay == "0"
 			}
 		}
@@ -54,9 +56,9 @@ type diskSource struct {
 
 // volume returns the name of the volume behind the source. It returns "" for any other source,
 // including a snapshot.
-func (s diskSource) volume(unitSocket func(volume string) string) string {
+func (s diskSource) volume() string {
 	name, ok := strings.CutPrefix(filepath.Dir(s.Host.Socket), "/run/graven-")
-	if !ok || s.Protocol != "nbd" || s.Name != name && s.Name != "" || s.Host.Socket != unitSocket(name) {
+	if !ok || s.Protocol != "nbd" || s.Name != name && s.Name != "" || s.Host.Socket != socket.OfUnit(name) {
 		return ""
 	}
 	return name

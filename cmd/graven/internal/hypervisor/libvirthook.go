@@ -12,13 +12,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -31,24 +33,16 @@ const (
 	maxDomain = 10 << 20 // bytes of XML, as in libvirt
 )
 
-// Sockets finds and shares the sockets of gateways.
-type Sockets struct {
-	OfUnit    func(volume string) string      // where graven-volume@.service serves a volume
-	IsPrivate func(socket string) bool        // whether the socket exists, and only its owner can open it
-	Share     func(socket, user string) error // lets one more user open the socket
-}
-
 // libvirtHook starts and stops the gateways of a domain's volumes, and updates their host lists.
 type libvirtHook struct {
 	*ui.App
-	domain  string
-	root    string // the folder with etc and run
-	state   HookState
-	sockets Sockets
+	domain string
+	root   string // the folder with etc and run
+	state  HookState
 }
 
 // NewLibvirtHook returns the hidden command `graven libvirt-hook`.
-func NewLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
+func NewLibvirtHook(a *ui.App) *cobra.Command {
 	var root string
 	cmd := &cobra.Command{
 		Use:    "libvirt-hook DOMAIN OPERATION",
@@ -60,11 +54,11 @@ func NewLibvirtHook(a *ui.App, sockets Sockets) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, cancel := context.WithTimeout(cmd.Context(), hookTime)
 		defer cancel()
-		h := libvirtHook{a, args[0], root, HookState(filepath.Join(root, string(HookFolder))), sockets}
+		h := libvirtHook{a, args[0], root, HookState(filepath.Join(root, string(HookFolder)))}
 		if args[1] == "release" {
 			return h.release(ctx)
 		}
-		disks, err := ReadDisks(a.In, sockets.OfUnit)
+		disks, err := ReadDisks(a.In)
 		switch {
 		case err != nil || len(disks.Volumes) == 0:
 			return err
@@ -84,7 +78,7 @@ func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 	migrates := h.state.expected(volumes[0], filepath.Join(h.root, "etc/libvirt/qemu", h.domain+".xml"))
 	for _, name := range volumes {
 		if used, err := h.state.Use(name); err == nil && used.Domain != h.domain {
-			return ui.WithHint(fmt.Errorf("volume %s is used by domain %s on this host", name, used.Domain), "stop that domain, or give this one a clone")
+			return fault.WithHint(fmt.Errorf("volume %s is used by domain %s on this host", name, used.Domain), "stop that domain, or give this one a clone")
 		}
 		entry, err := h.list(ctx, name, migrates)
 		if err != nil {
@@ -94,10 +88,10 @@ func (h *libvirtHook) prepare(ctx context.Context, volumes []string) error {
 			return err
 		}
 		if err := ui.Systemctl(ctx, "start", name); err != nil {
-			return ui.WithHint(fmt.Errorf("start the gateway of volume %s: %w", name, err), "`journalctl -u graven-volume@%s` says why", name)
+			return fault.WithHint(fmt.Errorf("start the gateway of volume %s: %w", name, err), "`journalctl -u graven-volume@%s` says why", name)
 		}
-		if socket := filepath.Join(h.root, h.sockets.OfUnit(name)); h.sockets.IsPrivate(socket) { // its gateway was started by hand
-			if err := h.sockets.Share(socket, qemuUser()); err != nil {
+		if path := filepath.Join(h.root, socket.OfUnit(name)); socket.IsPrivate(path) { // its gateway was started by hand
+			if err := socket.Share(path, qemuUser()); err != nil {
 				ui.Note(h.Err, "warning: %v", err)
 			}
 		}
@@ -121,8 +115,7 @@ func (h *libvirtHook) list(ctx context.Context, name string, migrates bool) (ent
 			ui.Note(h.Err, "warning: volume %s is not pinned to this host: %v", name, err)
 			return "", nil
 		}
-		away := ui.IsChildProblem(err, openapi.ProblemUnavailable) || ui.IsChildProblem(err, openapi.ProblemBlank) && strings.Contains(err.Error(), "does not answer")
-		if !away || time.Since(begun) > bootTime || ui.Sleep(ctx, time.Second) != nil {
+		if !ui.IsChildWithoutAPI(err) || time.Since(begun) > bootTime || wait.Sleep(ctx, time.Second) != nil {
 			return "", err
 		}
 	}
@@ -176,5 +169,5 @@ func (h *libvirtHook) graven(ctx context.Context, volume string, args ...string)
 	if !ok {
 		return "", fmt.Errorf("graven volume %s %s: %w: %s", args[0], volume, cmp.Or(context.Cause(ctx), err), said.String())
 	}
-	return "", ui.WithHint(&p, "%s", p.Hint)
+	return "", fault.WithHint(&p, "%s", p.Hint)
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
@@ -91,11 +94,11 @@ commit.`,
 func (fl *appendFlags) check() error {
 	switch {
 	case fl.block < 1:
-		return ui.Usagef("--block must be at least 1 byte")
+		return fault.Invalidf("--block must be at least 1 byte")
 	case fl.depth < 1 || fl.depth > maxDepth:
-		return ui.Usagef("--depth is %d: must be 1 to %d", fl.depth, maxDepth)
+		return fault.Invalidf("--depth is %d: must be 1 to %d", fl.depth, maxDepth)
 	case fl.quorumTimeout < 0:
-		return ui.Usagef("--quorum-timeout is %v: must not be negative", fl.quorumTimeout)
+		return fault.Invalidf("--quorum-timeout is %v: must not be negative", fl.quorumTimeout)
 	}
 	if err := ui.CheckMetricsAddress(fl.metrics); err != nil {
 		return err
@@ -128,7 +131,7 @@ func input(a *ui.App, args []string) (in io.ReadCloser, total int64, err error) 
 		return nil, 0, fmt.Errorf("read the input: %w", err)
 	case st.IsDir():
 		_ = f.Close()
-		return nil, 0, ui.Usagef("%s is a folder: name a file", args[0])
+		return nil, 0, fault.Invalidf("%s is a folder: name a file", args[0])
 	case st.Mode().IsRegular():
 		return f, st.Size(), nil
 	}
@@ -149,7 +152,7 @@ func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in i
 	if err != nil {
 		return err
 	}
-	w, err := a.OpenLog(ctx, ui.LogOpenOf(api, daemons, "log append", replog.OpenRequest{Log: name, Takeover: fl.takeover}, fl.options()))
+	w, err := a.OpenLog(ctx, logopen.For(api, daemons, "log append", replog.OpenRequest{Log: name, Takeover: fl.takeover}, fl.options()))
 	if err != nil {
 		if ctx.Err() != nil && !fl.framed { // report what is committed: nothing
 			none := AppendSummary{Log: name, Replicas: []writtenReplica{}}
@@ -162,7 +165,7 @@ func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in i
 	}
 	if most := w.MaxPayload(); int64(fl.block) > int64(most) {
 		_ = w.Close() // nothing was written
-		return ui.Usagef("--block is %s: a log of %s takes at most %s", ui.HumanSize(fl.block), ui.HumanSize(w.Grant().Capacity), ui.HumanSize(most))
+		return fault.Invalidf("--block is %s: a log of %s takes at most %s", words.Size(fl.block), words.Size(w.Grant().Capacity), words.Size(most))
 	}
 	stopMetrics, err := a.ServeMetrics(fl.metrics, ui.NewWriterMetrics(w))
 	if err != nil {
@@ -176,7 +179,7 @@ func appendLog(ctx context.Context, a *ui.App, name string, fl appendFlags, in i
 	show := newProgress(a.Err, fl.progress, total, p)
 	err = p.run(ctx, in)
 	show.stop()
-	ui.Settle(context.WithoutCancel(ctx), w) // also after an interrupt
+	logopen.Settle(context.WithoutCancel(ctx), w) // also after an interrupt
 	sum := p.summary(w.Grant().Name, err == nil)
 	if fl.verbose {
 		sum.Latency = latencyOf(w.Latency())
@@ -198,15 +201,15 @@ func appendFailed(name string, err error, s *AppendSummary) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, replog.ErrFull):
-		return ui.WithHint(fmt.Errorf("log %s is full after %d records: %w", name, s.Records, err),
+		return fault.WithHint(fmt.Errorf("log %s is full after %d records: %w", name, s.Records, err),
 			"append with --trim to remove the oldest records, or create a larger log")
 	case errors.Is(err, replog.ErrFenced), errors.Is(err, replog.ErrSuperseded):
-		return ui.WithHint(fmt.Errorf("another writer has taken over log %s: %w", name, err),
+		return fault.WithHint(fmt.Errorf("another writer has taken over log %s: %w", name, err),
 			"the records reported as committed are in the log; read what follows them before you append the rest")
 	case errors.Is(err, rdmaio.ErrLane):
-		return ui.WithHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err), ui.LaneHint)
+		return fault.WithHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err), logopen.LaneHint)
 	case errors.Is(err, replog.ErrNoQuorum):
-		return ui.WithHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err),
+		return fault.WithHint(fmt.Errorf("append to %s stopped after %d committed records: %w", name, s.Records, err),
 			"restart those daemons, then run `graven log recover %s`: the log has all records reported as committed, and possibly "+
 				"some that were under way; if the daemons are permanently lost, see `graven log recover --help`", name)
 	default:

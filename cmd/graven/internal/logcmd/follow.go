@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 )
@@ -49,7 +50,7 @@ func (r *reader) follow(ctx context.Context, name string) error {
 		case openapi.IsProblem(err, openapi.ProblemNotFound):
 			return err // it was deleted
 		case errors.Is(err, replog.ErrTrimmed):
-			return ui.WithHint(err, "read again without --from to continue with the oldest record")
+			return fault.WithHint(err, "read again without --from to continue with the oldest record")
 		case errors.Is(err, replog.ErrStopped):
 			return err
 		default: // replicas are unavailable, or have moved

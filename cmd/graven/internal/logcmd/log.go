@@ -8,6 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -39,26 +42,26 @@ func newLogCreate(a *ui.App) *cobra.Command {
 			return err
 		}
 		if replicas < 1 {
-			return ui.Usagef("--replicas is %d: must be 1 to 7", replicas)
+			return fault.Invalidf("--replicas is %d: must be 1 to 7", replicas)
 		}
 		if capacity < 1<<20 || capacity > 1<<40 || capacity%4096 != 0 {
-			return ui.Usagef("--capacity is %s: must be a multiple of 4KiB, from 1MiB to 1TiB", ui.HumanSize(capacity))
+			return fault.Invalidf("--capacity is %s: must be a multiple of 4KiB, from 1MiB to 1TiB", words.Size(capacity))
 		}
 		if cmd.Flags().Changed("ack") && ack < 1 {
-			return ui.Usagef("--ack is %d: must be at least a majority of the %d replicas", ack, replicas)
+			return fault.Invalidf("--ack is %d: must be at least a majority of the %d replicas", ack, replicas)
 		}
 		api, err := a.Client()
 		if err != nil {
 			return err
 		}
 		key := uuid.NewString()
-		rsp, err := ui.Checked(api.CreateLogWithResponse(cmd.Context(), &openapi.CreateLogParams{IdempotencyKey: &key}, openapi.CreateLogRequest{
+		rsp, err := apicall.Checked(api.CreateLogWithResponse(cmd.Context(), &openapi.CreateLogParams{IdempotencyKey: &key}, openapi.CreateLogRequest{
 			Name: args[0], Replicas: replicas, AckQuorum: ack, CapacityBytes: int64(capacity), Placement: r.Placement(),
 		}))
 		if err != nil {
 			return r.Explain(err)
 		}
-		l, err := ui.Decoded[openapi.Log](rsp.Body)
+		l, err := apicall.Decoded[openapi.Log](rsp.Body)
 		if err != nil {
 			return err
 		}
@@ -88,7 +91,7 @@ func newLogLs(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		body, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+		body, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 			return api.ListLogsWithResponse(cmd.Context(), &openapi.ListLogsParams{
 				State: ui.Optional(openapi.LogState(state)), Daemon: ui.Optional(daemon), Limit: limit, Continue: from,
 			})
@@ -96,7 +99,7 @@ func newLogLs(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		list, err := ui.Decoded[openapi.LogList](body)
+		list, err := apicall.Decoded[openapi.LogList](body)
 		if err != nil {
 			return err
 		}
@@ -110,9 +113,9 @@ func logRows(t *ui.Table, logs []openapi.Log) {
 	for _, l := range logs {
 		writer := ""
 		if l.Writer != nil {
-			writer = ui.WriterText(l.Writer)
+			writer = words.Writer(l.Writer)
 		}
-		t.Row(l.Name, l.State, ui.HumanSize(l.CapacityBytes), ui.ReplicaText(l.Replicas), l.AckQuorum, l.Epoch, writer)
+		t.Row(l.Name, l.State, words.Size(l.CapacityBytes), ui.ReplicaText(l.Replicas), l.AckQuorum, l.Epoch, writer)
 	}
 }
 
@@ -127,11 +130,11 @@ func newLogShow(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := ui.Checked(api.GetLogWithResponse(cmd.Context(), args[0]))
+			rsp, err := apicall.Checked(api.GetLogWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return err
 			}
-			l, err := ui.Decoded[openapi.Log](rsp.Body)
+			l, err := apicall.Decoded[openapi.Log](rsp.Body)
 			if err != nil {
 				return err
 			}
@@ -144,11 +147,11 @@ func logDetails(t *ui.Table, l *openapi.Log) {
 	t.Row("log", l.Name)
 	t.Row("log ID", l.LogID)
 	t.Row("state", l.State)
-	t.Row("capacity", ui.HumanSize(l.CapacityBytes))
-	t.Row("acknowledged by", fmt.Sprintf("%d of %d", l.AckQuorum, len(ui.Members(l))))
+	t.Row("capacity", words.Size(l.CapacityBytes))
+	t.Row("acknowledged by", fmt.Sprintf("%d of %d", l.AckQuorum, len(apicall.Members(l))))
 	t.Row("epoch", l.Epoch)
 	if l.Writer != nil {
-		t.Row("writer", ui.WriterText(l.Writer)+", since "+t.Stamp(l.Writer.Since))
+		t.Row("writer", words.Writer(l.Writer)+", since "+t.Stamp(l.Writer.Since))
 	}
 	if l.Owner != "" {
 		t.Row("owner", ui.OwnerText(l))
@@ -198,6 +201,6 @@ func confirmRemoval(ctx context.Context, a *ui.App, l *openapi.Log) error {
 		ui.Note(a.Err, "note: deleting log %s without confirmation, because standard input is not a terminal; --yes avoids this note", l.Name)
 		return nil
 	}
-	ui.Note(a.Err, "This deletes all records of log %s, on %s.", l.Name, ui.Count(uint64(len(l.Replicas)), "daemon"))
+	ui.Note(a.Err, "This deletes all records of log %s, on %s.", l.Name, words.Count(uint64(len(l.Replicas)), "daemon"))
 	return a.Confirm(ctx, "log's name", l.Name)
 }

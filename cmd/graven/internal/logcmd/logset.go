@@ -4,6 +4,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 )
 
 func newLogSet(a *ui.App) *cobra.Command {
@@ -24,13 +26,13 @@ do that. While a writer has the log open, groups can only be added.`,
 			return err
 		}
 		if r == nil {
-			return ui.Usagef("--owner or --group is missing")
+			return fault.Invalidf("--owner or --group is missing")
 		}
 		api, err := a.Client()
 		if err != nil {
 			return err
 		}
-		l, err := ui.SetOwner(cmd.Context(), api, args[0], r)
+		l, err := apicall.SetOwner(cmd.Context(), api, args[0], r)
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/labels"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -32,8 +35,8 @@ func NewPlace(a *ui.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		labels, _ := ui.ParseLabels(r.Labels) // they were checked
-		rsp, err := ui.Checked(api.GetPlacementWithResponse(cmd.Context(), &openapi.GetPlacementParams{
+		labels, _ := labels.Parse(r.Labels) // they were checked
+		rsp, err := apicall.Checked(api.GetPlacementWithResponse(cmd.Context(), &openapi.GetPlacementParams{
 			Replicas:      replicas,
 			ReplicaSize:   int64(bytes),
 			FailureDomain: ui.Optional(openapi.FailureDomain(r.Domain)),
@@ -45,14 +48,14 @@ func NewPlace(a *ui.App) *cobra.Command {
 		if err != nil {
 			return r.Explain(err)
 		}
-		p, err := ui.Decoded[openapi.Placement](rsp.Body)
+		p, err := apicall.Decoded[openapi.Placement](rsp.Body)
 		if err != nil {
 			return err
 		}
 		return a.Show(rsp.Body, func(t *ui.Table) {
 			t.Row("DAEMON", "MEDIA", "FREE", "LABELS")
 			for _, d := range p.Daemons {
-				t.Row(d.DaemonID, d.Media, ui.HumanSize(d.FreeBytes), ui.LabelText(d.Labels))
+				t.Row(d.DaemonID, d.Media, words.Size(d.FreeBytes), ui.LabelText(d.Labels))
 			}
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
 )
@@ -317,12 +318,12 @@ func (s *AppendSummary) rows(t *ui.Table) {
 	if !s.Complete {
 		what = "committed before it stopped"
 	}
-	t.Row(what, fmt.Sprintf("%d records, %s (%d bytes)", s.Records, ui.HumanSize(s.Bytes), s.Bytes))
+	t.Row(what, fmt.Sprintf("%d records, %s (%d bytes)", s.Records, words.Size(s.Bytes), s.Bytes))
 	t.Row("commit LSN", s.CommitLSN)
 	if s.TrimLSN > 0 {
 		t.Row("trim LSN", s.TrimLSN)
 	}
-	t.Row("rate", fmt.Sprintf("%s/s, %.0f records/s, in %v", ui.HumanSize(int64(s.BytesPerSecond)), s.RecordsPerSecond, ui.RoundDuration(ui.Seconds(s.Seconds))))
+	t.Row("rate", fmt.Sprintf("%s/s, %.0f records/s, in %v", words.Size(int64(s.BytesPerSecond)), s.RecordsPerSecond, ui.RoundDuration(ui.Seconds(s.Seconds))))
 	t.Row("latency", fmt.Sprintf("p50 %v, p99 %v, p99.9 %v, max %v", ui.SecondsText(s.P50Seconds), ui.SecondsText(s.P99Seconds), ui.SecondsText(s.P999Seconds), ui.SecondsText(s.MaxSeconds)))
 	if s.lacking != "" {
 		t.Row("replicas", s.lacking)

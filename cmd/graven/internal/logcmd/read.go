@@ -11,6 +11,9 @@ import (
 
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -57,7 +60,7 @@ live writer, the command reads up to a commit LSN that the replicas prove;
 		}
 		r := reader{app: a, api: api, transport: transport, from: from, framed: framed, out: bufio.NewWriterSize(a.Out, 1<<20)}
 		if follow && takeover {
-			return ui.Usagef("--follow reads beside the writer: leave out --takeover")
+			return fault.Invalidf("--follow reads beside the writer: leave out --takeover")
 		}
 		if follow {
 			return r.follow(ctx, args[0])
@@ -100,7 +103,7 @@ func (r *reader) read(ctx context.Context, name string, takeover bool) error {
 	if r.daemons, err = r.app.Daemons(r.transport); err != nil {
 		return err
 	}
-	w, err := r.app.OpenLog(ctx, ui.LogOpenOf(r.api, r.daemons, "log read", replog.OpenRequest{Log: name, Takeover: takeover, Reading: true}, replog.Options{}))
+	w, err := r.app.OpenLog(ctx, logopen.For(r.api, r.daemons, "log read", replog.OpenRequest{Log: name, Takeover: takeover, Reading: true}, replog.Options{}))
 	if errors.Is(err, replog.ErrInUse) || !takeover && (errors.Is(err, replog.ErrSuperseded) || errors.Is(err, replog.ErrFenced)) {
 		return r.beside(ctx, name, err)
 	}
@@ -137,7 +140,7 @@ func (r *reader) beside(ctx context.Context, name string, inUse error) error {
 	}
 	commit, err := replog.ReadProven(ctx, l, r.from, r.daemons.Options(replog.Options{}), r.visit)
 	if err != nil {
-		return ui.WithHint(fmt.Errorf("%w: %w", inUse, err), "wait until that writer has closed the log, or fence it with --takeover")
+		return fault.WithHint(fmt.Errorf("%w: %w", inUse, err), "wait until that writer has closed the log, or fence it with --takeover")
 	}
 	if r.from > commit {
 		return beyond(r.from, commit)
@@ -152,21 +155,21 @@ func beyond(from, end uint64) error {
 
 // describeLog returns what is needed to read a log's replicas without opening the log.
 func describeLog(ctx context.Context, api *openapi.ClientWithResponses, daemons *sdk.Daemons, name string) (replog.Log, error) {
-	status, err := ui.Checked(api.GetStatusWithResponse(ctx))
+	status, err := apicall.Checked(api.GetStatusWithResponse(ctx))
 	if err != nil {
 		return replog.Log{}, err
 	}
-	log, err := ui.Checked(api.GetLogWithResponse(ctx, name))
+	log, err := apicall.Checked(api.GetLogWithResponse(ctx, name))
 	if err != nil {
 		return replog.Log{}, err
 	}
-	all, err := ui.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
+	all, err := apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		return api.ListDaemonsWithResponse(ctx, &openapi.ListDaemonsParams{Continue: from, Limit: limit})
 	})
 	if err != nil {
 		return replog.Log{}, err
 	}
-	list, err := ui.Decoded[openapi.DaemonList](all)
+	list, err := apicall.Decoded[openapi.DaemonList](all)
 	if err != nil {
 		return replog.Log{}, err
 	}

@@ -10,6 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
@@ -66,9 +70,9 @@ records the loss, and the lost replicas are replaced on other daemons.`,
 func (fl *recoverFlags) check(a *ui.App) error {
 	switch {
 	case fl.yes && !fl.acceptLoss:
-		return ui.Usagef("--yes answers the question of --accept-data-loss, which is not set")
+		return fault.Invalidf("--yes answers the question of --accept-data-loss, which is not set")
 	case fl.acceptLoss && !fl.yes && !ui.IsTerminal(a.In):
-		return ui.Usagef("--accept-data-loss asks for the log's name, but standard input is not a terminal: confirm with --yes")
+		return fault.Invalidf("--accept-data-loss asks for the log's name, but standard input is not a terminal: confirm with --yes")
 	}
 	return nil
 }
@@ -103,16 +107,16 @@ func recoverLog(ctx context.Context, a *ui.App, name string, fl recoverFlags) er
 	if err != nil {
 		return err
 	}
-	rsp, err := ui.Checked(api.GetLogWithResponse(ctx, name))
+	rsp, err := apicall.Checked(api.GetLogWithResponse(ctx, name))
 	if err != nil {
 		return err
 	}
-	l, err := ui.Decoded[openapi.Log](rsp.Body)
+	l, err := apicall.Decoded[openapi.Log](rsp.Body)
 	if err != nil {
 		return err
 	}
 	if l.Volume != "" {
-		return ui.WithHint(fmt.Errorf("log %s belongs to volume %s, whose gateway recovers it when it opens the volume", l.Name, l.Volume),
+		return fault.WithHint(fmt.Errorf("log %s belongs to volume %s, whose gateway recovers it when it opens the volume", l.Name, l.Volume),
 			"run `graven volume serve %s`; if too many replicas are permanently lost, `graven volume recover %s`", l.Volume, l.Volume)
 	}
 	r := &recovery{App: a, recoverFlags: fl, api: api, log: l.Name}
@@ -140,7 +144,7 @@ func (r *recovery) run(ctx context.Context) error {
 		err = fmt.Errorf("log %s is recovered up to LSN %d, but: %s", r.log, result.CommitLSN, r.names.explain(err.Error()))
 	} else if down := result.Unavailable(); len(down) > 0 {
 		ui.Note(r.Err, "note: the log works without the replicas on %s: restart the agents, or replace a replica with `graven log replace %s --from %s`",
-			ui.Listed(down), r.log, down[0])
+			words.List(down), r.log, down[0])
 	}
 	return errors.Join(err, r.ShowValue(result, result.rows))
 }
@@ -152,15 +156,15 @@ func (r *recovery) open(ctx context.Context) (*replog.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := ui.LogOpenOf(r.api, daemons, "log recover", replog.OpenRequest{Log: r.log, Takeover: r.takeover}, replog.Options{Log: slog.New(r.notes)})
+	o := logopen.For(r.api, daemons, "log recover", replog.OpenRequest{Log: r.log, Takeover: r.takeover}, replog.Options{Log: slog.New(r.notes)})
 	if r.acceptLoss {
 		o.AcceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
 			return (&lossQuestion{recovery: r, refuse: refuse, before: quiet}).ask
 		}
 	}
 	w, err := r.OpenLog(ctx, o)
-	if ui.LacksReplicas(err) && !r.acceptLoss {
-		return nil, ui.WithHint(err, "restart those daemons; if too many are permanently lost, --accept-data-loss continues with the best replica "+
+	if logopen.LacksReplicas(err) && !r.acceptLoss {
+		return nil, fault.WithHint(err, "restart those daemons; if too many are permanently lost, --accept-data-loss continues with the best replica "+
 			"that answers, and gives up the records that only the others had")
 	}
 	return w, err
@@ -177,7 +181,7 @@ func (r *recovery) wait(ctx context.Context, w *replog.Writer) error {
 		if why == "" || err != nil {
 			return err
 		}
-		if !said && time.Since(began) > ui.NoteDelay {
+		if !said && time.Since(began) > logopen.NoteDelay {
 			said = true
 			ui.Note(r.Err, "note: the log is recovered; waiting, because %s (--timeout limits this)", r.names.explain(why))
 		}
@@ -200,7 +204,7 @@ func (r *recovery) unsettled(w *replog.Writer, after time.Duration) (why string,
 	for _, s := range w.Status() {
 		switch {
 		case !s.Settled && after < recoverBound:
-			return fmt.Sprintf("replica %s is %s, %s behind", s.ID, s.Stage, ui.HumanSize(s.Lag)), nil
+			return fmt.Sprintf("replica %s is %s, %s behind", s.ID, s.Stage, words.Size(s.Lag)), nil
 		case s.Stage == stageUnavailable && w.Loss() != nil && !r.notes.refused():
 			return fmt.Sprintf("replica %s will be replaced", s.ID), nil
 		case s.Stage == stageUnavailable && after < unavailableBound:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
@@ -65,7 +66,7 @@ func TestDataIsGivenUpOnlyByName(t *testing.T) {
 			if got := q.ask(t.Context(), tt.loss); got != tt.agreed {
 				t.Errorf("agreed: %v\n%s", got, &errs)
 			}
-			var refused *ui.RefusedLoss
+			var refused *logopen.RefusedLoss
 			if errors.As(context.Cause(opening), &refused) == tt.agreed {
 				t.Errorf("the open ends with %v", context.Cause(opening))
 			}

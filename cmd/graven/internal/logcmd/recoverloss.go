@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/replog/control"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -25,7 +26,7 @@ func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 	g := q.givenUp(&l)
 	ui.Note(q.Err, "%s", g.text(q.log))
 	if l.Trim > l.Last.LSN {
-		q.refuse(&ui.RefusedLoss{Text: fmt.Sprintf("log %s begins at LSN %d, but the replica on %s ends before that: another replica is needed; nothing was changed",
+		q.refuse(&logopen.RefusedLoss{Text: fmt.Sprintf("log %s begins at LSN %d, but the replica on %s ends before that: another replica is needed; nothing was changed",
 			q.log, l.Trim, g.Chosen)})
 		return false
 	}
@@ -34,7 +35,7 @@ func (q *lossQuestion) ask(ctx context.Context, l core.Loss) bool {
 		case !ok:
 			return false
 		case answer != q.log:
-			q.refuse(&ui.RefusedLoss{Text: fmt.Sprintf("the answer is not %s: nothing was changed", q.log)})
+			q.refuse(&logopen.RefusedLoss{Text: fmt.Sprintf("the answer is not %s: nothing was changed", q.log)})
 			return false
 		}
 	}

@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -64,9 +65,9 @@ const namesBound = 2 * time.Second
 // lookUp adds the log's replicas from the API. It ignores errors: the names only make messages
 // clearer.
 func (n *names) lookUp(ctx context.Context, api *openapi.ClientWithResponses, log string) {
-	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), namesBound, ui.ErrSlowAPI)
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), namesBound, logopen.ErrSlowAPI)
 	defer cancel()
-	if rsp, err := ui.Checked(api.GetLogWithResponse(ctx, log)); err == nil && rsp.JSON200 != nil {
+	if rsp, err := apicall.Checked(api.GetLogWithResponse(ctx, log)); err == nil && rsp.JSON200 != nil {
 		n.addLog(rsp.JSON200)
 	}
 }

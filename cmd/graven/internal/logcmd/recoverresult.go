@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -81,14 +82,14 @@ func (res *RecoverResult) rows(t *ui.Table) {
 		for _, u := range g.Unknown {
 			who = append(who, u.DaemonID)
 		}
-		t.Row("given up", fmt.Sprintf("the records of %s after LSN %d of epoch %d", ui.Listed(who), g.LSN, g.Epoch))
+		t.Row("given up", fmt.Sprintf("the records of %s after LSN %d of epoch %d", words.List(who), g.LSN, g.Epoch))
 	}
 	_ = t.Flush()
 	t.Row()
 	t.Row("REPLICA ON", "STATE", "SESSION", "DURABLE", "BEHIND")
 	part := 0
 	for _, r := range res.Replicas {
-		session, durable, behind := r.Stage, fmt.Sprint(r.DurableLSN), ui.HumanSize(r.Lag)
+		session, durable, behind := r.Stage, fmt.Sprint(r.DurableLSN), words.Size(r.Lag)
 		switch {
 		case r.TakesPart:
 			part++

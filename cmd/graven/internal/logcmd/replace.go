@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -62,13 +65,13 @@ replacement.`,
 func (fl *replaceFlags) check() error {
 	switch {
 	case fl.abandon && (fl.from != "" || fl.to != "" || fl.noWait):
-		return ui.Usagef("--abandon takes no other flag: a log has at most one replacement")
+		return fault.Invalidf("--abandon takes no other flag: a log has at most one replacement")
 	case fl.abandon:
 		return nil
 	case fl.from == "":
-		return ui.Usagef("--from is missing: name the daemon whose replica to replace, or cancel a replacement with --abandon")
+		return fault.Invalidf("--from is missing: name the daemon whose replica to replace, or cancel a replacement with --abandon")
 	case fl.from == fl.to:
-		return ui.Usagef("--to is %s, the same as --from: name another daemon, or omit --to", fl.to)
+		return fault.Invalidf("--to is %s, the same as --from: name another daemon, or omit --to", fl.to)
 	}
 	return nil
 }
@@ -85,21 +88,21 @@ func abandonReplacement(ctx context.Context, a *ui.App, api *openapi.ClientWithR
 
 func replace(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, log string, fl replaceFlags) error {
 	key := uuid.NewString()
-	rsp, err := ui.Checked(api.StartReplacementWithResponse(ctx, log, &openapi.StartReplacementParams{IdempotencyKey: &key},
+	rsp, err := apicall.Checked(api.StartReplacementWithResponse(ctx, log, &openapi.StartReplacementParams{IdempotencyKey: &key},
 		openapi.StartReplacementRequest{Replica: fl.from, To: fl.to}))
 	if openapi.IsProblem(err, openapi.ProblemNoPlacement) {
-		return ui.WithHint(err, "start a daemon that shares no failure domain with the remaining replicas; see `graven daemon ls`")
+		return fault.WithHint(err, "start a daemon that shares no failure domain with the remaining replicas; see `graven daemon ls`")
 	}
 	if err != nil {
 		return err
 	}
-	l, err := ui.Decoded[openapi.Log](rsp.Body)
+	l, err := apicall.Decoded[openapi.Log](rsp.Body)
 	if err != nil {
 		return err
 	}
 	learner := learnerOf(&l)
 	if learner == nil {
-		return ui.WithHint(fmt.Errorf("the replacement in log %s has already ended", log), "check the log with `graven log show %s`", log)
+		return fault.WithHint(fmt.Errorf("the replacement in log %s has already ended", log), "check the log with `graven log show %s`", log)
 	}
 	ui.Note(a.Err, "%s", startedText(&l, learner))
 	if fl.noWait {
@@ -126,11 +129,11 @@ func startedText(l *openapi.Log, learner *openapi.Replica) string {
 func carrier(l *openapi.Log, learner *openapi.Replica) string {
 	switch {
 	case l.Writer != nil && !l.Writer.Recovering:
-		return "the log's writer fills it: " + ui.WriterText(l.Writer)
+		return "the log's writer fills it: " + words.Writer(l.Writer)
 	case learner.DaemonState == openapi.DaemonDown:
 		return "the log has no writer and " + learner.DaemonID + " is down: it will be filled when one of them returns"
 	case l.Writer != nil:
-		return "the log has no writer; an agent fills it: " + ui.WriterText(l.Writer)
+		return "the log has no writer; an agent fills it: " + words.Writer(l.Writer)
 	}
 	return "the log has no writer, so the agent of " + learner.DaemonID + " fills it"
 }

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -24,7 +27,7 @@ type replaceWait struct {
 // API, which the replacement needs only at its end.
 func (w *replaceWait) run(ctx context.Context) error {
 	for {
-		rsp, err := ui.Checked(w.api.GetLogWithResponse(ctx, w.log))
+		rsp, err := apicall.Checked(w.api.GetLogWithResponse(ctx, w.log))
 		switch {
 		case ctx.Err() != nil:
 			return w.interrupted(ctx)
@@ -48,7 +51,7 @@ func (w *replaceWait) run(ctx context.Context) error {
 // poll reports whether the replacement is complete, and then shows the log. It returns an error if
 // the replacement was cancelled.
 func (w *replaceWait) poll(body []byte) (done bool, err error) {
-	l, err := ui.Decoded[openapi.Log](body)
+	l, err := apicall.Decoded[openapi.Log](body)
 	if err != nil {
 		return false, w.Ended(err)
 	}
@@ -60,7 +63,7 @@ func (w *replaceWait) poll(body []byte) (done bool, err error) {
 	// If both are gone, the new replica was complete and has been replaced again.
 	stays := slices.ContainsFunc(l.Replicas, func(r openapi.Replica) bool { return r.ReplicaID == w.learner.Replaces })
 	if i < 0 && stays {
-		return false, w.Ended(ui.WithHint(
+		return false, w.Ended(fault.WithHint(
 			fmt.Errorf("the replacement was cancelled: log %s keeps its replica on %s", w.log, w.from),
 			"start it again with `graven log replace %s --from %s`", w.log, w.from))
 	}
@@ -79,7 +82,7 @@ func filledText(l *openapi.Log, learner *openapi.Replica) string {
 		}
 	}
 	has := max(0, learner.Reported.DurableLSN-learner.Reported.TrimLSN)
-	return fmt.Sprintf("%s has %s of %s", learner.DaemonID, ui.HumanSize(has), ui.HumanSize(max(has, most)))
+	return fmt.Sprintf("%s has %s of %s", learner.DaemonID, words.Size(has), words.Size(max(has, most)))
 }
 
 func (w *replaceWait) interrupted(ctx context.Context) error {
@@ -87,7 +90,7 @@ func (w *replaceWait) interrupted(ctx context.Context) error {
 	if cause := context.Cause(ctx); !errors.Is(cause, ui.ErrSignal) {
 		why = cause.Error()
 	}
-	return w.Ended(ui.WithHint(
+	return w.Ended(fault.WithHint(
 		fmt.Errorf("%s while waiting; the replacement of the replica on %s continues", why, w.from),
 		"follow it with `graven log show %s`, or cancel it with `graven log replace %s --abandon`", w.log, w.log))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -40,7 +41,7 @@ disturbs the log's writer.`,
 	transport.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if records < 1 || records > maxTail {
-			return ui.Usagef("--records is %d: must be 1 to %d", records, maxTail)
+			return fault.Invalidf("--records is %d: must be 1 to %d", records, maxTail)
 		}
 		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {

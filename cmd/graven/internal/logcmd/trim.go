@@ -8,6 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 )
@@ -33,7 +36,7 @@ writer trims its log itself.`,
 	transport.Register(f, verbs.TCP)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == cmd.Flags().Changed("to") {
-			return ui.Usagef("say what to remove: --to LSN, or --all")
+			return fault.Invalidf("say what to remove: --to LSN, or --all")
 		}
 		ctx, cancel, err := ui.WithTimeout(cmd.Context(), timeout)
 		if err != nil {
@@ -48,7 +51,7 @@ writer trims its log itself.`,
 		if err != nil {
 			return err
 		}
-		w, err := a.OpenLog(ctx, ui.LogOpenOf(api, daemons, "log trim", replog.OpenRequest{Log: args[0]}, replog.Options{}))
+		w, err := a.OpenLog(ctx, logopen.For(api, daemons, "log trim", replog.OpenRequest{Log: args[0]}, replog.Options{}))
 		if err != nil {
 			return err
 		}
@@ -58,18 +61,18 @@ writer trims its log itself.`,
 		if err := w.Trim(to); err != nil {
 			return errors.Join(fmt.Errorf("trim log %s to LSN %d: %w", args[0], to, err), w.Close())
 		}
-		ui.Settle(ctx, w)
+		logopen.Settle(ctx, w)
 		free := w.Free()
 		err = w.Close()
 		if errors.Is(err, replog.ErrTrimLost) {
-			return ui.WithHint(err, "`graven log show %s` names the replicas that don't work; repeat the command when they do", args[0])
+			return fault.WithHint(err, "`graven log show %s` names the replicas that don't work; repeat the command when they do", args[0])
 		}
 		if err != nil {
 			ui.Note(a.Err, "note: %v; the writer's lease will expire", err)
 		}
 		return a.ShowValue(map[string]any{"name": args[0], "trim_lsn": to, "free_bytes": free}, func(t *ui.Table) {
 			t.Row("trim LSN", to)
-			t.Row("free", ui.HumanSize(free))
+			t.Row("free", words.Size(free))
 		})
 	}
 	return cmd

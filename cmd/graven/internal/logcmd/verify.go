@@ -9,6 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 )
@@ -57,7 +60,7 @@ fences the writer instead.`,
 		rep, err := replog.Verify(ctx, daemons.Control(api, "log verify"), l, takeover, daemons.Options(replog.Options{}))
 		stop()
 		if rep == nil {
-			return ui.OpenFailed(err)
+			return logopen.Failed(err)
 		}
 		if !rep.Agree && err == nil {
 			err = disagreement(rep)
@@ -82,7 +85,7 @@ func disagreement(rep *replog.VerifyReport) error {
 		}
 	}
 	if len(who) == 0 {
-		return ui.WithHint(fmt.Errorf("log %s: the replicas on %s could not be read and are not checked; the others agree up to LSN %d", rep.Log, strings.Join(unread, ", "), rep.CommitLSN),
+		return fault.WithHint(fmt.Errorf("log %s: the replicas on %s could not be read and are not checked; the others agree up to LSN %d", rep.Log, strings.Join(unread, ", "), rep.CommitLSN),
 			"check the daemons with `graven daemon ls`, and verify again when they are up")
 	}
 	err := fmt.Errorf("log %s: the replicas on %s do not agree up to LSN %d", rep.Log, strings.Join(who, ", "), rep.CommitLSN)
@@ -90,9 +93,9 @@ func disagreement(rep *replog.VerifyReport) error {
 		err = fmt.Errorf("%w, and those on %s could not be read", err, strings.Join(unread, ", "))
 	}
 	if repaired == len(who) {
-		return ui.WithHint(err, "they have been repaired; verify again to check")
+		return fault.WithHint(err, "they have been repaired; verify again to check")
 	}
-	return ui.WithHint(err, "check the daemons with `graven daemon ls`; when they are up, opening the log repairs the replicas")
+	return fault.WithHint(err, "check the daemons with `graven daemon ls`; when they are up, opening the log repairs the replicas")
 }
 
 func verifyRows(t *ui.Table, rep *replog.VerifyReport) {
@@ -138,7 +141,7 @@ func verdict(r *replog.ReplicaReport) string {
 	case r.Suspect:
 		text = "suspect"
 	case r.Lag > 0:
-		text = ui.HumanSize(r.Lag) + " behind"
+		text = words.Size(r.Lag) + " behind"
 	case !r.Agrees:
 		text = "differs"
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/rdmaio/card"
 	"github.com/gravenio/graven/replog"
 )
@@ -48,7 +49,7 @@ func writtenRows(t *ui.Table, all []writtenReplica) {
 		daemons[k] = append(daemons[k], r.DaemonID)
 	}
 	for _, k := range kinds {
-		text := ui.Listed(daemons[k])
+		text := words.List(daemons[k])
 		if k.card != "" {
 			text += ", from " + k.card
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -58,7 +59,7 @@ func (v *View) usable() error {
 	if v.Known {
 		return nil
 	}
-	return ui.WithHint(fmt.Errorf("%s: %w", v.Path, v.Refused), "check the pool with `graven pool check %s`", v.Path)
+	return fault.WithHint(fmt.Errorf("%s: %w", v.Path, v.Refused), "check the pool with `graven pool check %s`", v.Path)
 }
 
 // Close releases the pool.
@@ -104,9 +105,9 @@ func poolPath(path string) (string, error) {
 	}
 	err = fmt.Errorf("folder %s has no file named %s: it is not an agent's folder, or the agent's pool is elsewhere (see its --pool) or in memory", path, agent.PoolFile)
 	if deeper, _ := filepath.Glob(filepath.Join(path, "*", agent.PoolFile)); len(deeper) > 0 {
-		return "", ui.WithHint(err, "name one of %s", strings.Join(deeper, ", "))
+		return "", fault.WithHint(err, "name one of %s", strings.Join(deeper, ", "))
 	}
-	return "", ui.WithHint(err, "name the pool's file, or create a pool with `graven pool format %s`", path)
+	return "", fault.WithHint(err, "name the pool's file, or create a pool with `graven pool format %s`", path)
 }
 
 // poolFailed adds the pool's path to an error, and what to do.
@@ -115,9 +116,9 @@ func poolFailed(path string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		return ui.WithHint(fmt.Errorf("%s: no such file", path), "name a pool's file, or the folder of an agent (its --dir)")
+		return fault.WithHint(fmt.Errorf("%s: no such file", path), "name a pool's file, or the folder of an agent (its --dir)")
 	case errors.Is(err, pmemlog.ErrLocked):
-		return ui.WithHint(err, "stop the agent first; while it runs, use `graven daemon show`, `graven log show` and `graven log verify`")
+		return fault.WithHint(err, "stop the agent first; while it runs, use `graven daemon show`, `graven log show` and `graven log verify`")
 	case strings.HasPrefix(err.Error(), path+":"):
 		return err
 	default:
@@ -165,9 +166,9 @@ func (v *View) notFound(text string, logs bool) error {
 	}
 	err := fmt.Errorf("%s has no %s %s", v.Path, what, text)
 	if len(v.Regions) == 0 {
-		return ui.WithHint(err, "the pool is empty")
+		return fault.WithHint(err, "the pool is empty")
 	}
-	return ui.WithHint(err, "it has %s", replicaList(v.Regions))
+	return fault.WithHint(err, "it has %s", replicaList(v.Regions))
 }
 
 // findOne is like find, but fails if there are several.
@@ -177,7 +178,7 @@ func (v *View) findOne(ctx context.Context, text string, w wanted) (pmemlog.Regi
 		return pmemlog.Region{}, err
 	}
 	if len(found) > 1 {
-		return pmemlog.Region{}, ui.WithHint(fmt.Errorf("%s matches %d replicas in %s", text, len(found), v.Path), "name one of %s", replicaList(found))
+		return pmemlog.Region{}, fault.WithHint(fmt.Errorf("%s matches %d replicas in %s", text, len(found), v.Path), "name one of %s", replicaList(found))
 	}
 	return found[0], nil
 }

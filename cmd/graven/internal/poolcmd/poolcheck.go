@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -150,7 +151,7 @@ func findingText(f *pmemlog.Finding) string {
 func (c *poolChecker) finish() error {
 	r := &c.result
 	counts := fmt.Sprintf("damage %d, heals %d, notes %d; read %s with %s",
-		r.Damage, r.Heals, r.Notes, ui.Count(uint64(r.Replicas), "replica"), ui.Count(r.Records, "record"))
+		r.Damage, r.Heals, r.Notes, words.Count(uint64(r.Replicas), "replica"), words.Count(r.Records, "record"))
 	var err error
 	r.Verdict = poolSound
 	if r.Damage > 0 {

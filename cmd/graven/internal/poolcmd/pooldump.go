@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -298,7 +299,7 @@ func (d *dumpText) replica(r *dumpReplica) {
 		fmt.Fprintln(d.out)
 	}
 	d.line("replica", "%s of log %s, cluster %s", r.ReplicaID, r.LogID, r.ClusterID)
-	d.line("region", "at byte %d, ring of %s at byte %d", r.Offset, ui.ExactSize(int64(r.Capacity)), r.Offset+format.RingOffset)
+	d.line("region", "at byte %d, ring of %s at byte %d", r.Offset, words.ExactSize(int64(r.Capacity)), r.Offset+format.RingOffset)
 	for n, s := range r.Slots {
 		key := "header slot " + string(rune('A'+n))
 		if s.Error != "" {
@@ -306,7 +307,7 @@ func (d *dumpText) replica(r *dumpReplica) {
 			continue
 		}
 		d.line(key, "generation %d%s: fenced %s, trim %s (crc %s), hint %s, %s",
-			s.Generation, countsText(s.Counts), s.Fenced, s.Trim, s.TrimCRC, s.Hint, ui.Count(uint64(s.Seals), "seal"))
+			s.Generation, countsText(s.Counts), s.Fenced, s.Trim, s.TrimCRC, s.Hint, words.Count(uint64(s.Seals), "seal"))
 	}
 	for n, l := range r.Lines {
 		key := "hint line " + string(rune('A'+n))
@@ -361,13 +362,13 @@ func (d *dumpText) end(e *dumpEnd) {
 		fmt.Fprintln(d.out)
 	}
 	if e.NotListed > 0 {
-		d.line("not listed", "%s", ui.Count(e.NotListed, "more record"))
+		d.line("not listed", "%s", words.Count(e.NotListed, "more record"))
 	}
 	if e.Stop != "" {
 		d.line("ends", "at LSN %d: %s", e.LSN, e.Stop)
 	}
 	if e.Beyond > 0 {
-		d.line("beyond", "%s beyond the end", ui.Count(e.Beyond, "whole record"))
+		d.line("beyond", "%s beyond the end", words.Count(e.Beyond, "whole record"))
 	}
 	for n, p := range e.Pairs {
 		if n+1 < len(e.Pairs) && e.Pairs[n+1].First == p.First {

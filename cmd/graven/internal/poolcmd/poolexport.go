@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -72,7 +74,7 @@ func exportReplica(ctx context.Context, a *ui.App, v *View, r pmemlog.Region, fl
 		err = write(a.Out)
 	}
 	if errors.Is(err, pmemlog.ErrDoubtful) {
-		return ui.WithHint(err, "recover the log from its other replicas if possible; --damaged writes what is readable")
+		return fault.WithHint(err, "recover the log from its other replicas if possible; --damaged writes what is readable")
 	}
 	if err != nil {
 		return err
@@ -83,7 +85,7 @@ func exportReplica(ctx context.Context, a *ui.App, v *View, r pmemlog.Region, fl
 
 // exported reports what was written, and what is missing.
 func exported(a *ui.App, res *pmemlog.Exported) {
-	ui.Note(a.Err, "note: %s, %s, LSN %d to %d of replica %s", ui.Count(res.Records, "record"), ui.ExactSize(res.Bytes), res.From, res.To, res.View.Replica)
+	ui.Note(a.Err, "note: %s, %s, LSN %d to %d of replica %s", words.Count(res.Records, "record"), words.ExactSize(res.Bytes), res.From, res.To, res.View.Replica)
 	if res.From > 0 && res.From == res.View.Slot.Trim.LSN {
 		ui.Note(a.Err, "note: the log was trimmed up to LSN %d", res.From)
 	}
@@ -98,7 +100,7 @@ func exported(a *ui.App, res *pmemlog.Exported) {
 func writeNew(path string, fill func(io.Writer) error) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return ui.WithHint(fmt.Errorf("%s already exists", path), "choose another file with --out, or delete this one")
+		return fault.WithHint(fmt.Errorf("%s already exists", path), "choose another file with --out, or delete this one")
 	}
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -81,14 +82,14 @@ func (fl *poolFormatFlags) options(path string, sized bool) (*newPoolOptions, er
 		return nil, err
 	}
 	if fl.replicas < 1 || fl.replicas > pmemlog.MaxReplicas {
-		return nil, ui.Usagef("--replicas is %d: must be 1 to %d", fl.replicas, pmemlog.MaxReplicas)
+		return nil, fault.Invalidf("--replicas is %d: must be 1 to %d", fl.replicas, pmemlog.MaxReplicas)
 	}
 	o := &newPoolOptions{path: path, media: fl.media, durability: pmemlog.Durability(fl.durability)}
 	o.PoolID, o.Size, o.Replicas, o.Overwrite = format.ID(uuid.New()), int64(fl.size), fl.replicas, fl.overwrite
 	if fl.cluster != "" {
 		id, err := uuid.Parse(fl.cluster)
 		if err != nil || id == uuid.Nil {
-			return nil, ui.Usagef("--cluster is %q: must be the UUID of a cluster, which `graven status` shows", fl.cluster)
+			return nil, fault.Invalidf("--cluster is %q: must be the UUID of a cluster, which `graven status` shows", fl.cluster)
 		}
 		o.ClusterID = format.ID(id)
 	}
@@ -114,11 +115,11 @@ func (o *newPoolOptions) make() error {
 	}
 	switch {
 	case errors.Is(err, pmemlog.ErrRange):
-		return ui.Usagef("%s", err)
+		return fault.Invalidf("%s", err)
 	case errors.Is(err, fs.ErrNotExist):
-		return ui.WithHint(fmt.Errorf("folder %s does not exist", filepath.Dir(o.path)), "create it first; the user that runs the agent needs write access")
+		return fault.WithHint(fmt.Errorf("folder %s does not exist", filepath.Dir(o.path)), "create it first; the user that runs the agent needs write access")
 	case errors.Is(err, pmemlog.ErrForeign):
-		return ui.WithHint(poolFailed(o.path, err), "--overwrite replaces the data on the device")
+		return fault.WithHint(poolFailed(o.path, err), "--overwrite replaces the data on the device")
 	case err != nil:
 		return poolFailed(o.path, err)
 	}

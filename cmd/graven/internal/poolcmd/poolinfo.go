@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -175,12 +176,12 @@ func (i *poolInfo) identityRows(t *ui.Table) {
 		media += ", volatile: " + i.Volatile
 	}
 	t.Row("media", media)
-	t.Row("size", ui.ExactSize(i.Size))
-	room := fmt.Sprintf("room for a ring of up to %s", ui.HumanSize(i.LargestRing))
+	t.Row("size", words.ExactSize(i.Size))
+	room := fmt.Sprintf("room for a ring of up to %s", words.Size(i.LargestRing))
 	if i.LargestRing == 0 {
 		room = "no room for a ring"
 	}
-	t.Row("free", fmt.Sprintf("%s, %s", ui.HumanSize(i.Free), room))
+	t.Row("free", fmt.Sprintf("%s, %s", words.Size(i.Free), room))
 	t.Row("entries", fmt.Sprintf("%d, %d free, %d of them with the ID of a removed replica", i.Entries, i.FreeEntries, i.Removed))
 	if i.Refused != "" {
 		t.Row("refused", i.Refused)
@@ -198,10 +199,10 @@ func (i *poolInfo) rows(t *ui.Table) {
 	t.Row("REPLICA", "LOG", "CAPACITY", "EPOCH", "TRIM", "TAIL", "RECORDS", "HINT", "STATE")
 	for _, r := range i.Replicas {
 		if r.FencedNonce == "" {
-			t.Row(r.ReplicaID, r.LogID, ui.HumanSize(r.Capacity), "", "", "", "", "", r.State)
+			t.Row(r.ReplicaID, r.LogID, words.Size(r.Capacity), "", "", "", "", "", r.State)
 			continue
 		}
-		t.Row(r.ReplicaID, r.LogID, ui.HumanSize(r.Capacity), r.FencedEpoch, r.TrimLSN, numberText(r.TailLSN), numberText(r.Records), r.Hint, r.State)
+		t.Row(r.ReplicaID, r.LogID, words.Size(r.Capacity), r.FencedEpoch, r.TrimLSN, numberText(r.TailLSN), numberText(r.Records), r.Hint, r.State)
 	}
 }
 

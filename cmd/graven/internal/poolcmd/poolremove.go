@@ -10,6 +10,8 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -34,7 +36,7 @@ ID, so that the replica can't be created again without its data.`,
 	ui.DurabilityFlag(cmd.Flags(), &durability)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !yes && !ui.IsTerminal(a.In) {
-			return ui.Usagef("the command asks for the replica's ID, but standard input is not a terminal: confirm with --yes")
+			return fault.Invalidf("the command asks for the replica's ID, but standard input is not a terminal: confirm with --yes")
 		}
 		if err := ui.CheckPoolMedia(agent.MediaPmem, durability); err != nil {
 			return err
@@ -68,7 +70,7 @@ func givenUpReplica(ctx context.Context, a *ui.App, path, text string) (pmemlog.
 	var kind pmemlog.Kind
 	err := withPool(ctx, path, func(v *View) error {
 		if v.Refused != nil {
-			return ui.WithHint(fmt.Errorf("%s: can't delete from this pool: %w", v.Path, v.Refused), "check the pool with `graven pool check %s`", path)
+			return fault.WithHint(fmt.Errorf("%s: can't delete from this pool: %w", v.Path, v.Refused), "check the pool with `graven pool check %s`", path)
 		}
 		kind = v.Identity.Kind
 		var err error
@@ -91,7 +93,7 @@ func givenUpText(v *View, view *pmemlog.ReplicaView) string {
 	switch {
 	case view.Scanned:
 		fmt.Fprintf(&b, "  %s, LSN %d to %d, the last one of epoch %d\n",
-			ui.Count(view.Scan.Records, "record"), view.Slot.Trim.LSN, view.Scan.Chain.LSN, view.Scan.Last.Epoch)
+			words.Count(view.Scan.Records, "record"), view.Slot.Trim.LSN, view.Scan.Chain.LSN, view.Scan.Last.Epoch)
 	default:
 		b.WriteString("  its records are unreadable\n")
 	}
@@ -121,6 +123,6 @@ func removeReplica(a *ui.App, path string, p *pmemlog.Pool, r pmemlog.Region) er
 		return err
 	}
 	return a.ShowValue(res, func(t *ui.Table) {
-		t.Row(fmt.Sprintf("removed replica %s: %s freed, %s free now", res.ReplicaID, ui.HumanSize(res.Freed), ui.HumanSize(res.Free)))
+		t.Row(fmt.Sprintf("removed replica %s: %s freed, %s free now", res.ReplicaID, words.Size(res.Freed), words.Size(res.Free)))
 	})
 }

@@ -6,12 +6,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/copies"
 )
 
 // NewStore returns the command `graven store`.
-func NewStore(a *ui.App, catalogs Catalogs) *cobra.Command {
-	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a, catalogs), newStoreRelease(a), newStoreRemove(a))
+func NewStore(a *ui.App) *cobra.Command {
+	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a), newStoreRelease(a), newStoreRemove(a))
 }
 
 func newStoreRelease(a *ui.App) *cobra.Command {
@@ -43,7 +44,7 @@ Use the disk itself: an older image of the disk lacks the newer writes.`,
 func showDisk(a *ui.App, d storeDisk) error {
 	return a.ShowValue(d, func(t *ui.Table) {
 		t.Row("disk", d.DiskID+" in "+d.Dir)
-		t.Row("use it with", "graven agent --store-dir "+ui.ShellWord(d.Dir))
+		t.Row("use it with", "graven agent --store-dir "+words.Shell(d.Dir))
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 
 func TestStoreFormat(t *testing.T) {
 	t.Parallel()
-	graven := cmdtest.Command(func(a *ui.App) *cobra.Command { return NewStore(a, Catalogs{}) })
+	graven := cmdtest.Command(func(a *ui.App) *cobra.Command { return NewStore(a) })
 	dir := t.TempDir()
 	out, errs, status := graven.Output(t, "store", "format", dir, "-o", "json")
 	var made storeDisk

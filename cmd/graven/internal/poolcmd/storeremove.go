@@ -7,6 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -28,32 +31,32 @@ copy's ID.`,
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !yes && !ui.IsTerminal(a.In) {
-			return ui.Usagef("the command asks for the copy's ID, but standard input is not a terminal: confirm with --yes")
+			return fault.Invalidf("the command asks for the copy's ID, but standard input is not a terminal: confirm with --yes")
 		}
 		api, err := a.Client()
 		if err != nil {
 			return err
 		}
 		if !yes {
-			rsp, err := ui.Checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
+			rsp, err := apicall.Checked(api.GetDaemonWithResponse(cmd.Context(), args[0]))
 			if err != nil {
 				return err
 			}
-			d, err := ui.Decoded[openapi.Daemon](rsp.Body)
+			d, err := apicall.Decoded[openapi.Daemon](rsp.Body)
 			if err != nil {
 				return err
 			}
 			if d.Store != nil {
 				if i := slices.IndexFunc(d.Store.Unlisted, func(c openapi.UnlistedCopy) bool { return c.CopyID == args[1] }); i >= 0 {
 					c := &d.Store.Unlisted[i]
-					ui.Note(a.Err, "This deletes a copy of volume %s (%s) on %s.", c.VolumeID, ui.HumanSize(c.Bytes), args[0])
+					ui.Note(a.Err, "This deletes a copy of volume %s (%s) on %s.", c.VolumeID, words.Size(c.Bytes), args[0])
 				}
 			}
 			if err := a.Confirm(cmd.Context(), "copy's ID", args[1]); err != nil {
 				return err
 			}
 		}
-		if _, err := ui.Checked(api.RemoveStoredCopyWithResponse(cmd.Context(), args[0], args[1])); err != nil {
+		if _, err := apicall.Checked(api.RemoveStoredCopyWithResponse(cmd.Context(), args[0], args[1])); err != nil {
 			return err
 		}
 		return a.ShowValue(map[string]any{"daemon_id": args[0], "copy_id": args[1]}, func(t *ui.Table) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"log/slog"
 	"regexp"
 	"time"
 
@@ -13,8 +12,11 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/rdmaio/verbs"
 )
 
 // AgentFlags are the flags of `graven agent`.
@@ -60,12 +62,8 @@ func (fl *AgentFlags) Register(f *pflag.FlagSet) {
 	ui.AsSettings(f)
 }
 
-// RepairCopies rebuilds the copies of a volume that has no gateway. It opens the volume's log under
-// the given writer name.
-type RepairCopies func(ctx context.Context, writer, volumeID string, log *slog.Logger) error
-
 // NewAgent returns the command `graven agent`.
-func NewAgent(a *ui.App, repair RepairCopies) *cobra.Command {
+func NewAgent(a *ui.App) *cobra.Command {
 	fl := NewAgentFlags()
 	cmd := &cobra.Command{
 		Use:   "agent",
@@ -105,7 +103,11 @@ later, the agent still serves its pool.`,
 			return err
 		}
 		o.Tend = func(ctx context.Context, volumeID string) error {
-			return repair(ctx, "agent "+fl.ID, volumeID, o.Logger)
+			m, err := quietVolumes(a, o.Logger, verbs.TCP)
+			if err != nil {
+				return err
+			}
+			return m.RepairCopies(ctx, volumeID, "agent "+fl.ID)
 		}
 		defer watchExpiry(cmd.Context(), a.Loaded)()
 		return asFlag(agent.Serve(cmd.Context(), o))
@@ -127,7 +129,7 @@ func asFlag(err error) error {
 	if !errors.As(err, &option) || optionFlags[option.Field] == "" {
 		return err
 	}
-	return ui.Usagef("--%s: %s", optionFlags[option.Field], option.Rule)
+	return fault.Invalidf("--%s: %s", optionFlags[option.Field], option.Rule)
 }
 
 var idPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
@@ -137,7 +139,7 @@ const minScrubRate = 64 << 10 // bytes a second
 // Options checks the flags, and reads the files that they name.
 func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 	var o agent.Options
-	labels, err := ui.ParseLabels(fl.labels)
+	labels, err := labels.Parse(fl.labels)
 	if err != nil {
 		return o, err
 	}
@@ -145,16 +147,16 @@ func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 		return o, err
 	}
 	if fl.Media != agent.MediaVolatile && fl.Dir == "" {
-		return o, ui.Usagef("--dir is missing: name the folder of the pool")
+		return o, fault.Invalidf("--dir is missing: name the folder of the pool")
 	}
 	if fl.Media == agent.MediaVolatile && fl.Path != "" {
-		return o, ui.Usagef("--pool is %q: a volatile pool is in memory and has no path", fl.Path)
+		return o, fault.Invalidf("--pool is %q: a volatile pool is in memory and has no path", fl.Path)
 	}
 	if fl.ID == "" && fl.Media == agent.MediaVolatile {
-		return o, ui.Usagef("--id is missing: a volatile pool does not store it")
+		return o, fault.Invalidf("--id is missing: a volatile pool does not store it")
 	}
 	if fl.ID != "" && !idPattern.MatchString(fl.ID) {
-		return o, ui.Usagef("--id is %q: must be 1 to 63 of a-z, 0-9, '.', '_' and '-', the first one a letter or digit", fl.ID)
+		return o, fault.Invalidf("--id is %q: must be 1 to 63 of a-z, 0-9, '.', '_' and '-', the first one a letter or digit", fl.ID)
 	}
 	if err := fl.checkExposed(a.Files.Cert != ""); err != nil {
 		return o, err
@@ -172,19 +174,19 @@ func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 		return o, err
 	}
 	if fl.Pool < 1 {
-		return o, ui.Usagef("--pool-size must be positive")
+		return o, fault.Invalidf("--pool-size must be positive")
 	}
 	if fl.recovered < 1 {
-		return o, ui.Usagef("--recover-bytes must be positive")
+		return o, fault.Invalidf("--recover-bytes must be positive")
 	}
 	if fl.scrubRate < minScrubRate {
-		return o, ui.Usagef("--scrub-rate must be at least 64KiB; --scrub-every 0 turns this agent's own scrubs off, not those that the control plane requests")
+		return o, fault.Invalidf("--scrub-rate must be at least 64KiB; --scrub-every 0 turns this agent's own scrubs off, not those that the control plane requests")
 	}
 	if fl.scrubEvery == 0 { // in agent.Options, 0 is the default
 		fl.scrubEvery = -1
 	}
 	if fl.createRate < minScrubRate {
-		return o, ui.Usagef("--create-rate must be at least 64KiB")
+		return o, fault.Invalidf("--create-rate must be at least 64KiB")
 	}
 	endpoints, err := ui.ParseEndpoints(a.Endpoints)
 	if err != nil {

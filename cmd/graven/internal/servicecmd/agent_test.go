@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
@@ -43,7 +41,7 @@ func TestFailedFirstStartLeavesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	agentCommand := cmdtest.Command(func(a *ui.App) *cobra.Command { return NewAgent(a, nil) })
+	agentCommand := cmdtest.Command(NewAgent)
 	busy := taken.Addr().String()
 	for want, args := range map[string][]string{
 		"--id":                         {},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/pmemlog"
 )
 
@@ -24,7 +25,7 @@ func (fl *RDMAFlags) parse() (netip.Addr, error) {
 	}
 	at, err := netip.ParseAddr(fl.Addr)
 	if err != nil || at.IsUnspecified() || at.Zone() != "" {
-		return netip.Addr{}, ui.Usagef("--rdma-addr is %q: must be the IP address of a network card, such as 10.0.0.1", fl.Addr)
+		return netip.Addr{}, fault.Invalidf("--rdma-addr is %q: must be the IP address of a network card, such as 10.0.0.1", fl.Addr)
 	}
 	return at, nil
 }

@@ -17,14 +17,17 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/cmd/graven/internal/attach"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/hostname"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
-// NewCSI returns the command `graven csi`, with the given subcommand for the controller.
-func NewCSI(a *ui.App, controller *cobra.Command) *cobra.Command {
-	return ui.Group("csi", "Run the driver for Kubernetes", "", controller, newCSINode(a))
+// NewCSI returns the command `graven csi`.
+func NewCSI(a *ui.App) *cobra.Command {
+	return ui.Group("csi", "Run the driver for Kubernetes", "", newCSIController(a), newCSINode(a))
 }
 
 // CSIFlags are the flags that the controller and the node plugin share.
@@ -41,7 +44,7 @@ func (fl *CSIFlags) Register(f *pflag.FlagSet) {
 // ServeCSI answers Kubernetes until ctx ends.
 func ServeCSI(ctx context.Context, a *ui.App, fl CSIFlags, o csi.Options) (err error) {
 	if !labelValue.MatchString(fl.Cluster) {
-		return ui.Usagef("--cluster is %.80q: must be up to 63 letters, digits and ._-", fl.Cluster)
+		return fault.Invalidf("--cluster is %.80q: must be up to 63 letters, digits and ._-", fl.Cluster)
 	}
 	path := strings.TrimPrefix(fl.endpoint, "unix://")
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
@@ -49,7 +52,7 @@ func ServeCSI(ctx context.Context, a *ui.App, fl CSIFlags, o csi.Options) (err e
 	}
 	ln, err := net.Listen("unix", path)
 	if err != nil {
-		return ui.WithHint(fmt.Errorf("--endpoint: %w", err), "name a socket in a folder that exists")
+		return fault.WithHint(fmt.Errorf("--endpoint: %w", err), "name a socket in a folder that exists")
 	}
 	o.Version = a.Build.Version
 	o.Logger.Info("the CSI driver is ready", "endpoint", path)
@@ -75,9 +78,9 @@ services of the host, so the host needs Graven's package and its
 	f.StringSliceVar(&disks.drivers, "driver", []string{kernel.NBD, kernel.Ublk}, "the kernel's `DRIVERS` to try, in this order; before Linux 6.16, only nbd can grow a disk that is in use")
 	f.BoolVar(&disks.enter, "in-container", false, "attach disks with the host's graven, in the namespaces of process 1")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		host, badHost := ui.ThisHost(host)
+		host, badHost := hostname.Or(host)
 		log, err := ui.NewLogger(a.LogTo(), "info")
-		if err := cmp.Or(ui.CheckDrivers(disks.drivers), badHost, err); err != nil {
+		if err := cmp.Or(attach.CheckDrivers(disks.drivers), badHost, err); err != nil {
 			return err
 		}
 		return ServeCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Node: &csi.Node{Host: host, Cluster: fl.Cluster, Disks: disks, Mounts: csi.Linux{}}})

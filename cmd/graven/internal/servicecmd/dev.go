@@ -21,6 +21,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 )
@@ -90,7 +91,7 @@ with the command printed for it.`,
 		}
 		for _, name := range []string{"tls-ca", "tls-cert", "tls-key"} {
 			if _, set := a.Given[name]; f.Changed(name) && !set {
-				return ui.Usagef("--%s is for other commands: `graven dev --tls` makes its own certificates", name)
+				return fault.Invalidf("--%s is for other commands: `graven dev --tls` makes its own certificates", name)
 			}
 		}
 		return runDev(cmd.Context(), a, fl)
@@ -118,16 +119,16 @@ func (fl *devFlags) listenWhereClientsLook(a *ui.App) {
 func (fl *devFlags) check() error {
 	host, _, err := net.SplitHostPort(fl.api)
 	if err != nil {
-		return ui.Usagef("--api is %q: must be HOST:PORT", fl.api)
+		return fault.Invalidf("--api is %q: must be HOST:PORT", fl.api)
 	}
 	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return ui.Usagef("--api is %q: a development cluster serves loopback only: use an address such as %s", fl.api, ui.DefaultAPI)
+		return fault.Invalidf("--api is %q: a development cluster serves loopback only: use an address such as %s", fl.api, ui.DefaultAPI)
 	}
 	if fl.daemons < 1 || fl.daemons > maxDevDaemons {
-		return ui.Usagef("--daemons is %d: must be 1 to %d", fl.daemons, maxDevDaemons)
+		return fault.Invalidf("--daemons is %d: must be 1 to %d", fl.daemons, maxDevDaemons)
 	}
 	if fl.pool < 1 {
-		return ui.Usagef("--pool-size must be positive")
+		return fault.Invalidf("--pool-size must be positive")
 	}
 	if err := ui.CheckPoolMedia(fl.media, fl.durability); err != nil {
 		return err
@@ -245,7 +246,7 @@ func (d *dev) volumeStore(ctx context.Context) (url string, err error) {
 // giveUp ends the process after a failure of the embedded etcd. The agents end with it.
 func (d *dev) giveUp(err error) {
 	if errors.Is(err, syscall.ENOSPC) {
-		err = ui.WithHint(fmt.Errorf("no space is left for %s: %w", d.folder.path, err),
+		err = fault.WithHint(fmt.Errorf("no space is left for %s: %w", d.folder.path, err),
 			"free some space, or choose another folder with --data; the next start continues with the existing data")
 	}
 	d.print.Lock() // never unlocked: this is the last output

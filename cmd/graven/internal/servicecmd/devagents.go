@@ -18,7 +18,9 @@ import (
 
 	"github.com/gravenio/graven/agent"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/subprocess"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/store"
 )
 
@@ -59,7 +61,7 @@ func (d *dev) agentArgs(id string) []string {
 func (d *dev) warnOfLargerPool(id string) {
 	info, err := os.Stat(filepath.Join(d.folder.pool(id), agent.PoolFile))
 	if err == nil && d.sized && info.Size() > int64(d.pool) {
-		d.say(d.Err, "warning: the pool of %s keeps its %s: pools can't shrink to --pool-size", id, ui.HumanSize(info.Size()))
+		d.say(d.Err, "warning: the pool of %s keeps its %s: pools can't shrink to --pool-size", id, words.Size(info.Size()))
 	}
 }
 
@@ -171,7 +173,7 @@ func (d *dev) waitUp(ctx context.Context, before map[string]time.Time) (int, err
 		}
 	}
 	if up == 0 {
-		return 0, ui.WithHint(errors.New("no agent has started"), "read the log files in %s", d.folder.logs())
+		return 0, fault.WithHint(errors.New("no agent has started"), "read the log files in %s", d.folder.logs())
 	}
 	return up, nil
 }
@@ -203,11 +205,11 @@ func (d *dev) introduce(c *devAgent, x *store.Daemon) {
 
 // command is the shell command that starts the agent by hand.
 func (d *dev) command(c *devAgent) string {
-	words := []string{ui.ShellWord(d.self)}
+	line := []string{words.Shell(d.self)}
 	for _, a := range c.args {
-		words = append(words, ui.ShellWord(a))
+		line = append(line, words.Shell(a))
 	}
-	return strings.Join(words, " ")
+	return strings.Join(line, " ")
 }
 
 // announce says that the cluster is ready, how durable its medium is, and what to try next.
@@ -236,8 +238,8 @@ func (d *dev) announce(up int) {
 	text := "\nTry in another terminal:\n"
 	switch {
 	case d.tls:
-		text += "  export GRAVEN_CONFIG=" + ui.ShellWord(d.folder.settings()) + "\n" +
-			"  # a token for the dashboard\n  " + me + " token new me --role viewer --file " + ui.ShellWord(d.folder.tokens()) + "\n\n"
+		text += "  export GRAVEN_CONFIG=" + words.Shell(d.folder.settings()) + "\n" +
+			"  # a token for the dashboard\n  " + me + " token new me --role viewer --file " + words.Shell(d.folder.tokens()) + "\n\n"
 	case d.url != "http://"+ui.DefaultAPI || d.strangers:
 		text += "  export GRAVEN_API=" + d.url + "\n"
 	}
@@ -245,7 +247,7 @@ func (d *dev) announce(up int) {
 		text += "  # a disk for virtual machines and kernels\n  " + volume + "\n  " + me + " volume serve v1\n\n  # a replicated log\n"
 	}
 	d.say(d.Out, "%s  %s\n  %s log append l1 %s\n  %s log read l1 | cmp - %s\n  %s log verify l1\n\nCtrl-C stops the cluster.",
-		text, create, me, ui.ShellWord(d.self), me, ui.ShellWord(d.self), me)
+		text, create, me, words.Shell(d.self), me, words.Shell(d.self), me)
 }
 
 // detectedMedia returns the medium that the daemons have detected, and what an acknowledgement
@@ -272,8 +274,8 @@ func (d *dev) shortName() string {
 			if !strings.Contains(rel, "/") {
 				rel = "./" + rel
 			}
-			return ui.ShellWord(rel)
+			return words.Shell(rel)
 		}
 	}
-	return ui.ShellWord(d.self)
+	return words.Shell(d.self)
 }

@@ -14,8 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -69,7 +70,7 @@ func (f *devFolder) checkRoom() error {
 		return fmt.Errorf("--data: %s: %w", f.path, err)
 	}
 	if free := s.Bavail * uint64(s.Bsize); free < newEtcdBytes {
-		return ui.WithHint(fmt.Errorf("%s are free in %s, but a new cluster needs %s", ui.HumanSize(free), f.path, ui.HumanSize(newEtcdBytes)),
+		return fault.WithHint(fmt.Errorf("%s are free in %s, but a new cluster needs %s", words.Size(free), f.path, words.Size(newEtcdBytes)),
 			"free some space, or choose another folder with --data")
 	}
 	return nil
@@ -118,7 +119,7 @@ func (f *devFolder) take(ctx context.Context) error {
 			return fmt.Errorf("lock %s: %w", lock.Name(), err)
 		case ctx.Err() != nil || pid > 0 && running(pid):
 			_ = lock.Close()
-			return ui.WithHint(fmt.Errorf("another graven dev (process %d) uses %s", pid, f.path),
+			return fault.WithHint(fmt.Errorf("another graven dev (process %d) uses %s", pid, f.path),
 				"stop it, or choose another folder with --data and another port with --api")
 		}
 		select {
@@ -174,7 +175,7 @@ func (f *devFolder) claim(media string) error {
 	case err != nil:
 		return fmt.Errorf("read %s: %w", name, err)
 	case rec.Media != media:
-		return ui.WithHint(fmt.Errorf("%s has a cluster on media %s, not %s", f.path, rec.Media, media),
+		return fault.WithHint(fmt.Errorf("%s has a cluster on media %s, not %s", f.path, rec.Media, media),
 			"use --media %s, or choose another folder with --data", rec.Media)
 	case media == "volatile":
 		disks, err := filepath.Glob(f.storeDisk("d*") + "*") // with the agents' records of them

@@ -9,6 +9,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 )
@@ -50,7 +52,7 @@ func (fl *IdentityFlags) flags(f *pflag.FlagSet) {
 func (fl *IdentityFlags) options(a *ui.App, log *slog.Logger) (server.Options, error) {
 	o := server.Options{Logger: log, Version: a.Build.Version, Hosts: fl.hosts, Origins: fl.origins, RateLimit: fl.rate}
 	if fl.rate < 0 {
-		return o, ui.Usagef("--rate-limit is %d: must be 0 or more", fl.rate)
+		return o, fault.Invalidf("--rate-limit is %d: must be 0 or more", fl.rate)
 	}
 	if err := checkOrigins(fl.origins); err != nil {
 		return o, err
@@ -67,12 +69,12 @@ func (fl *IdentityFlags) options(a *ui.App, log *slog.Logger) (server.Options, e
 	}
 	if fl.tokens != "" {
 		if who.Tokens, err = identity.LoadTokens(fl.tokens, log); err != nil {
-			return o, ui.WithHint(ui.TrimIdentityError(err), "create the file with `graven token new NAME --role ROLE --file %s`", ui.ShellWord(fl.tokens))
+			return o, fault.WithHint(ui.TrimIdentityError(err), "create the file with `graven token new NAME --role ROLE --file %s`", words.Shell(fl.tokens))
 		}
 	}
 	if fl.jwt.Keys != "" || fl.jwt.Issuer != "" || fl.jwt.Audience != "" {
 		if fl.jwt.Keys == "" || fl.jwt.Issuer == "" || fl.jwt.Audience == "" {
-			return o, ui.Usagef("--jwt-keys, --jwt-issuer and --jwt-audience go together: set all three")
+			return o, fault.Invalidf("--jwt-keys, --jwt-issuer and --jwt-audience go together: set all three")
 		}
 		if who.JWTs, err = identity.LoadJWTs(fl.jwt, log); err != nil {
 			return o, fmt.Errorf("--jwt-keys: %w", ui.TrimIdentityError(err))
@@ -82,7 +84,7 @@ func (fl *IdentityFlags) options(a *ui.App, log *slog.Logger) (server.Options, e
 	case who.TLS == nil && who.Tokens == nil && who.JWTs == nil:
 		return o, nil
 	case a.Files.CA == "" && who.Tokens == nil && who.JWTs == nil:
-		return o, ui.Usagef("with TLS, clients must authenticate, but no method is configured: set --tls-ca, --tokens or --jwt-keys")
+		return o, fault.Invalidf("with TLS, clients must authenticate, but no method is configured: set --tls-ca, --tokens or --jwt-keys")
 	}
 	o.Identities = who
 	return o, nil
@@ -96,7 +98,7 @@ func (fl *IdentityFlags) etcd(log *slog.Logger) (store.DialOptions, error) {
 	}
 	t, err := identity.Load(fl.EtcdTLS, log)
 	if err != nil {
-		return o, ui.WithHint(ui.TrimIdentityError(err), "check --etcd-ca, --etcd-cert and --etcd-key")
+		return o, fault.WithHint(ui.TrimIdentityError(err), "check --etcd-ca, --etcd-cert and --etcd-key")
 	}
 	o.TLS, fl.etcdLoaded = t.Client, t
 	return o, nil

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/volume/objects"
@@ -106,7 +107,7 @@ rights.`,
 // Options checks the flags, and reads the files that they name. It opens no connection.
 func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, dial store.DialOptions, err error) {
 	if len(fl.Endpoints) == 0 {
-		return o, dial, ui.Usagef("--etcd-endpoints is missing; `graven dev` runs a cluster without an external etcd")
+		return o, dial, fault.Invalidf("--etcd-endpoints is missing; `graven dev` runs a cluster without an external etcd")
 	}
 	if err := checkTTL(fl.ttl); err != nil {
 		return o, dial, err
@@ -129,7 +130,7 @@ func serveExternal(ctx context.Context, endpoints []string, dial store.DialOptio
 	log := o.Logger
 	etcd, err := store.Dial(ctx, endpoints, dial)
 	if err != nil {
-		return ui.WithHint(err, "%s", ui.NoEtcdHint(endpoints, http.ProxyFromEnvironment))
+		return fault.WithHint(err, "%s", ui.NoEtcdHint(endpoints, http.ProxyFromEnvironment))
 	}
 	defer etcd.Close()
 	so.Logger, so.Lease = log, etcd.Lease
@@ -180,7 +181,7 @@ func volumeStore(text string) (string, error) {
 		where, err = where.Complete(os.Getenv)
 	}
 	if err != nil {
-		return "", ui.Usagef("--volume-store: %s", err)
+		return "", fault.Invalidf("--volume-store: %s", err)
 	}
 	return where.String(), nil
 }
@@ -188,7 +189,7 @@ func volumeStore(text string) (string, error) {
 // checkTTL refuses leases that the store does not support.
 func checkTTL(ttl time.Duration) error {
 	if ttl < store.MinLeaseTTL || ttl > store.MaxLeaseTTL || ttl%time.Second != 0 {
-		return ui.Usagef("--ttl is %v: must be whole seconds from %v to %v", ttl, store.MinLeaseTTL, store.MaxLeaseTTL)
+		return fault.Invalidf("--ttl is %v: must be whole seconds from %v to %v", ttl, store.MinLeaseTTL, store.MaxLeaseTTL)
 	}
 	return nil
 }
@@ -205,12 +206,12 @@ func (*portInUseError) Unwrap() error { return syscall.EADDRINUSE }
 // ListenTCP listens on an address. Its error names the port if another program uses it.
 func ListenTCP(flag, address string) (net.Listener, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
-		return nil, ui.Usagef("%s is %q: must be HOST:PORT", flag, address)
+		return nil, fault.Invalidf("%s is %q: must be HOST:PORT", flag, address)
 	}
 	ln, err := net.Listen("tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		_, port, _ := net.SplitHostPort(address)
-		return nil, ui.WithHint(&portInUseError{port, address},
+		return nil, fault.WithHint(&portInUseError{port, address},
 			"stop it (`ss -ltnp 'sport = :%s'` shows it), or choose another address with %s", port, flag)
 	}
 	if err != nil {
@@ -226,7 +227,7 @@ func originsFlag(f *pflag.FlagSet, origins *[]string) {
 func checkOrigins(origins []string) error {
 	for _, o := range origins {
 		if err := server.CheckOrigin(o); err != nil {
-			return ui.Usagef("--origins: %s", err)
+			return fault.Invalidf("--origins: %s", err)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
 )
 
 // watchExpiry logs warnings about certificates that will expire soon, until end is called. It
@@ -32,11 +33,11 @@ func insecureFlag(f *pflag.FlagSet, insecure *bool) {
 func checkExposed(flag, address string, secured, insecure bool) error {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
-		return ui.Usagef("%s is %q: must be HOST:PORT", flag, address)
+		return fault.Invalidf("%s is %q: must be HOST:PORT", flag, address)
 	}
 	if secured || insecure || ui.Loopback(host) {
 		return nil
 	}
-	return ui.Usagef("%s is %q: serving other machines requires TLS, or anyone who can connect can read and change everything; "+
+	return fault.Invalidf("%s is %q: serving other machines requires TLS, or anyone who can connect can read and change everything; "+
 		"set --tls-ca, --tls-cert and --tls-key (`graven ca` makes the files), or --insecure", flag, address)
 }

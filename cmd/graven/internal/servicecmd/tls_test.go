@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
 )
 
 func TestCheckExposed(t *testing.T) {
@@ -30,8 +30,7 @@ func TestCheckExposed(t *testing.T) {
 		{"10.0.0.1", false, true, false},
 	} {
 		err := checkExposed("--listen", c.address, c.secured, c.insecure)
-		var usage *ui.UsageError
-		if (err == nil) != c.ok || (err != nil && (!errors.As(err, &usage) || !strings.Contains(err.Error(), "--listen"))) {
+		if (err == nil) != c.ok || (err != nil && (!errors.Is(err, fault.ErrInvalid) || !strings.Contains(err.Error(), "--listen"))) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

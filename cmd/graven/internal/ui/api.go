@@ -2,12 +2,12 @@ package ui
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/openapi"
 )
@@ -33,7 +33,7 @@ func (a *App) Dialer() (*apiclient.Client, error) {
 	}
 	c, err := apiclient.New(list, o)
 	if err != nil {
-		return nil, Usagef("--api: %s", err)
+		return nil, fault.Invalidf("--api: %s", err)
 	}
 	return c, nil
 }
@@ -44,22 +44,14 @@ func ParseEndpoints(list string) ([]string, error) {
 	for _, text := range textfile.List(list) {
 		u, err := apiclient.ParseURL(text)
 		if err != nil {
-			return nil, Usagef("--api: %s", err)
+			return nil, fault.Invalidf("--api: %s", err)
 		}
 		out = append(out, u.String())
 	}
 	if len(out) == 0 {
-		return nil, Usagef("--api names no address: write http://HOST:PORT")
+		return nil, fault.Invalidf("--api names no address: write http://HOST:PORT")
 	}
 	return out, nil
-}
-
-// Checked turns an error response of the API into an error.
-func Checked[R openapi.Response](rsp R, err error) (R, error) {
-	if err != nil {
-		return rsp, err
-	}
-	return rsp, openapi.Check(rsp)
 }
 
 // ServerTime returns the time of a response by the server's clock, which also stamps the times in
@@ -75,51 +67,11 @@ func ServerTime(rsp *http.Response) time.Time {
 // object, so "not found" from the next server counts as success.
 func Remove[R openapi.Response](ctx context.Context, call func(ctx context.Context) (R, error)) error {
 	ctx, lost := apiclient.NoteLost(ctx)
-	_, err := Checked(call(ctx))
+	_, err := apicall.Checked(call(ctx))
 	if lost() && openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return nil
 	}
 	return err
-}
-
-// PageSize is how many items the client requests at once.
-const PageSize = 1000
-
-// listBody is the body of a list. Items stay as the API wrote them.
-type listBody struct {
-	Items    []json.RawMessage `json:"items"`
-	Continue string            `json:"continue,omitempty"`
-}
-
-// FetchAll follows a list to its end and returns one body with every item.
-func FetchAll(fetch func(from *string, limit *int32) (openapi.Response, error)) ([]byte, error) {
-	all := listBody{Items: []json.RawMessage{}}
-	limit := int32(PageSize)
-	var from *string
-	for {
-		rsp, err := Checked(fetch(from, &limit))
-		if err != nil {
-			return nil, err
-		}
-		var page listBody
-		if err := json.Unmarshal(rsp.GetBody(), &page); err != nil {
-			return nil, fmt.Errorf("read a list of the API: %w", err)
-		}
-		all.Items = append(all.Items, page.Items...)
-		if page.Continue == "" || from != nil && page.Continue == *from {
-			return json.Marshal(all)
-		}
-		from = &page.Continue
-	}
-}
-
-// Decoded decodes the body of an answer.
-func Decoded[T any](body []byte) (T, error) {
-	var v T
-	if err := json.Unmarshal(body, &v); err != nil {
-		return v, fmt.Errorf("read the API's answer: %w", err)
-	}
-	return v, nil
 }
 
 // Optional returns nil for a flag's zero value, which means that the flag is not set.
@@ -133,10 +85,10 @@ func Optional[T comparable](v T) *T {
 
 // AllItems follows a list to its end and decodes all its items.
 func AllItems[T any](page func(from *string, limit *int32) (openapi.Response, error)) (T, error) {
-	body, err := FetchAll(page)
+	body, err := apicall.FetchAll(page)
 	if err != nil {
 		var none T
 		return none, err
 	}
-	return Decoded[T](body)
+	return apicall.Decoded[T](body)
 }

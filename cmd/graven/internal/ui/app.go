@@ -8,6 +8,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
 )
 
@@ -53,7 +54,7 @@ func (a *App) InitRoot(root *cobra.Command) {
 	root.Args = Subcommand
 	root.RunE = func(cmd *cobra.Command, _ []string) error { return needSubcommand(cmd) }
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return a.prepare(cmd) }
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return Usagef("%s", err) })
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fault.Invalidf("%s", err) })
 	f := root.PersistentFlags()
 	f.StringVar(&a.Endpoints, "api", "http://"+DefaultAPI, "`URL` of the API; several, separated by commas, are tried in turn")
 	f.StringVarP(&a.Output, "output", "o", OutputTable, "`FORMAT` of the output: table or json")
@@ -72,7 +73,7 @@ func (a *App) prepare(cmd *cobra.Command) error {
 		return err
 	}
 	if a.Output != OutputTable && a.Output != OutputJSON {
-		return Usagef("--output is %q: must be table or json", a.Output)
+		return fault.Invalidf("--output is %q: must be table or json", a.Output)
 	}
 	return nil
 }

@@ -35,3 +35,15 @@ func TestPoolRemoveAsks(t *testing.T) {
 		t.Errorf("interrupted: %v", err)
 	}
 }
+
+// A recovery asks about the log and then about the disk. What is typed ahead is the second answer.
+func TestTwoConfirmations(t *testing.T) {
+	t.Parallel()
+	q := Question{In: strings.NewReader("v1\nv2\n"), Out: io.Discard}
+	if err := q.Confirm(t.Context(), "replace its log", "changed", "volume's name", "v1"); err != nil {
+		t.Error(err)
+	}
+	if err := q.Confirm(t.Context(), "recover it", "recovered", "volume's name", "v1"); err == nil || !strings.Contains(err.Error(), "nothing was recovered") {
+		t.Errorf("another name: %v", err)
+	}
+}

@@ -25,3 +25,10 @@ func LastProblem(stderr []byte) (p ChildProblem, ok bool) {
 	ok = json.Unmarshal(lines[len(lines)-1], &p) == nil
 	return p, ok
 }
+
+// IsChildWithoutAPI reports whether err is a [ChildProblem] of a command for which the control
+// plane was unavailable.
+func IsChildWithoutAPI(err error) bool {
+	p, ok := errors.AsType[*ChildProblem](err)
+	return ok && (p.Type == openapi.ProblemUnavailable || p.Cause == CauseNoAnswer)
+}

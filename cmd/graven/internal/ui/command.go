@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/internal/fault"
 )
 
 // Group is a command that only has subcommands.
@@ -30,12 +32,12 @@ func Subcommand(cmd *cobra.Command, args []string) error {
 	}
 	text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
 	if instead := notOffered(cmd, args[0]); instead != "" {
-		return WithHint(Usagef("%s", text), "%s", instead)
+		return fault.WithHint(fault.Invalidf("%s", text), "%s", instead)
 	}
 	if s := suggestions(cmd, args); len(s) > 0 {
 		text += ": did you mean " + strings.Join(s, " or ") + "?"
 	}
-	return Usagef("%s", text)
+	return fault.Invalidf("%s", text)
 }
 
 // needSubcommand returns the usage error for a group that was run without a subcommand.
@@ -46,21 +48,21 @@ func needSubcommand(cmd *cobra.Command) error {
 			names = append(names, c.Name())
 		}
 	}
-	return Usagef("%s needs a command: %s", cmd.CommandPath(), strings.Join(names, ", "))
+	return fault.Invalidf("%s needs a command: %s", cmd.CommandPath(), strings.Join(names, ", "))
 }
 
 // Exactly requires one argument for each name. Names in brackets are optional.
 func Exactly(names ...string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) > len(names) {
-			return Usagef("unexpected argument %q", args[len(names)])
+			return fault.Invalidf("unexpected argument %q", args[len(names)])
 		}
 		for i, n := range names {
 			if i >= len(args) && !strings.HasPrefix(n, "[") {
-				return Usagef("%s is missing", n)
+				return fault.Invalidf("%s is missing", n)
 			}
 			if i < len(args) && args[i] == "" {
-				return Usagef("%s is empty", n)
+				return fault.Invalidf("%s is empty", n)
 			}
 		}
 		return nil

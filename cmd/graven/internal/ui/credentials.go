@@ -15,8 +15,10 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/words"
 )
 
 // Credentials are the certificate and the token by which this process authenticates.
@@ -44,7 +46,7 @@ func (c *Credentials) TLS(needed bool, log *slog.Logger) (*identity.TLS, error) 
 	}
 	t, err := identity.LoadClient(c.Files, log)
 	if err != nil {
-		return nil, WithHint(TrimIdentityError(err), "%s", FileHint(err, "check --tls-ca, --tls-cert and --tls-key; `graven ca issue` makes a certificate"))
+		return nil, fault.WithHint(TrimIdentityError(err), "%s", FileHint(err, "check --tls-ca, --tls-cert and --tls-key; `graven ca issue` makes a certificate"))
 	}
 	c.Loaded = t
 	return t, nil
@@ -94,7 +96,7 @@ func (c *Credentials) APIOptions(endpoints []string, log *slog.Logger) (apiclien
 	}
 	for _, e := range endpoints {
 		if u, err := url.Parse(e); err != nil || u.Scheme != "https" && !Loopback(u.Hostname()) {
-			return o, Usagef("--api: %s would send the token unencrypted: use https://", e)
+			return o, fault.Invalidf("--api: %s would send the token unencrypted: use https://", e)
 		}
 	}
 	o.Token = c.Token
@@ -105,7 +107,7 @@ func (c *Credentials) APIOptions(endpoints []string, log *slog.Logger) (apiclien
 // denied, and otherwise the given hint.
 func FileHint(err error, other string) string {
 	if file, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrPermission) {
-		path := ShellWord(file.Path)
+		path := words.Shell(file.Path)
 		return "run the command as a user who may read the file, or let a service read it: `chgrp graven " + path + " && chmod 640 " + path + "`"
 	}
 	return other

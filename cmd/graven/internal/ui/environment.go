@@ -18,19 +18,6 @@ func CleanVariables() {
 	}
 }
 
-// environmentIn returns the variables of a config file in the format of systemd's EnvironmentFile=.
-// It returns nil for any other file.
-func environmentIn(file string) []string {
-	if !strings.HasSuffix(file, ".env") {
-		return nil
-	}
-	b, err := os.ReadFile(file)
-	if _, notYAML := settings.Parse(b, file, nil); err != nil || notYAML == nil {
-		return nil
-	}
-	return settings.EnvironmentFile(b)
-}
-
 // exportVariables sets the variables that this process lacks, such as S3 keys. If a name occurs
 // twice, the later value counts.
 func exportVariables(environ []string) {

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,43 +12,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
 
-// UsageError says that the command line is wrong.
-type UsageError struct{ text string }
-
-func (e *UsageError) Error() string { return e.text }
-
-// Usagef returns a [UsageError].
-func Usagef(format string, args ...any) error {
-	return &UsageError{text: fmt.Sprintf(format, args...)}
-}
-
-// HintError adds what to do next.
-type HintError struct {
-	err  error
-	Hint string
-}
-
-func (e *HintError) Error() string { return e.err.Error() }
-func (e *HintError) Unwrap() error { return e.err }
-
-// WithHint returns err with a hint; nil stays nil.
-func WithHint(err error, format string, args ...any) error {
-	if err == nil {
-		return nil
-	}
-	return &HintError{err: err, Hint: fmt.Sprintf(format, args...)}
-}
-
 // ExitStatus is ExitUsage for a wrong command line, also if the API has refused it.
 func ExitStatus(err error) int {
-	var usage *UsageError
 	switch {
 	case err == nil:
 		return ExitOK
-	case errors.As(err, &usage), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
+	case errors.Is(err, fault.ErrInvalid), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
 		return ExitUsage
 	default:
 		return ExitFailed
@@ -70,14 +43,15 @@ func Report(w io.Writer, command, origin string, err error) {
 
 // HintFor returns what to do next, or "".
 func HintFor(command string, err error) string {
-	var usage *UsageError
-	var hint *HintError
+	return fault.Hint(err, func(err error) string { return hintByKind(command, err) })
+}
+
+// hintByKind returns what to do about an error that has no hint of its own.
+func hintByKind(command string, err error) string {
 	var problem *openapi.ProblemError
 	var silent *apiclient.NoAnswerError
 	switch {
-	case errors.As(err, &hint):
-		return hint.Hint
-	case errors.As(err, &usage), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
+	case errors.Is(err, fault.ErrInvalid), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
 		return fmt.Sprintf("see `%s --help`", command)
 	case errors.As(err, &problem):
 		return ProblemHint(&problem.Problem)
@@ -102,13 +76,8 @@ func reportDetails(w io.Writer, p *openapi.Problem) {
 		}
 	}
 	if o := p.Writer; o != nil {
-		fmt.Fprintf(w, "  writer: %s, epoch %d, since %s\n", WriterText(o), o.Epoch, Stamp(o.Since))
+		fmt.Fprintf(w, "  writer: %s, epoch %d, since %s\n", words.Writer(o), o.Epoch, words.Time(o.Since))
 	}
-}
-
-// WriterText names a log's writer, with its process and host.
-func WriterText(w *openapi.Writer) string {
-	return fmt.Sprintf("%s (process %d on %s)", cmp.Or(w.Name, "unnamed"), w.PID, w.Host)
 }
 
 // ProblemHint returns what to do about a problem, by its type.
@@ -170,11 +139,16 @@ type apiProblem struct {
 	Hint string `json:"hint,omitempty"`
 }
 
+// CauseNoAnswer is the cause of an error when no API server has answered. The type of that error
+// stays about:blank, and its text keeps the words "does not answer", for installed hooks and plugins.
+const CauseNoAnswer = "no-answer"
+
 // ownProblem is an error of this program. It has no HTTP status.
 type ownProblem struct {
 	Type   openapi.ProblemType `json:"type"`
 	Title  string              `json:"title"`
 	Detail string              `json:"detail"`
+	Cause  string              `json:"cause,omitempty"` // CauseNoAnswer, or ""
 	Hint   string              `json:"hint,omitempty"`
 }
 
@@ -192,6 +166,9 @@ func reportJSON(w io.Writer, command, origin string, err error) {
 		p := ownProblem{Type: openapi.ProblemBlank, Title: "command failed", Detail: err.Error() + origin, Hint: HintFor(command, err)}
 		if ExitStatus(err) == ExitUsage {
 			p.Title = "wrong usage"
+		}
+		if IsType[*apiclient.NoAnswerError](err) {
+			p.Cause = CauseNoAnswer
 		}
 		line = p
 	}

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/gravenio/graven/internal/fault"
 )
 
 // NewLogger returns a logger that writes lines of text, from this level on.
@@ -20,7 +22,7 @@ func NewLogger(w io.Writer, level string) (*slog.Logger, error) {
 		level = "warn"
 	}
 	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, Usagef("--log-level is %q: must be debug, info, warn or error", level)
+		return nil, fault.Invalidf("--log-level is %q: must be debug, info, warn or error", level)
 	}
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: l})), nil
 }

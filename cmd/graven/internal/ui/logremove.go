@@ -3,6 +3,7 @@ package ui
 import (
 	"context"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -18,16 +19,16 @@ func RemoveLog(ctx context.Context, api *openapi.ClientWithResponses, name strin
 
 // FindLog returns the log with the name.
 func FindLog(ctx context.Context, api *openapi.ClientWithResponses, name string) (openapi.Log, error) {
-	rsp, err := Checked(api.GetLogWithResponse(ctx, name))
+	rsp, err := apicall.Checked(api.GetLogWithResponse(ctx, name))
 	if err != nil {
 		return openapi.Log{}, err
 	}
-	return Decoded[openapi.Log](rsp.Body)
+	return apicall.Decoded[openapi.Log](rsp.Body)
 }
 
 // DeleteLog deletes the log with the ID. It succeeds if the log does not exist.
 func DeleteLog(ctx context.Context, api *openapi.ClientWithResponses, id string) error {
-	_, err := Checked(api.DeleteLogWithResponse(ctx, id, nil))
+	_, err := apicall.Checked(api.DeleteLogWithResponse(ctx, id, nil))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return nil
 	}

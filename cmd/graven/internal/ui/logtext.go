@@ -2,9 +2,9 @@ package ui
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
+	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -24,11 +24,6 @@ func ReplicaText(replicas []openapi.Replica) string {
 		}
 	}
 	return text
-}
-
-// Members returns the replica set: all replicas but a learner.
-func Members(l *openapi.Log) []openapi.Replica {
-	return slices.DeleteFunc(slices.Clone(l.Replicas), func(r openapi.Replica) bool { return r.State == openapi.ReplicaLearner })
 }
 
 // OwnerText names the log's owner and groups.
@@ -57,7 +52,7 @@ func ReplicaRows(t *Table, l *openapi.Log) {
 			continue
 		}
 		if r.Reported.UnwrittenBytes > 0 {
-			state += ", " + writtenText(r.Reported) + " written"
+			state += ", " + logopen.WrittenText(r.Reported) + " written"
 		}
 		if d := r.Reported.Damage; d != "" {
 			state += fmt.Sprintf(": damaged from LSN %d (%s)", r.Reported.DamageLSN, d)

@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 )
@@ -30,21 +32,9 @@ func CheckPoolMedia(media, durability string) error {
 		return err
 	}
 	if media != agent.MediaPmem && durability != string(pmemlog.DurabilityAuto) {
-		return Usagef("--durability is %s: it applies to --media %s only, not to %s", durability, agent.MediaPmem, media)
+		return fault.Invalidf("--durability is %s: it applies to --media %s only, not to %s", durability, agent.MediaPmem, media)
 	}
 	return nil
-}
-
-// WarnVolatile warns if a new log is on volatile pools although the user has requested no medium.
-// The control plane chooses volatile pools only if the cluster has no others.
-func (a *App) WarnVolatile(ctx context.Context, api *openapi.ClientWithResponses, asked string, replicas []openapi.Replica) {
-	if asked != "" || len(replicas) == 0 {
-		return
-	}
-	rsp, err := Checked(api.GetDaemonWithResponse(ctx, replicas[0].DaemonID))
-	if err == nil && rsp.JSON200 != nil && rsp.JSON200.Media == openapi.MediaVolatile {
-		Note(a.Err, "warning: all pools of this cluster are in memory: what they hold is lost when their machines restart. `graven status` names them")
-	}
 }
 
 // DurabilityText describes what an acknowledgement means on a medium.
@@ -58,5 +48,13 @@ func DurabilityText(media, durability string) string {
 		return "each acknowledgement waits for a flush and a fence of the CPU"
 	default:
 		return fmt.Sprintf("durability %s: persistent by your own claim", durability)
+	}
+}
+
+// WarnVolatile warns if a new log is on volatile pools although the user has requested no medium.
+// The control plane chooses volatile pools only if the cluster has no others.
+func (a *App) WarnVolatile(ctx context.Context, api *openapi.ClientWithResponses, asked string, replicas []openapi.Replica) {
+	if asked == "" && apicall.IsVolatile(ctx, api, replicas) {
+		Note(a.Err, "warning: %s", apicall.VolatileWarning)
 	}
 }

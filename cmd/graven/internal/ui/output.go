@@ -8,6 +8,8 @@ import (
 	"io"
 	"text/tabwriter"
 	"time"
+
+	"github.com/gravenio/graven/internal/words"
 )
 
 // Show prints an answer: the API's body with -o json, else a table.
@@ -68,22 +70,8 @@ func (t *Table) Row(cells ...any) {
 	_, _ = io.WriteString(t.w, "\n")
 }
 
-// StampLayout is the layout of times in tables.
-const StampLayout = "2006-01-02 15:04:05Z07:00"
-
-// Stamp formats a time, in UTC.
-func Stamp(t time.Time) string { return StampIn(t, time.UTC) }
-
-// StampIn formats a time in the zone. It returns "" for the zero time.
-func StampIn(t time.Time, zone *time.Location) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.In(zone).Format(StampLayout)
-}
-
 // Stamp formats a time for a cell.
-func (t *Table) Stamp(at time.Time) string { return StampIn(at, t.Zone) }
+func (t *Table) Stamp(at time.Time) string { return words.TimeIn(at, t.Zone) }
 
 // Zone returns the time zone of tables: UTC, or the local zone with --local-time.
 func (a *App) Zone() *time.Location {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -39,7 +41,7 @@ func (r *PlacementFlags) Check() error {
 	if err := CheckTransport(r.Transport); err != nil {
 		return err
 	}
-	_, err := ParseLabels(r.Labels)
+	_, err := labels.Parse(r.Labels)
 	return err
 }
 
@@ -62,12 +64,12 @@ func OneOf[T ~string](flag, value string, known ...T) error {
 	for _, k := range known {
 		names = append(names, string(k))
 	}
-	return Usagef("--%s is %q: must be one of %s", flag, value, strings.Join(names, ", "))
+	return fault.Invalidf("--%s is %q: must be one of %s", flag, value, strings.Join(names, ", "))
 }
 
 // Placement returns the rules for the API. Check must have succeeded.
 func (r *PlacementFlags) Placement() openapi.PlacementRules {
-	labels, _ := ParseLabels(r.Labels)
+	labels, _ := labels.Parse(r.Labels)
 	return openapi.PlacementRules{
 		FailureDomain: openapi.FailureDomain(r.Domain),
 		Media:         openapi.Media(r.Media),
@@ -81,7 +83,7 @@ func (r *PlacementFlags) Placement() openapi.PlacementRules {
 func (r *PlacementFlags) Explain(err error) error {
 	var p *openapi.ProblemError
 	if r.Media == "" && errors.As(err, &p) && p.Problem.Placement != nil && p.Problem.Placement.Removed["media"] > 0 {
-		return WithHint(err, "without --media, volatile pools are not used, because they lose their data when the agent or the machine restarts; "+
+		return fault.WithHint(err, "without --media, volatile pools are not used, because they lose their data when the agent or the machine restarts; "+
 			"for a test, use --media volatile")
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/textfile"
 )
@@ -52,14 +53,14 @@ func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
 	if g, ok := env["config"]; ok && file == "" {
 		file = g.Texts[0]
 	}
-	if more := environmentIn(file); len(more) > 0 {
+	if more := settings.EnvironmentIn(file); len(more) > 0 {
 		env, file = settings.Variables(append(more, environ...)), ""
 		exportVariables(more)
 	}
 	a.warnOfVariables(cmd, env, known)
 	given, failed := givenSettings(cmd.Flags(), env, file, known)
 	if failed != nil {
-		return Usagef("%s", failed)
+		return fault.Invalidf("%s", failed)
 	}
 	a.Given = given
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
@@ -86,11 +87,11 @@ func ApplySetting(g settings.Value, set *pflag.FlagSet, f *pflag.Flag) error {
 		text := strings.Join(g.Texts, ",")
 		if f.Value.Type() == "bool" {
 			if text = boolText(text); text == "" {
-				return Usagef("%s is %q: must be yes or no", g.Where, g.Texts[0])
+				return fault.Invalidf("%s is %q: must be yes or no", g.Where, g.Texts[0])
 			}
 		}
 		if err := set.Set(f.Name, text); err != nil {
-			return Usagef("%s: %s", g.Where, err)
+			return fault.Invalidf("%s: %s", g.Where, err)
 		}
 		return nil
 	}
@@ -103,7 +104,7 @@ func ApplySetting(g settings.Value, set *pflag.FlagSet, f *pflag.Flag) error {
 		items = append(items, more...)
 	}
 	if err := list.Replace(items); err != nil {
-		return Usagef("%s: %s", g.Where, err)
+		return fault.Invalidf("%s: %s", g.Where, err)
 	}
 	f.Changed = true
 	return nil

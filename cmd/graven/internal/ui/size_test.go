@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/internal/words"
 )
 
 func TestSizes(t *testing.T) {
@@ -16,7 +18,7 @@ func TestSizes(t *testing.T) {
 		".5t": 512 << 30, "1.5 GiB": 1536 << 20, "4k": 4096, "1K": 1024, "64mb": 64 << 20, "1P": 1 << 50, "010G": 10 << 30, "1024.0": 1024, "512b": 512,
 		"0.1GiB": 26215 * 4096, "1.3MiB": 333 * 4096, "1.1K": 1127, // rounded up
 	} {
-		got, err := ParseSize(text)
+		got, err := words.ParseSize(text)
 		if err != nil || got != want {
 			t.Errorf("parseSize(%q) = %d, %v; want %d", text, got, err, want)
 		}
@@ -25,12 +27,12 @@ func TestSizes(t *testing.T) {
 		"", "G", "KiB", ".", ".G", "-1", "1.5", "0.5B", "1,5G", "1e3", "1/2G", "10X", "10Gb/s", "10iB", "4 4KiB", "0x10", "9223372036854775808", "9007199254740992KiB",
 		"8192P", "1KiBKiB", strings.Repeat("9", 100) + "G",
 	} {
-		if got, err := ParseSize(text); err == nil {
+		if got, err := words.ParseSize(text); err == nil {
 			t.Errorf("parseSize(%q) = %d, want an error", text, got)
 		}
 	}
 	for n, want := range map[int64]string{0: "0 B", 1023: "1023 B", 4096: "4 KiB", 1536: "1.5 KiB", 256 << 20: "256 MiB", 5 << 40: "5 TiB"} {
-		if got := HumanSize(n); got != want {
+		if got := words.Size(n); got != want {
 			t.Errorf("humanSize(%d) = %q, want %q", n, got, want)
 		}
 	}
@@ -42,7 +44,7 @@ func FuzzSize(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		n, err := ParseSize(text)
+		n, err := words.ParseSize(text)
 		if err != nil {
 			return
 		}
@@ -50,7 +52,7 @@ func FuzzSize(f *testing.F) {
 			t.Fatalf("%q reads as %d", text, n)
 		}
 		s := Size(n)
-		if m, err := ParseSize(s.String()); err != nil || m != n {
+		if m, err := words.ParseSize(s.String()); err != nil || m != n {
 			t.Fatalf("%q reads as %d, is written as %q, reads as %d, %v", text, n, s.String(), m, err)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )
@@ -62,7 +63,7 @@ func (s *SpinFlags) Check() error {
 // CheckSpin checks the value of the flag --rdma-spin or --tcp-spin.
 func CheckSpin(name string, spin time.Duration) error {
 	if spin < 0 || spin > maxSpin {
-		return Usagef("--%s is %v: must be 0 to %v", name, spin, maxSpin)
+		return fault.Invalidf("--%s is %v: must be 0 to %v", name, spin, maxSpin)
 	}
 	return nil
 }
@@ -89,3 +90,17 @@ func (a *App) Daemons(w TransportFlags) (*sdk.Daemons, error) {
 
 // secured reports whether the API uses TLS.
 func (a *App) secured() bool { return strings.Contains(strings.ToLower(a.Endpoints), "https://") }
+
+// TransportSettings returns the transport that variables and the config file choose, for a command
+// that has no flags for the transport.
+func (a *App) TransportSettings() (t TransportFlags, err error) {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	t.Register(flags, verbs.Auto)
+	flags.VisitAll(func(f *pflag.Flag) {
+		if g, ok := a.Given[f.Name]; ok {
+			err = cmp.Or(err, ApplySetting(g, flags, f))
+		}
+	})
+	t.Via = strings.ToLower(t.Via)
+	return t, err
+}

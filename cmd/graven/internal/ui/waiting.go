@@ -3,18 +3,12 @@ package ui
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
 
-	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/internal/fault"
 )
-
-// NoteDelay is how long a command waits for daemons before it tells the user.
-const NoteDelay = 3 * time.Second
 
 // errTimeout is the cause when --timeout has ended a context.
 var errTimeout = errors.New("--timeout has passed")
@@ -28,139 +22,11 @@ func TimeoutFlag(f *pflag.FlagSet, d *time.Duration) {
 func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc, error) {
 	switch {
 	case d < 0:
-		return nil, nil, Usagef("--timeout is %v: must not be negative", d)
+		return nil, nil, fault.Invalidf("--timeout is %v: must not be negative", d)
 	case d == 0:
 		ctx, cancel := context.WithCancel(ctx)
 		return ctx, cancel, nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, d, errTimeout)
 	return ctx, cancel, nil
-}
-
-// ExplainWait tells the user after a while why a log can't be opened yet: too few daemons are up,
-// its replicas are still being created, or the API does not answer. It reports progress ever more
-// rarely. The caller calls stop before it writes to stderr itself.
-func (a *App) ExplainWait(ctx context.Context, api *openapi.ClientWithResponses, log string) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var done sync.WaitGroup
-	done.Go(func() {
-		said, pause := "", NoteDelay
-		for { // the API does not show a daemon as down at once
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-				return
-			}
-			if text := waitText(ctx, api, log, NoteDelay); text != "" && text != said {
-				Note(a.Err, "note: %s", text)
-				said, pause = text, 2*pause
-			}
-		}
-	})
-	return func() { cancel(); done.Wait() }
-}
-
-// ErrSlowAPI is the cause when the API has not answered a request in time.
-var ErrSlowAPI = errors.New("no answer")
-
-// waitText returns why a log can't be opened yet, or "" if that is unknown or ctx has ended. It
-// waits for the API's answer for at most patience.
-func waitText(ctx context.Context, api *openapi.ClientWithResponses, log string, patience time.Duration) string {
-	bounded, cancel := context.WithTimeoutCause(ctx, patience, ErrSlowAPI)
-	defer cancel()
-	rsp, err := Checked(api.GetLogWithResponse(bounded, log))
-	var problem *openapi.ProblemError
-	switch {
-	case ctx.Err() != nil:
-		return ""
-	case errors.As(err, &problem) && !openapi.IsProblem(err, openapi.ProblemUnavailable) && !openapi.IsProblem(err, openapi.ProblemEtcdNoSpace):
-		return "" // the open gets the same answer, and ends
-	case err != nil:
-		return fmt.Sprintf("log %s can't be opened without the API: %v; waiting (--timeout limits this)", log, err)
-	case rsp.JSON200 == nil:
-		return ""
-	}
-	if text := missingText(rsp.JSON200); text != "" {
-		return text + "; waiting for them (" + lostText(rsp.JSON200) + ")"
-	}
-	return unwrittenText(rsp.JSON200)
-}
-
-// unwrittenText reports how much of a new log's replicas is written if too few of them are
-// complete; else it returns "".
-func unwrittenText(l *openapi.Log) string {
-	var parts []string
-	set := Members(l)
-	for _, r := range set {
-		switch {
-		case r.State != openapi.ReplicaAllocated:
-		case r.Reported == nil:
-			parts = append(parts, r.DaemonID)
-		case r.Reported.UnwrittenBytes > 0:
-			parts = append(parts, r.DaemonID+" "+writtenText(r.Reported))
-		}
-	}
-	if len(set)-len(parts) >= int(l.AckQuorum) {
-		return ""
-	}
-	return fmt.Sprintf("%s is new; waiting until its replicas are created: %s", logTitle(l), strings.Join(parts, ", "))
-}
-
-// logTitle names a log as its user knows it.
-func logTitle(l *openapi.Log) string {
-	if l.Volume != "" {
-		return "the log of volume " + l.Volume
-	}
-	return "log " + l.Name
-}
-
-func writtenText(r *openapi.ReplicaSummary) string {
-	return fmt.Sprintf("%d%%", 100*(r.Bytes-r.UnwrittenBytes)/max(r.Bytes, 1))
-}
-
-// lostText says what to do about unavailable daemons.
-func lostText(l *openapi.Log) string {
-	const see = "see `graven daemon ls` and, if they are permanently lost, "
-	switch {
-	case l.Volume == "":
-		return "--timeout limits this; " + see + "`graven log recover --help`"
-	case len(unavailable(l)) == len(Members(l)):
-		return see + "`graven volume recover " + l.Volume + " --new-log`"
-	}
-	return see + "`graven volume recover " + l.Volume + "`"
-}
-
-// unavailable returns the daemons of the set whose replicas can't be used.
-func unavailable(l *openapi.Log) (down []string) {
-	for _, r := range Members(l) {
-		if IsUnavailable(&r) {
-			down = append(down, r.DaemonID)
-		}
-	}
-	return down
-}
-
-// IsUnavailable reports whether the replica can't be used now.
-func IsUnavailable(r *openapi.Replica) bool {
-	return r.DaemonState == openapi.DaemonDown || r.Missing || r.Lacks == openapi.LacksReach || r.Lacks == openapi.LacksDaemon
-}
-
-// missingText names the unavailable daemons if there are too many of them; else it returns "".
-func missingText(l *openapi.Log) string {
-	set, down := Members(l), unavailable(l)
-	if here := len(set) - len(down); here >= int(l.AckQuorum) {
-		return ""
-	}
-	return fmt.Sprintf("%s needs %d of its %d replicas, but those on %s are unavailable",
-		logTitle(l), l.AckQuorum, len(set), strings.Join(down, ", "))
-}
-
-// Sleep waits for the duration. It returns the cause if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

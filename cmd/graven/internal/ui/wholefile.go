@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/fault"
 )
 
 // WriteWhole creates a file atomically: the file appears under its name only when it is complete.
@@ -63,7 +65,7 @@ func fillUnnamed(f *os.File, path string, fill func(*os.File) error) error {
 // WantNoFile returns an error if the path exists.
 func WantNoFile(path string) error {
 	if _, err := os.Lstat(path); err == nil {
-		return WithHint(fmt.Errorf("%s already exists", path), "choose another file, or delete this one; to write to a device, redirect the standard output")
+		return fault.WithHint(fmt.Errorf("%s already exists", path), "choose another file, or delete this one; to write to a device, redirect the standard output")
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 )
@@ -86,7 +87,7 @@ func CheckMetricsAddress(address string) error {
 	}
 	host, _, err := net.SplitHostPort(address)
 	if err != nil || !Loopback(host) {
-		return Usagef("--metrics-listen is %q: must be HOST:PORT on this machine, such as 127.0.0.1:0", address)
+		return fault.Invalidf("--metrics-listen is %q: must be HOST:PORT on this machine, such as 127.0.0.1:0", address)
 	}
 	return nil
 }

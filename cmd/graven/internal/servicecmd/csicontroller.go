@@ -1,0 +1,119 @@
+package servicecmd
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/csi"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+func newCSIController(a *ui.App) *cobra.Command {
+	var fl CSIFlags
+	var lostAfter time.Duration
+	cmd := &cobra.Command{
+		Use:   "controller",
+		Short: "Make and publish volumes and snapshots for Kubernetes",
+		Long: `Create volumes and snapshots for Kubernetes, and publish them to nodes. This
+process must reach the API, the agents and the volumes' stores. It keeps no
+state.
+
+With --lost-after, it marks a node as out of service when neither Kubernetes nor
+Graven can reach the node, so that its pods start elsewhere. It does not mark a
+node that has volumes of other drivers.`,
+		Example: `  graven csi controller --endpoint /csi/csi.sock --lost-after 1m`,
+		Args:    ui.Exactly(),
+	}
+	fl.Register(cmd.Flags())
+	ui.DurationVar(cmd.Flags(), &lostAfter, "lost-after", 0, "mark a node as out of service that is unreachable for this time; 0 for never")
+
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		log, err := ui.NewLogger(a.LogTo(), "info")
+		if err != nil {
+			return err
+		}
+		c, err := newController(a, log, fl.Cluster)
+		if err != nil {
+			return err
+		}
+		if lostAfter > 0 {
+			l := &csi.LostNodes{Controller: c, After: lostAfter, Logger: log}
+			if err := inPod(l); err != nil {
+				return fault.WithHint(fmt.Errorf("--lost-after: %w", err), "it needs a pod with a service account")
+			}
+			defer wait.Background(cmd.Context(), l.Run)()
+		}
+		return ServeCSI(cmd.Context(), a, fl, csi.Options{Logger: log, Controller: c})
+	}
+	return cmd
+}
+
+// newController connects the CSI controller to the operations on volumes.
+func newController(a *ui.App, log *slog.Logger, cluster string) (*csi.Controller, error) {
+	transport, err := a.TransportSettings()
+	if err != nil {
+		return nil, err
+	}
+	o, err := a.VolumeOptions(transport)
+	if err != nil {
+		return nil, err
+	}
+	m, err := manage.New(o)
+	if err != nil {
+		return nil, err
+	}
+	byTCP, err := quietVolumes(a, log, verbs.TCP) // RDMA would reserve memory for a log that is only opened and closed
+	if err != nil {
+		return nil, err
+	}
+	return &csi.Controller{
+		API: o.API, Cluster: cluster, MaxSize: format.MaxSize, Volumes: m, Logger: log,
+		Changes: func(ctx context.Context, id, older, newer string, from uint64, f func(off, n uint64) error) error {
+			return m.Changes(ctx, manage.SnapshotName{Volume: id, Snapshot: newer}, older, int64(from), func(off, n int64) error { return f(uint64(off), uint64(n)) })
+		},
+		Fence: func(ctx context.Context, v *openapi.Volume, host, entry string) error {
+			err := byTCP.Fence(ctx, v, "csi controller", host, entry)
+			if logopen.LacksReplicas(err) || errors.Is(err, context.DeadlineExceeded) { // else a volume whose log is lost could never be deleted
+				log.Warn("the node is not fenced until the next one opens the volume", "volume", v.Name, "err", err)
+				return nil
+			}
+			return err
+		},
+	}, nil
+}
+
+// inPod finds the API of Kubernetes as it is given to each pod.
+func inPod(l *csi.LostNodes) error {
+	const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
+	authority, err := os.ReadFile(account + "ca.crt")
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(authority)
+	l.Kubernetes = "https://" + net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"))
+	l.HTTP = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}}
+	l.Token = func() (string, error) { // it is renewed
+		token, err := os.ReadFile(account + "token")
+		return strings.TrimSpace(string(token)), err
+	}
+	return nil
+}

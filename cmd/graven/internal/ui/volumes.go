@@ -1,0 +1,76 @@
+package ui
+
+import (
+	"cmp"
+	"os"
+	"slices"
+
+	"github.com/gravenio/graven/internal/hostname"
+	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// VolumeOptions returns the options with which a command opens volumes.
+func (a *App) VolumeOptions(transport TransportFlags) (o manage.Options, err error) {
+	if o.API, err = a.Client(); err != nil {
+		return o, err
+	}
+	transport.Via = cmp.Or(transport.Via, string(verbs.Auto))
+	if o.Daemons, err = a.Daemons(transport); err != nil {
+		return o, err
+	}
+	o.Hostname, _ = hostname.Or(textfile.Word(os.Getenv(settings.Variable("hostname")))) // an invalid name is on no list of hosts
+	o.Dedicated = true
+	o.Logger, err = NewLogger(a.LogTo(), "warn")
+	return o, err
+}
+
+// Volumes returns the operations on volumes. They show their notices and their progress.
+func (a *App) Volumes(transport TransportFlags) (*manage.Manager, error) {
+	o, err := a.VolumeOptions(transport)
+	if err != nil {
+		return nil, err
+	}
+	return a.VolumesWith(o)
+}
+
+// VolumesWith is Volumes with options that the command has changed.
+func (a *App) VolumesWith(o manage.Options) (*manage.Manager, error) {
+	m, err := manage.New(o)
+	if err != nil {
+		return nil, err
+	}
+	return m.WithFeedback(a.Notify, a.ProgressLines()), nil
+}
+
+// Notify shows a notice.
+func (a *App) Notify(n manage.Notice) {
+	switch {
+	case n.Level == manage.LevelWarning:
+		Note(a.Err, "warning: %s", n.Text)
+	case n.Level == manage.LevelNote:
+		Note(a.Err, "note: %s", n.Text)
+	case n.Level == manage.LevelInfo, a.Output != OutputJSON:
+		Note(a.Err, "%s", n.Text)
+	}
+}
+
+// ProgressLines returns a callback that shows the progress of one operation at a time. It shows
+// the steps that can take hours only on a terminal, so that they don't fill the log of a script.
+func (a *App) ProgressLines() func(manage.Progress) {
+	long := []manage.Step{manage.StepInspect, manage.StepImport, manage.StepCompare, manage.StepExport}
+	lines := map[manage.Step]*WaitLine{}
+	return func(p manage.Progress) {
+		line := cmp.Or(lines[p.Step], &WaitLine{App: a})
+		switch {
+		case p.Ended:
+			_ = line.Ended(nil)
+			delete(lines, p.Step)
+		case IsTerminal(a.Err) || !slices.Contains(long, p.Step):
+			lines[p.Step] = line
+			line.Progress(p.Text)
+		}
+	}
+}

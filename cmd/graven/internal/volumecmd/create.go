@@ -1,0 +1,201 @@
+package volumecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/limits"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/verbs"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/manage"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+func newCreate(a *ui.App) *cobra.Command {
+	var r ui.PlacementFlags
+	var ack, minCopies int32
+	var store, from string
+	var bytes ui.Size
+	var block blockSize
+	var source imageFlags
+	var transport ui.TransportFlags
+	replicas := int32(limits.DefaultReplicas)
+	capacity := ui.Size(limits.DefaultLogCapacity)
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a volume",
+		Long: `Create a volume: a disk that virtual machines and kernels use over NBD. A write
+is acknowledged when an ack quorum of daemons has it in the volume's log. Later
+the gateway moves it to the store, which keeps everything else.
+
+Usually the store is two copies on the disks of different daemons (--store
+cluster://). It can also be a folder, or
+s3://BUCKET/PREFIX?endpoint=URL&region=REGION. Endpoint and region can also come
+from AWS_ENDPOINT_URL and AWS_REGION. The keys come from AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials. A volume is as safe as its store:
+a folder on this host's disk is lost with it.
+
+With --from, the volume is a copy-on-write clone: it starts from a snapshot, in
+the same store, and no data is copied. It takes a moment, whatever the size. The
+snapshot and the origin can be deleted before the clone: the store keeps what
+the clone needs. This host must reach the store.
+
+--from also takes a disk image, or - for one on the standard input, and copies
+it to the new disk. Raw images and files from ` + "`graven volume export`" + ` are read
+directly; other formats need qemu-img. The disk is as large as the image, unless
+--size makes it larger. The command says which format it has found, and checks
+the image as ` + "`graven volume import`" + ` does. Name the format with --format if a
+guest could have written the beginning of the file. If the copy fails, the
+volume is deleted; if the command is killed, repeat it.`,
+		Example: `  graven volume create v1 --size 10GiB
+  graven volume create v1 --size 1TiB --store s3://volumes
+  graven volume create v1 --size 1TiB --store /mnt/nfs/volumes
+  graven volume create v2 --from v1@monday
+  graven volume create v2 --from v1@monday --size 20GiB
+  graven volume create v3 --from debian-12.qcow2 --size 20GiB
+  xz -dc image.raw.xz | graven volume create v4 --from -`,
+		Args: ui.Exactly("NAME"),
+	}
+	f := cmd.Flags()
+	f.Var(&bytes, "size", "size of the disk, a multiple of 4KiB up to "+words.FlagSize(format.MaxSize))
+	f.StringVar(&from, "from", "", "begin the disk as `VOLUME@SNAPSHOT`, or as an image file; - for the standard input")
+	source.register(f)
+	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
+	f.Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096 (default 512, or that of a clone's origin)")
+	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: the minimum number of copies of a write; with 2, writes wait while no host has room for a second copy")
+	f.Int32Var(&replicas, "replicas", replicas, "number of the log's replicas, 1 to 7, each on another daemon")
+	f.Int32Var(&ack, "ack", 0, "ack quorum: how many replicas must persist a write before it is acknowledged, from a majority (the default) to all")
+	f.Var(&capacity, "capacity", "size of the log's ring, 64MiB or more; the gateway needs as much memory")
+	ui.FormerFlag(f, "capacity", "log-capacity")
+	r.Register(f)
+	transport.Register(f, verbs.Auto)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		o := manage.CreateOptions{
+			Size: int64(bytes), Store: store, BlockSize: int32(block), MinCopies: minCopies, Replicas: replicas, AckQuorum: ack, LogCapacity: int64(capacity),
+		}
+		if err := cmp.Or(r.Check(), checkCreate(cmd.Flags(), &o, from, source)); err != nil {
+			return err
+		}
+		var err error
+		switch o.Placement = r.Placement(); {
+		case isImage(from):
+			o.Image, err = source.image(a, from)
+		case from != "":
+			if o.From, err = manage.ParseSnapshotName(from); err != nil {
+				err = fault.Invalidf("--from: there is no file %s, and %s", from, err)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return r.Explain(create(cmd.Context(), a, transport, args[0], o))
+	}
+	return cmd
+}
+
+// checkCreate says what is wrong with the flags.
+func checkCreate(f *pflag.FlagSet, o *manage.CreateOptions, from string, source imageFlags) error {
+	if f.Changed("size") {
+		if err := limits.CheckVolumeSize("--size", o.Size); err != nil {
+			return err
+		}
+	}
+	switch {
+	case from == "" && !f.Changed("size"):
+		return fault.Invalidf("--size is missing, such as --size 10GiB")
+	case from != "" && !isImage(from) && o.Store != "":
+		return fault.Invalidf("--store can't be combined with --from: a clone is in the store of the other volume")
+	case source != imageFlags{} && !isImage(from):
+		return fault.Invalidf("--format and --no-space-check are for an image: name one with --from FILE")
+	case o.Replicas < 1:
+		return fault.Invalidf("--replicas is %d: must be 1 to 7", o.Replicas)
+	case o.LogCapacity < limits.MinLogCapacity:
+		return fault.Invalidf("--capacity is %s: must be 64MiB or more", words.Size(o.LogCapacity))
+	case o.MinCopies < 1 || o.MinCopies > 2:
+		return fault.Invalidf("--min-copies is %d: must be 1 or 2", o.MinCopies)
+	case f.Changed("ack") && o.AckQuorum < 1:
+		return fault.Invalidf("--ack is %d: must be at least a majority of the %d replicas", o.AckQuorum, o.Replicas)
+	}
+	return nil
+}
+
+// isImage reports whether --from names an image and not a snapshot.
+func isImage(from string) bool {
+	if from == "-" {
+		return true
+	}
+	if _, err := manage.ParseSnapshotName(from); err == nil || from == "" {
+		return false
+	}
+	info, err := os.Stat(from)
+	return err == nil && !info.IsDir() || strings.Contains(from, "/")
+}
+
+// create creates a volume, and prints it. The warnings come last, where the user sees them.
+func create(ctx context.Context, a *ui.App, transport ui.TransportFlags, name string, o manage.CreateOptions) error {
+	m, err := a.Volumes(transport)
+	if err != nil {
+		return err
+	}
+	var warnings []manage.Notice
+	defer func() {
+		for _, n := range warnings {
+			a.Notify(n)
+		}
+	}()
+	r, err := m.WithFeedback(func(n manage.Notice) {
+		if n.Level == manage.LevelWarning {
+			warnings = append(warnings, n)
+		} else {
+			a.Notify(n)
+		}
+	}, a.ProgressLines()).Create(ctx, name, o)
+	if err != nil {
+		return err
+	}
+	v := &r.Record
+	if err := a.ShowValue(v, func(t *ui.Table) { volumeDetails(t, v) }); err != nil {
+		return err
+	}
+	switch {
+	case apicall.InCluster(v):
+		ui.Note(a.Err, "\nThe store is %s.", copiesPlace(v))
+	case o.From.Volume == "":
+		ui.Note(a.Err, "\nThe store is %s.", storeText(r.Place))
+	}
+	return nil
+}
+
+// storeText says what kind of place a store is, and what that means for its volumes.
+func storeText(p objects.Place) string {
+	switch p.Kind {
+	case objects.KindLocal:
+		return p.Text + ": if this host is lost, so is the volume.\nFor production, use the daemons' disks (--store cluster://), S3 or a network file system"
+	case objects.KindVolatile:
+		return p.Text + ": the volume does not survive a restart of this host"
+	case objects.KindUnproven:
+		return p.Text + ". Graven can't tell whether it has a volatile write cache:\n" +
+			"make sure that a sync returns only when the data are safe"
+	}
+	return p.Text + ": the volume is as safe as that"
+}
+
+// copiesPlace says where a volume's copies are.
+func copiesPlace(v *openapi.Volume) string {
+	hosts := make([]string, len(v.Copies))
+	for i := range v.Copies {
+		hosts[i] = v.Copies[i].DaemonID
+	}
+	return fmt.Sprintf("%d copies, on the disks of %s", len(hosts), strings.Join(hosts, " and "))
+}

@@ -1,0 +1,64 @@
+package volumecmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+func newRm(a *ui.App) *cobra.Command {
+	var yes, keep, snapshots bool
+	cmd := &cobra.Command{
+		Use:   "rm NAME",
+		Short: "Delete a volume and its data",
+		Long: `Permanently delete a volume, its log, and its objects in the store. At a
+terminal, the command first asks for the volume's name. If it is interrupted,
+repeat it. A volume that has snapshots is deleted only with --snapshots. Its
+clones stay: the store keeps what they need until the last clone is deleted. A
+volume with clones is deleted before its objects. If the command is interrupted
+in between, the remaining objects are removed with the last clone.`,
+		Example: `  graven volume rm v1
+  graven volume rm v1 --yes           # in a script
+  graven volume rm v1 --snapshots     # with its snapshots
+  graven volume rm v1 --keep-objects  # if the store no longer exists`,
+		Args: ui.Exactly("NAME"),
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
+	cmd.Flags().BoolVar(&keep, "keep-objects", false, "leave the volume's objects in the store")
+	cmd.Flags().BoolVar(&snapshots, "snapshots", false, "delete the volume's snapshots, too")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		m, err := a.Volumes(ui.TransportFlags{})
+		if err != nil {
+			return err
+		}
+		o := manage.DeleteOptions{Snapshots: snapshots, KeepObjects: keep}
+		if !yes {
+			o.Confirm = func(ctx context.Context, v *openapi.Volume) error {
+				if !ui.IsTerminal(a.In) {
+					return fault.Invalidf("deleting a volume needs a confirmation: run the command at a terminal, or with --yes")
+				}
+				ui.Note(a.Err, "This deletes the disk %s of %s with all its data.%s", v.Name, words.Size(v.SizeBytes), clonesStay(v))
+				return a.Confirm(ctx, "volume's name", v.Name)
+			}
+		}
+		if _, err := m.Delete(cmd.Context(), args[0], o); err != nil {
+			return err
+		}
+		return a.ShowRemoved("volume", args[0])
+	}
+	return cmd
+}
+
+func clonesStay(v *openapi.Volume) string {
+	if len(v.Clones) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Its clones stay: %s.", words.Clones(v))
+}

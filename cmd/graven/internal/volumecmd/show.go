@@ -1,0 +1,181 @@
+package volumecmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+func newShow(a *ui.App) *cobra.Command {
+	return &cobra.Command{
+		Use:     "show NAME",
+		Short:   "Show one volume with its gateway, log, and store or copies",
+		Example: `  graven volume show v1`,
+		Args:    ui.Exactly("NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := a.Client()
+			if err != nil {
+				return err
+			}
+			rsp, err := apicall.Checked(api.GetVolumeWithResponse(cmd.Context(), args[0]))
+			if err != nil {
+				return apicall.VolumeHint(err)
+			}
+			v, err := apicall.Decoded[openapi.Volume](rsp.Body)
+			if err != nil {
+				return err
+			}
+			return a.Show(rsp.Body, func(t *ui.Table) { volumeDetails(t, &v) })
+		},
+	}
+}
+
+func volumeDetails(t *ui.Table, v *openapi.Volume) {
+	t.Row("volume", v.Name)
+	t.Row("volume ID", v.VolumeID)
+	t.Row("state", v.State)
+	if v.Adopting {
+		t.Row("adoption", fmt.Sprintf("not finished: repeat `graven volume adopt %s`", v.Name))
+	}
+	t.Row("size", words.Size(v.SizeBytes))
+	if v.BlockSizeBytes != 0 {
+		t.Row("block size", v.BlockSizeBytes)
+	}
+	if r := v.Report; r != nil {
+		t.Row("used", words.Size(r.UsedBytes))
+	}
+	if len(v.Hosts) > 0 {
+		t.Row("host", listedText(v.Hosts))
+	}
+	if w := v.Log.Writer; w != nil {
+		t.Row("gateway", words.Writer(w)+", since "+t.Stamp(w.Since)+writesText(v))
+	}
+	if g := v.LostGateway; g != nil {
+		t.Row("lost gateway", fmt.Sprintf("on %s; start it again there, or run `graven volume release %s` there", g.Host, v.Name))
+	}
+	if v.UnfinishedImport != nil {
+		t.Row("import", apicall.ImportText(v))
+	}
+	if v.SnapshotCount > 0 {
+		t.Row("snapshots", v.SnapshotCount)
+	}
+	if len(v.Clones) > 0 {
+		t.Row("clones", words.Clones(v))
+	}
+	if c := v.ClonedFrom; c != nil {
+		text := manage.SnapshotName{Volume: c.Volume, Snapshot: c.Snapshot}.String()
+		if c.Retired != nil {
+			text += "; that volume was deleted, and the store keeps what its clones need"
+		}
+		t.Row("cloned from", text)
+	}
+	unreadableRow(t, v)
+	t.Row("store", storeURLs(v))
+	for _, f := range v.FormerStores {
+		if !f.Emptied {
+			t.Row("still has objects", f.URL)
+		}
+	}
+	if r := v.Report; r != nil {
+		if r.StoredBytes > 0 {
+			t.Row("stored", storedText(r))
+		}
+		t.Row("not stored yet", unstoredText(r))
+		if r.UncopiedBytes > 0 {
+			t.Row("not copied yet", uncopiedText(r))
+		}
+		if r.CopyError != "" {
+			t.Row("copying's error", r.CopyError)
+		}
+		if r.FormatVersion == format.Version1 {
+			t.Row("format", fmt.Sprintf("1; `graven volume upgrade %s` lets all unused space be freed", v.Name))
+		}
+		if r.WaitsFor != "" && v.State == openapi.VolumeServed {
+			t.Row("writes wait for", r.WaitsFor)
+		}
+		if r.StoreError != "" {
+			t.Row("store's error", r.StoreError)
+		}
+		if r.Damage != "" {
+			t.Row("damage", r.Damage)
+		}
+		t.Row("reported", t.Stamp(r.At))
+	}
+	if v.Log.Owner != "" {
+		t.Row("owner", ui.OwnerText(&v.Log))
+	}
+	t.Row("created", t.Stamp(v.CreatedAt))
+	t.Row("log", fmt.Sprintf("%s, %s, %s", v.Log.Name, v.Log.State, words.Size(v.Log.CapacityBytes)))
+	t.Row("acknowledged by", fmt.Sprintf("%d of %d", v.Log.AckQuorum, len(apicall.Members(&v.Log))))
+	ui.ReplicaRows(t, &v.Log)
+	copyRows(t, v)
+}
+
+// storedText says what the store takes, and what of that is about to be deleted.
+func storedText(r *openapi.VolumeReport) string {
+	if r.FreeingBytes > 0 {
+		return fmt.Sprintf("%s, %s of it being freed", words.Size(r.StoredBytes), words.Size(r.FreeingBytes))
+	}
+	return words.Size(r.StoredBytes)
+}
+
+func unstoredText(r *openapi.VolumeReport) string {
+	text := words.Size(r.UnstoredBytes)
+	if r.UnstoredSince != nil {
+		text += ", the oldest for " + r.At.Sub(*r.UnstoredSince).Round(time.Second).String()
+	}
+	return text
+}
+
+// uncopiedText says how much the copy that is being filled still lacks.
+func uncopiedText(r *openapi.VolumeReport) string {
+	text := words.Size(r.UncopiedBytes)
+	if r.UncopiedSeconds > 0 {
+		text += ", for about " + ui.SecondsText(float64(r.UncopiedSeconds)) + " more"
+	}
+	return text
+}
+
+// copyRows lists a volume's copies on the daemons' disks.
+func copyRows(t *ui.Table, v *openapi.Volume) {
+	copyTable(t, "COPY ON", v.Copies, v.Log.Epoch > 0)
+	originRows(t, v)
+}
+
+func copyTable(t *ui.Table, title string, copies []openapi.VolumeCopy, opened bool) {
+	if len(copies) == 0 {
+		return
+	}
+	_ = t.Flush()
+	t.Row()
+	t.Row(title, "DISK", "COPY", "SIZE", "DAMAGED OBJECTS")
+	for i := range copies {
+		c := &copies[i]
+		state := "incomplete"
+		switch {
+		case c.Missing > 0:
+			state = "lacks objects"
+		case c.Complete:
+			state = "complete"
+		case !opened:
+			state = "new"
+		}
+		disk := string(c.State)
+		if c.AwaySeconds > 0 {
+			disk += " for " + ui.SecondsText(c.AwaySeconds)
+		}
+		stored := ""
+		if c.Bytes > 0 { // its daemon has reported it
+			stored = words.Size(c.Bytes)
+		}
+		t.Row(c.DaemonID, disk, state, stored, c.Damaged)
+	}
+}

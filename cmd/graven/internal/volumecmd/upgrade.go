@@ -1,0 +1,46 @@
+package volumecmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/rdmaio/verbs"
+)
+
+func newUpgrade(a *ui.App) *cobra.Command {
+	var transport ui.TransportFlags
+	cmd := &cobra.Command{
+		Use:   "upgrade NAME",
+		Short: "Upgrade a volume to the newest format",
+		Long: `Upgrade a volume from an older release to the newest format. No data is moved,
+and the upgrade takes a moment. From then on, garbage collection also
+merges partly used objects, and a disk of more than 1 TiB has shorter
+checkpoints. Release 0.2.0 can't serve the volume any more, and releases before
+0.5.0 can't serve a disk of more than 1 TiB.
+
+Stop the volume's gateway first, and start it again afterwards. Guests wait
+meanwhile.`,
+		Example: `  graven volume upgrade v1`,
+		Args:    ui.Exactly("NAME"),
+	}
+	transport.Register(cmd.Flags(), verbs.Auto)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		m, err := a.Volumes(transport)
+		if err != nil {
+			return err
+		}
+		r, err := m.Upgrade(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		ui.Note(a.Err, "Start the volume's gateway again.")
+		return a.ShowValue(map[string]any{"volume": r.Volume, "format_version": r.FormatVersion, "short_checkpoints": r.ShortCheckpoints}, func(t *ui.Table) {
+			t.Row("volume", r.Volume)
+			t.Row("format", r.FormatVersion)
+			if r.ShortCheckpoints {
+				t.Row("checkpoints", "short")
+			}
+		})
+	}
+	return cmd
+}
