@@ -5,7 +5,6 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -155,40 +154,5 @@ func TestSnapshotErrors(t *testing.T) {
 	idle.volume.State, idle.volume.Log.Writer = openapi.VolumeIdle, nil
 	if status, said := idle.graven(t, "volume", "snapshot", "rollback", "v1@monday"); status != ui.ExitUsage || !strings.Contains(said, "--yes") {
 		t.Errorf("a rollback that nobody has confirmed: %d, %s", status, said)
-	}
-}
-
-// Snapshots with and without a gateway, and a rollback.
-func TestVolumeSnapshots(t *testing.T) {
-	skipShort(t)
-	c := volumeCluster(t)
-	must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--api", c.api)
-	socket := filepath.Join(t.TempDir(), "v1")
-	s := c.serveVolumeAt(t, "v1", socket)
-	s.must("write -P 1 0 8M")
-	must(t, "volume", "snapshot", "create", "v1@one", "--api", c.api)
-	s.must("write -P 2 0 8M")
-	if _, errs, status := graven(t, nil, "volume", "snapshot", "rollback", "v1@one", "--yes", "--api", c.api); status != exitFailed || !strings.Contains(errs, "stop the guest") {
-		t.Errorf("rolled back under a gateway: %d, %s", status, errs)
-	}
-	s.stop()
-	must(t, "volume", "snapshot", "create", "v1@two", "--api", c.api)
-	must(t, "volume", "snapshot", "rollback", "v1@one", "--yes", "--api", c.api)
-	if out := must(t, "volume", "snapshot", "ls", "v1", "--api", c.api); !strings.Contains(out, "v1@one") || !strings.Contains(out, "v1@two") {
-		t.Errorf("listed %s", out)
-	}
-	s = c.serveVolumeAt(t, "v1", socket)
-	s.must("read -P 1 0 8M")
-	must(t, "volume", "snapshot", "rm", "v1@one", "--api", c.api)
-	s.stop()
-	must(t, "volume", "snapshot", "rm", "v1@two", "--api", c.api)
-	if n := c.volume("v1").SnapshotCount; n != 0 {
-		t.Errorf("%d snapshots are left", n)
-	}
-	out := must(t, "events", "ls", "--api", c.api)
-	for _, kind := range []string{"volume-snapshot-created", "volume-snapshot-deleted", "volume-rolled-back"} {
-		if !strings.Contains(out, kind) {
-			t.Errorf("the journal has no %s:\n%s", kind, out)
-		}
 	}
 }

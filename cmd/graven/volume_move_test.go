@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/volume/objects"
 )
 
 // moveTo has the volume move, while f does something, and waits until it has arrived.
@@ -88,37 +87,6 @@ func TestVolumeMove(t *testing.T) {
 	h.compareStored()
 	h.stopGateway()
 	h.compareStored()
-}
-
-// A volume is deleted while it is being moved: neither store keeps anything of it.
-func TestVolumeDeletedOnItsWay(t *testing.T) {
-	skipShort(t)
-	c := volumeCluster(t)
-	from, to := t.TempDir(), t.TempDir()
-	must(t, "volume", "create", "v1", "--size", "64MiB", "--capacity", "64MiB", "--store", from, "--api", c.api)
-	s := c.serveVolume(t, "v1")
-	s.must("write -P 1 0 1M")
-	s.stop()
-	storeID, err := objects.CreateFolder(to, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	api, err := openapi.NewClientWithResponses(c.api)
-	if err != nil {
-		t.Fatal(err)
-	}
-	v := c.volume("v1")
-	rsp, err := api.MoveVolumeWithResponse(t.Context(), "v1", openapi.VolumeStore{StoreID: storeID, URL: "file://" + to})
-	if err != nil || openapi.Check(rsp) != nil {
-		t.Fatal(err, openapi.Check(rsp))
-	}
-	if out := must(t, "volume", "show", "v1", "--api", c.api); !strings.Contains(out, "file://"+from+", moving to file://"+to) {
-		t.Errorf("it is shown as\n%s", out)
-	}
-	must(t, "volume", "rm", "v1", "--yes", "--api", c.api)
-	if n := objectsIn(t, from, v.VolumeID) + objectsIn(t, to, v.VolumeID); n > 0 {
-		t.Errorf("%d objects are left", n)
-	}
 }
 
 // A volume moves to S3 and back, whose server is away for a while, while clients use it and its gateway is killed.

@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/miniotest"
 	"github.com/gravenio/graven/openapi"
@@ -83,20 +82,6 @@ func (c *cluster) volume(name string) openapi.Volume {
 		c.t.Fatalf("%v", err)
 	}
 	return v
-}
-
-// hasNoCopies checks that no volume has a copy on record.
-func (c *cluster) hasNoCopies() {
-	c.t.Helper()
-	list, err := apicall.Decoded[openapi.DaemonList]([]byte(must(c.t, "daemon", "ls", "--api", c.api, "-o", "json")))
-	if err != nil || len(list.Items) != 3 {
-		c.t.Fatalf("%d daemons, %v", len(list.Items), err)
-	}
-	for _, d := range list.Items {
-		if d.Store == nil || d.Store.VolumeCount != 0 {
-			c.t.Fatalf("%s still has copies: %+v", d.DaemonID, d.Store)
-		}
-	}
 }
 
 // awaitNoCopies waits until the agents have removed all copies of volumes from their disks.
@@ -269,68 +254,6 @@ func TestVolumeCannotBeServed(t *testing.T) {
 }
 
 func mib(n int) string { return strconv.Itoa(n) + "M" }
-
-// A store that isn't the volume's is refused, whatever looks like it.
-func TestVolumeStoreIsNotMounted(t *testing.T) {
-	skipShort(t)
-	c := volumeCluster(t)
-	store := t.TempDir()
-	must(t, "volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--store", store, "--api", c.api)
-	moved := store + "-moved"
-	if err := os.Rename(store, moved); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(moved) })
-	refused := func(what, want string) {
-		t.Helper()
-		if _, errs, status := graven(t, nil, "volume", "serve", "v1", "--api", c.api, "--socket", filepath.Join(t.TempDir(), "v1")); status != 1 || !strings.Contains(errs, want) {
-			t.Errorf("%s: %d, %s", what, status, errs)
-		}
-	}
-	refused("no folder", "no such file or directory")
-	if err := os.Mkdir(store, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	refused("an empty folder", "mount")
-	must(t, "volume", "create", "v2", "--size", "1GiB", "--log-capacity", "64MiB", "--store", store, "--api", c.api)
-	refused("another store", "not the volume's store")
-	if _, errs, status := graven(t, nil, "volume", "rm", "v1", "--yes", "--api", c.api); status != 1 || !strings.Contains(errs, "--keep-objects") {
-		t.Errorf("remove without the store: %d, %s", status, errs)
-	}
-	must(t, "volume", "rm", "v1", "--yes", "--keep-objects", "--api", c.api)
-}
-
-// A store that has moved is used at its new place, and no other folder is.
-func TestVolumeFollowsItsStore(t *testing.T) {
-	skipShort(t)
-	c := volumeCluster(t)
-	store, socket := t.TempDir(), filepath.Join(t.TempDir(), "v1")
-	must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.api)
-	moved := filepath.Join(t.TempDir(), "moved")
-	if err := os.Rename(store, moved); err != nil {
-		t.Fatal(err)
-	}
-	if _, errs, status := graven(t, nil, "volume", "serve", "v1", "--api", c.api, "--socket", socket); status != 1 {
-		t.Errorf("without its store: %d, %s", status, errs)
-	}
-	if _, errs, status := graven(t, nil, "volume", "set", "v1", "--store", t.TempDir(), "--api", c.api); status != 1 || !strings.Contains(errs, "graven-store") {
-		t.Errorf("another folder: %d, %s", status, errs)
-	}
-	must(t, "volume", "set", "v1", "--store", moved, "--api", c.api)
-	if out := must(t, "volume", "show", "v1", "--api", c.api); !strings.Contains(out, moved) {
-		t.Errorf("the volume is not shown there: %s", out)
-	}
-	again := filepath.Join(t.TempDir(), "again")
-	if err := os.Rename(moved, again); err != nil {
-		t.Fatal(err)
-	}
-	must(t, "volume", "move", "v1", "--store", again, "--api", c.api) // the same store, so it only records the place
-	g := start(t, nil, "volume", "serve", "v1", "--api", c.api, "--socket", socket)
-	g.await(t, "is ready at")
-	if out := must(t, "events", "ls", "--kind", "volume-store-moved", "--api", c.api); !strings.Contains(out, "v1") {
-		t.Errorf("the journal has %s", out)
-	}
-}
 
 // startS3 starts a server with the bucket "volumes", and sets its keys in the environment.
 func startS3(t *testing.T) *miniotest.Server {

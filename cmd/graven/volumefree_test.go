@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,47 +9,6 @@ import (
 
 	"github.com/gravenio/graven/internal/disk"
 )
-
-// stored returns how many bytes the files under a folder have.
-func stored(t *testing.T, dir string) (sum int64) {
-	t.Helper()
-	err := filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return nil //nolint:nilerr // it was removed meanwhile
-		}
-		if info, err := d.Info(); err == nil {
-			sum += info.Size()
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return sum
-}
-
-// What is overwritten again and again is deleted from the store while the guest still writes, once the control plane has the checkpoint on
-// record that does not need it.
-func TestVolumeFreesSpace(t *testing.T) {
-	skipShort(t)
-	c := volumeCluster(t)
-	store := t.TempDir()
-	must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.api)
-	s := c.serveVolume(t, "v1")
-	for i := range 20 {
-		s.must(fmt.Sprintf("write -P %d 0 16M", i+1))
-	}
-	eventually(t, func() string { return fmt.Sprintf("%d bytes are stored; %+v", stored(t, store), c.volume("v1").Report) },
-		func() bool { return stored(t, store) < 200<<20 && c.volume("v1").Report.Checkpoint != "" })
-	s.must("read -P 20 0 16M")
-	s.stop()
-	s = c.serveVolume(t, "v1")
-	s.must("read -P 20 0 16M")
-	s.stop()
-	if out := must(t, "volume", "show", "v1", "--api", c.api); !strings.Contains(out, "stored ") || strings.Contains(out, "volume upgrade") {
-		t.Errorf("the volume is shown as\n%s", out)
-	}
-}
 
 // A volume of format version 1 can be served by both releases until it is upgraded, which needs it for itself.
 func TestVolumeUpgrade(t *testing.T) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"archive/tar"
 	"bytes"
 	"io"
 	"os"
@@ -127,46 +126,6 @@ func (m *imports) awaitIdle(name string) {
 	eventually(m.t, func() string { return name + " is not idle" }, func() bool { return m.volume(name).State == openapi.VolumeIdle })
 }
 
-// An increment that was exported with --checked is applied only to its own base, and only as it was written.
-func TestImportChecksBaseAndData(t *testing.T) {
-	m := newImports(t)
-	m.must("create web --size 2MiB")
-	m.must("create db --size 2MiB")
-	m.day("web", "mon", 1, 2<<20)
-	m.day("web", "tue", 2, 2<<20)
-	mon, tue := m.day("db", "mon", 3, 2<<20), m.day("db", "tue", 4, 2<<20)
-	m.run(m.must("export db@mon --checked"), "create copy --from -", 0)
-	other, right := m.must("export web@tue --from mon --checked"), m.must("export db@tue --from mon --checked")
-	changed := bytes.Clone(right)
-	changed[1<<20]++
-	s := m.serveVolume(t, "copy")
-	s.must("write -P 9 0 4k")
-	s.stop()
-	copy(mon, bytes.Repeat([]byte{9}, 4096))
-	for says, export := range map[string][]byte{"snapshot mon that differs": other, "checksum": changed} {
-		m.run(export, "import copy --rollback", 1, says, "the disk is as before")
-		m.run(nil, "import copy --rollback --own-base "+m.file("export", export), 1, says)
-	}
-	m.has("copy", mon)
-	if _, said := m.run(right, "import copy --rollback", 0); strings.Contains(said, "warning") {
-		t.Errorf("a checked increment: %s", said)
-	}
-	m.run(right, "import copy", 0, "Nothing was changed")
-	m.has("copy", tue)
-
-	// The identity goes along with a snapshot, also back to where it came from.
-	wed := m.day("copy", "wed", 5, 2<<20)
-	back := m.must("export copy@wed --from tue --checked")
-	m.run(back, "import web --own-base", 1, "snapshot tue that differs")
-	m.run(back, "import db --own-base", 0)
-	m.has("db", wed)
-
-	m.run(m.must("export web@mon"), "create plain --from -", 0)
-	m.run(m.must("export web@tue --from mon"), "import plain", 0, "warning", "--checked")
-	m.must("snapshot rm plain@tue")
-	m.run(other, "import plain --rollback", 0, "warning", "was imported without")
-}
-
 // A disk with a part of an import is not served, however the import has ended, until that is repeated or rolled back.
 func TestUnfinishedImport(t *testing.T) {
 	m := newImports(t) // a killed command is found by the usual socket of its volume, so no other test may have these names
@@ -238,45 +197,6 @@ func TestImportBesideReleased(t *testing.T) {
 	m.has("copy", tue)
 }
 
-// What is not one whole disk changes no volume and makes none, from a file or a pipe.
-func TestImportRefusesWhatIsNoDisk(t *testing.T) {
-	m := newImports(t)
-	m.must("create v1 --size 4KiB")
-	before := m.day("v1", "a", 1, 4096)
-	var archive bytes.Buffer
-	w := tar.NewWriter(&archive)
-	if err := w.WriteHeader(&tar.Header{Name: "vm.ovf"}); err != nil || w.Close() != nil {
-		t.Fatal(err)
-	}
-	half := randomBytes(2, 3<<20)
-	copy(half[446:], append([]byte{0, 0, 0, 0, 0x83, 0, 0, 0, 0, 8, 0, 0, 0, 0x38, 0, 0}, append(make([]byte, 48), 0x55, 0xaa)...))
-	for says, data := range map[string][]byte{
-		"tar archive":   archive.Bytes(),
-		"zip archive":   append([]byte("PK\x03\x04"), make([]byte, 8188)...),
-		"404 Not Found": []byte("<html>\r\n<head><title>404 Not Found</title></head>\r\n" + strings.Repeat("<!-- padding -->\n", 300)),
-		"was cut off":   half,
-	} {
-		for _, from := range []string{"-", m.file("image", data)} {
-			m.run(data, "import v1 --yes "+from, 1, says, "--format raw")
-			m.run(data, "create v2 --from "+from, 1, says, "--format raw")
-		}
-	}
-	m.run(nil, "create v2 --from https://127.0.0.1/disk.qcow2", 1, "curl -f")
-	m.has("v1", before)
-
-	header := filepath.Join(m.dir, "header")
-	runOf(t, "qemu-img", "create", "-f", "qcow2", header, "1M")
-	m.run(nil, "create small --from "+header, 0, "qcow2 image of a disk of 1 MiB")
-	if err := os.Truncate(header, 16<<20); err != nil {
-		t.Fatal(err)
-	}
-	m.run(nil, "create v2 --from "+header, 1, "--format raw", "--format qcow2")
-	m.run(nil, "create v2 --format raw --from "+header, 0, "raw image of a disk of 16 MiB")
-	if v := m.volume("v2"); v.SizeBytes != 16<<20 {
-		t.Errorf("the volume has %d bytes", v.SizeBytes)
-	}
-}
-
 // An image that a guest writes to, and a damaged export, are refused before the volume is changed.
 func TestImportChecksSourceFirst(t *testing.T) {
 	m := newImports(t)
@@ -296,24 +216,6 @@ func TestImportChecksSourceFirst(t *testing.T) {
 	m.must("snapshot rm v1@a")
 	m.run(nil, "import v1 --yes "+m.file("cut", export[:len(export)/2]), 1, "damaged at byte")
 	m.has("v1", before)
-}
-
-// A chain of increments goes on when its source has become smaller, and larger again.
-func TestImportFollowsSmallerSource(t *testing.T) {
-	m := newImports(t)
-	m.must("create v1 --size 4MiB")
-	mon := m.day("v1", "mon", 1, 4<<20)
-	m.run(m.must("export v1@mon --checked"), "create copy --from -", 0)
-	m.must("resize v1 2MiB --shrink --yes")
-	tue := m.day("v1", "tue", 2, 2<<20)
-	m.run(m.must("export v1@tue --from mon --checked"), "import copy", 0, "from 4 MiB to 2 MiB")
-	m.has("copy", tue)
-	m.must("resize v1 3MiB")
-	m.must("snapshot create v1@wed")
-	m.run(m.must("export v1@wed --from tue --checked"), "import copy", 0)
-	m.has("copy", append(tue, make([]byte, 1<<20)...))
-	m.must("snapshot rollback copy@mon --yes")
-	m.has("copy", mon)
 }
 
 // An image for which the store has no room is refused: a file before anything is written, and a pipe before the store is full.

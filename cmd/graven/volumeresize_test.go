@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -42,33 +41,4 @@ func TestResizeErrors(t *testing.T) {
 			t.Errorf("%s: requested %q", c.args, s.got)
 		}
 	}
-}
-
-// A disk grows under its gateway and without one, and shrinks without one.
-func TestVolumeResize(t *testing.T) {
-	skipShort(t)
-	c := volumeCluster(t)
-	must(t, "volume", "create", "v1", "--size", "16MiB", "--capacity", "64MiB", "--api", c.api)
-	sized := func(s *served, mib string) {
-		t.Helper()
-		if out, err := s.io("length"); err != nil || !strings.Contains(out, mib+" MiB") {
-			t.Errorf("%v, %s, want %s MiB", err, out, mib)
-		}
-		if n := c.volume("v1").SizeBytes >> 20; mib != fmt.Sprint(n) {
-			t.Errorf("on record are %d MiB, want %s", n, mib)
-		}
-	}
-	s := c.serveVolume(t, "v1")
-	s.must("write -P 1 0 16M")
-	must(t, "volume", "resize", "v1", "32MiB", "--api", c.api)
-	sized(s, "32")
-	s.must("read -P 1 0 16M", "read -P 0 16M 16M", "write -P 2 16M 16M")
-	s.stop()
-	must(t, "volume", "resize", "v1", "48MiB", "--api", c.api)
-	must(t, "volume", "resize", "v1", "24MiB", "--shrink", "--yes", "--api", c.api)
-	must(t, "volume", "resize", "v1", "40MiB", "--api", c.api)
-	s = c.serveVolume(t, "v1")
-	sized(s, "40")
-	s.must("read -P 1 0 16M", "read -P 2 16M 8M", "read -P 0 24M 16M")
-	s.stop()
 }

@@ -109,7 +109,7 @@ func Table() []Package {
 			"internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/socket", "internal/wait", "internal/words",
 			"openapi", "replog", "volume", "volume/copies", "volume/format", "volume/internal/feedback", "volume/internal/gateway",
 			"volume/internal/image", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
-		}, Tests: []string{"."}},
+		}, Tests: []string{".", "pmemlog/format"}},
 		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},
 		{Path: "volume/internal/image", Imports: []string{
 			"internal/diskimage", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume", "volume/format",

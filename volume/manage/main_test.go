@@ -79,8 +79,15 @@ func small(size int64) manage.CreateOptions {
 // newDisk creates a volume, which is deleted when the test ends.
 func newDisk(t testing.TB, o manage.CreateOptions) *disk {
 	t.Helper()
-	d := &disk{managerAt(t, api, "h1"), t, newName()}
+	d := futureDisk(t)
 	get(d.Create(t.Context(), d.name, o))(t)
+	return d
+}
+
+// futureDisk names a volume that the test may create. The volume is deleted when the test ends.
+func futureDisk(t testing.TB) *disk {
+	t.Helper()
+	d := &disk{managerAt(t, api, "h1"), t, newName()}
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
 		for _, host := range []string{"h1", "h2"} {

@@ -1,0 +1,73 @@
+package manage_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// A folder at the place of the volume's store is refused unless it is that store.
+func TestStoreIsNotMounted(t *testing.T) {
+	t.Parallel()
+	o := inFolder(t, 1<<30)
+	d := newDisk(t, o)
+	must(t, os.Rename(o.Store, filepath.Join(t.TempDir(), "moved")))
+	wantRefusal(t, d.serveError(), nil, "no such file or directory")
+	must(t, os.Mkdir(o.Store, 0o700))
+	wantRefusal(t, d.serveError(), nil, "mount")
+	newDisk(t, o)
+	wantRefusal(t, d.serveError(), nil, "not the volume's store")
+	wantRefusal(t, errorOf(d.Delete(t.Context(), d.name, manage.DeleteOptions{})), nil, "--keep-objects")
+	d.delete(manage.DeleteOptions{KeepObjects: true})
+}
+
+// A store that has moved is used at its new place, and no other folder is.
+func TestVolumeFollowsItsStore(t *testing.T) {
+	t.Parallel()
+	o, moved, again := inFolder(t, 1<<30), filepath.Join(t.TempDir(), "moved"), filepath.Join(t.TempDir(), "again")
+	d := newDisk(t, o)
+	wantPlace := func(dir string) {
+		t.Helper()
+		if stores := d.record().Stores; len(stores) != 1 || stores[0].URL != "file://"+dir {
+			t.Errorf("the volume is in %+v, want %s", stores, dir)
+		}
+	}
+	must(t, os.Rename(o.Store, moved))
+	wantRefusal(t, d.serveError(), nil)
+	wantRefusal(t, errorOf(d.Set(t.Context(), d.name, manage.SetOptions{Store: t.TempDir()})), nil, "graven-store")
+	get(d.Set(t.Context(), d.name, manage.SetOptions{Store: moved}))(t)
+	wantPlace(moved)
+	must(t, os.Rename(moved, again))
+	get(d.Move(t.Context(), d.name, again))(t) // the same store, so Move only records the place
+	wantPlace(again)
+	d.open(manage.GatewayOptions{})
+	d.wantJournal(openapi.JournalVolumeStoreMoved, again)
+}
+
+// A volume is deleted during a move. Neither store keeps any of its objects.
+func TestDeletionDuringAMove(t *testing.T) {
+	t.Parallel()
+	o, to := inFolder(t, 64<<20), t.TempDir()
+	d := newDisk(t, o)
+	d.fill(1, 0, 1<<20)
+	target := openapi.VolumeStore{StoreID: get(objects.CreateFolder(to, ""))(t), URL: "file://" + to}
+	get(apicall.Checked(client(t).MoveVolumeWithResponse(t.Context(), d.name, target)))(t)
+	v := d.record()
+	if len(v.Stores) != 2 || v.Stores[0].URL != "file://"+o.Store || v.Stores[1] != target {
+		t.Errorf("the stores are %+v", v.Stores)
+	}
+	if n, _ := stored(t, filepath.Join(o.Store, v.VolumeID)); n == 0 {
+		t.Error("the store has no objects before the deletion")
+	}
+	d.delete(manage.DeleteOptions{})
+	for _, dir := range []string{o.Store, to} {
+		if n, _ := stored(t, filepath.Join(dir, v.VolumeID)); n > 0 {
+			t.Errorf("%d objects are left in %s", n, dir)
+		}
+	}
+}
