@@ -25,10 +25,11 @@ func main() {
 }
 `
 
-// A module that gets this one by go get, from git, builds a program that uses a log of a cluster with TLS.
+// A module that gets this one by go get, from git, builds programs that use a log and a volume of a cluster with TLS. The program for
+// volumes is that of the manual.
 func TestGoGet(t *testing.T) {
 	skipShort(t)
-	c := startDev(t, t.TempDir(), "--tls", "--pool-size", smallPool)
+	c := startDev(t, t.TempDir(), "--tls", "--pool-size", "512MiB")
 	must(t, append([]string{"log", "create", "l1", "--capacity", smallLog}, c.as("admin")...)...)
 
 	home := t.TempDir()
@@ -38,6 +39,13 @@ func TestGoGet(t *testing.T) {
 	}
 	writeFile(t, filepath.Join(home, ".gitconfig"), "[url \"file://"+origin+"\"]\n\tinsteadOf = https://github.com/gravenio/graven\n")
 	writeFile(t, filepath.Join(module, "main.go"), ownProgram)
+	page, err := os.ReadFile("../../docs/integrate/go.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, ofVolumes, _ := strings.Cut(string(page), "```go\n")
+	ofVolumes, _, _ = strings.Cut(ofVolumes, "```")
+	writeFile(t, filepath.Join(module, "volumes.go"), ofVolumes)
 	env := os.Environ()
 	run := func(dir, name string, args ...string) string {
 		t.Helper()
@@ -60,8 +68,12 @@ func TestGoGet(t *testing.T) {
 		"GRAVEN_API="+c.api, "GRAVEN_TLS_CA="+c.own.CA, "GRAVEN_TLS_CERT="+c.own.Cert, "GRAVEN_TLS_KEY="+c.own.Key)
 	run(module, "go", "mod", "init", "example.com/program")
 	run(module, "go", "get", "github.com/gravenio/graven@"+commit)
-	run(module, "go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", "program", ".") // it compiles all libraries again
+	run(module, "go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", "program", "main.go") // it compiles all libraries again
 	if out := run(module, "./program"); out != "hello" {
 		t.Errorf("the program reads %q", out)
+	}
+	run(module, "go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", "volumes", "volumes.go")
+	if out := run(module, "./volumes"); out != "4096 bytes of data at 0" {
+		t.Errorf("the manual's program prints %q", out)
 	}
 }
