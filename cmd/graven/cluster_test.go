@@ -169,6 +169,26 @@ func must(t tester, args ...string) string {
 	return out
 }
 
+// query is graven without a process, for a command that only reads from the API. Tests use it to
+// observe a cluster, often in a loop.
+func query(args ...string) (stdout, stderr string, status int) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	var out, errs bytes.Buffer
+	status = run(ctx, args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
+	return out.String(), errs.String(), status
+}
+
+// mustQuery is query for a command that has to succeed.
+func mustQuery(t tester, args ...string) string {
+	t.Helper()
+	out, errs, status := query(args...)
+	if status != 0 {
+		t.Fatalf("graven %s: exit status %d\n%s%s", strings.Join(args, " "), status, out, errs)
+	}
+	return out
+}
+
 // runOf is must for the program of another release.
 func runOf(t tester, program string, args ...string) string {
 	t.Helper()

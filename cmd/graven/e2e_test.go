@@ -176,7 +176,7 @@ func TestRecoveryIsInTheJournal(t *testing.T) {
 	for range 2 {
 		must(t, "log", "recover", "l1", "--takeover", "--api", c.api)
 		var l openapi.JournalList
-		if err := json.Unmarshal([]byte(must(t, "events", "ls", "--log", "l1", "--kind", "log-recovered", "-o", "json", "--api", c.api)), &l); err != nil {
+		if err := json.Unmarshal([]byte(mustQuery(t, "events", "ls", "--log", "l1", "--kind", "log-recovered", "-o", "json", "--api", c.api)), &l); err != nil {
 			t.Fatal(err)
 		}
 		if len(l.Items) != 1 || l.Items[0].Epoch != 2 || !strings.HasPrefix(l.Items[0].Detail, "epoch 2 begins at LSN ") ||

@@ -66,7 +66,7 @@ func (c *cluster) wipe(id string) {
 func (c *cluster) log(name string) openapi.Log {
 	c.t.Helper()
 	var l openapi.Log
-	if err := json.Unmarshal([]byte(must(c.t, "log", "show", name, "--api", c.api, "-o", "json")), &l); err != nil {
+	if err := json.Unmarshal([]byte(mustQuery(c.t, "log", "show", name, "--api", c.api, "-o", "json")), &l); err != nil {
 		c.t.Fatalf("log show: %v", err)
 	}
 	return l
@@ -87,7 +87,7 @@ func (c *cluster) daemonsOf(name string) []string {
 func (c *cluster) revision() string {
 	c.t.Helper()
 	var s openapi.Status
-	out, _, _ := graven(c.t, nil, "status", "--api", c.api, "-o", "json") // whatever is wrong
+	out, _, _ := query("status", "--api", c.api, "-o", "json") // whatever is wrong
 	if err := json.Unmarshal([]byte(out), &s); err != nil {
 		c.t.Fatalf("status: %v", err)
 	}

@@ -209,7 +209,7 @@ func (r *released) checkStatus() {
 	r.t.Helper()
 	var s openapi.Status
 	eventually(r.t, func() string { return fmt.Sprintf("%+v, %+v", s.Bytes, s.Alarms) }, func() bool {
-		out, _, _ := graven(r.t, nil, "status", "--api", r.api, "-o", "json") // it fails while there are alarms
+		out, _, _ := query("status", "--api", r.api, "-o", "json") // it fails while there are alarms
 		r.ok(json.Unmarshal([]byte(out), &s))
 		return s.Bytes.Condemned == 0 && !slices.ContainsFunc(s.Alarms, func(a openapi.Alarm) bool {
 			stopped := a.Kind == openapi.AlarmGatewayLost && strings.Contains(a.Detail, "was stopped")   // under this process, their client

@@ -1,23 +1,28 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
 // TestScripts runs testdata/script. Beside testscript's own commands there are
 //
 //	exits N graven ARGS...   run it; it must exit with N
+//	call N graven ARGS...    the same without a process, for a command that
+//	                         needs neither $WORK nor the script's variables
 //	dev ARGS...              start `graven dev` in $WORK/data, wait until it is
 //	                         ready, and set GRAVEN_API
 //	stopdev                  end it in order
@@ -34,6 +39,7 @@ func TestScripts(t *testing.T) {
 		Setup: writeInputs,
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits":     exits,
+			"call":      call,
 			"hurt":      hurt,
 			"remember":  remember,
 			"stat-mode": statMode,
@@ -83,6 +89,16 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	if got != want {
 		ts.Fatalf("exit status %d, want %d", got, want)
+	}
+}
+
+func call(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 || args[1] != "graven" {
+		ts.Fatalf("usage: call N graven ARGS...")
+	}
+	status := run(context.Background(), args[2:], ui.Streams{In: strings.NewReader(""), Out: ts.Stdout(), Err: ts.Stderr()})
+	if strconv.Itoa(status) != args[0] {
+		ts.Fatalf("exit status %d, want %s", status, args[0])
 	}
 }
 

@@ -116,14 +116,18 @@ func (s *site) tool(name string, args ...string) string {
 func shown[T any](s *site, args ...string) T {
 	s.t.Helper()
 	var v T
-	s.ok(json.Unmarshal([]byte(s.graven(append(args, "-o", "json")...)), &v))
+	read := mustQuery
+	if args[0] == "store" { // it also connects to the daemons
+		read = must
+	}
+	s.ok(json.Unmarshal([]byte(read(s.t, append(args, "-o", "json", "--api", s.api)...)), &v))
 	return v
 }
 
 // status is the cluster's, whatever is wrong with it.
 func (s *site) status() (v openapi.Status) {
 	s.t.Helper()
-	out, errs, _ := graven(s.t, nil, "status", "-o", "json", "--api", s.api)
+	out, errs, _ := query("status", "-o", "json", "--api", s.api)
 	if err := json.Unmarshal([]byte(out), &v); err != nil {
 		s.t.Fatalf("status: %v\n%s%s", err, out, errs)
 	}
@@ -138,7 +142,7 @@ func (s *site) up() {
 			continue
 		}
 		s.until(a.ID+" is up", func() bool {
-			out, _, status := graven(s.t, nil, "daemon", "show", a.ID, "-o", "json", "--api", s.api)
+			out, _, status := query("daemon", "show", a.ID, "-o", "json", "--api", s.api)
 			var d openapi.Daemon
 			return status == 0 && json.Unmarshal([]byte(out), &d) == nil && d.State == openapi.DaemonUp
 		})

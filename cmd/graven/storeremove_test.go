@@ -33,7 +33,7 @@ func TestStoreRemove(t *testing.T) {
 	c := startDev(t, dir, args...)
 	var out string
 	eventually(t, func() string { return "there is no alarm: " + out }, func() bool {
-		out, _, _ = graven(t, nil, "status", "--api", c.api)
+		out, _, _ = query("status", "--api", c.api)
 		return strings.Contains(out, "has copies that no volume lists: 1, with 0 bytes")
 	})
 	if out := must(t, "daemon", "show", "d1", "--api", c.api); !strings.Contains(out, id+" of volume "+volume) {

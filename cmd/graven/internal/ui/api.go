@@ -35,7 +35,22 @@ func (a *App) Dialer() (*apiclient.Client, error) {
 	if err != nil {
 		return nil, fault.Invalidf("--api: %s", err)
 	}
+	if a.log == nil { // a service would collect clients without bound
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.clients = append(a.clients, c)
+	}
 	return c, nil
+}
+
+// closeClients closes the command's idle connections to the API.
+func (a *App) closeClients() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, c := range a.clients {
+		c.Close()
+	}
+	a.clients = nil
 }
 
 // ParseEndpoints reads a comma list of addresses; a bare HOST:PORT means http.

@@ -4,10 +4,12 @@ import (
 	"context"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
 )
@@ -36,6 +38,9 @@ type App struct {
 	Given     map[string]settings.Value // settings from variables and the config file, for flags that the command line does not set
 	log       *logQueue                 // in front of Err, for server, agent and dev
 	Build     Build
+
+	mu      sync.Mutex
+	clients []*apiclient.Client // that Execute closes
 }
 
 // Output formats.
@@ -86,6 +91,7 @@ func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) i
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	cmd, err := root.ExecuteContextC(ctx)
+	a.closeClients()
 	if err != nil {
 		tell := Report
 		if a.Output == OutputJSON || wantsJSON(args) {
