@@ -148,8 +148,8 @@ type ownProblem struct {
 	Type   openapi.ProblemType `json:"type"`
 	Title  string              `json:"title"`
 	Detail string              `json:"detail"`
-	Cause  string              `json:"cause,omitempty"` // CauseNoAnswer, or ""
 	Hint   string              `json:"hint,omitempty"`
+	Cause  string              `json:"cause,omitempty"` // CauseNoAnswer, or ""
 }
 
 // reportJSON writes an error as one line, a problem of RFC 9457 (application/problem+json).

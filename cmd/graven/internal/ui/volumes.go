@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 
-	"github.com/gravenio/graven/internal/hostname"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/rdmaio/verbs"
@@ -21,7 +20,7 @@ func (a *App) VolumeOptions(transport TransportFlags) (o manage.Options, err err
 	if o.Daemons, err = a.Daemons(transport); err != nil {
 		return o, err
 	}
-	o.Hostname, _ = hostname.Or(textfile.Word(os.Getenv(settings.Variable("hostname")))) // an invalid name is on no list of hosts
+	o.Hostname = textfile.Word(os.Getenv(settings.Variable("hostname")))
 	o.Dedicated = true
 	o.Logger, err = NewLogger(a.LogTo(), "warn")
 	return o, err

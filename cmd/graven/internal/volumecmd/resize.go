@@ -105,7 +105,7 @@ type resizing struct {
 
 func (r resizing) shrink(ctx context.Context, allowed, yes bool) error {
 	_, err := r.m.Resize(ctx, r.volume.VolumeID, r.to, manage.ResizeOptions{Shrink: allowed, Confirm: func(ctx context.Context, v *openapi.Volume) error {
-		if _, err := r.guest.FindDisk(ctx, v); err != nil || yes { // no guest can be named for an idle volume
+		if _, err := r.guest.FindDisk(ctx, v); err != nil || yes { // the volume is idle, so this only refuses --qmp and --domain
 			return err
 		}
 		if !ui.IsTerminal(r.In) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -131,7 +132,8 @@ func (fl *serveFlags) serve(ctx context.Context, a *ui.App, name string) error {
 	}, func(s manage.Served) error {
 		switch stop, err := a.ServeMetrics(fl.metrics, &current); {
 		case err == nil:
-			stopMetrics = stop
+			stopMetrics = sync.OnceFunc(stop)
+			context.AfterFunc(ctx, stopMetrics) // a successor may want the port before the volume is closed
 		case fl.metricsFrom == "":
 			return err
 		default:

@@ -139,7 +139,7 @@ func unstoredText(r *openapi.VolumeReport) string {
 func uncopiedText(r *openapi.VolumeReport) string {
 	text := words.Size(r.UncopiedBytes)
 	if r.UncopiedSeconds > 0 {
-		text += ", for about " + ui.SecondsText(float64(r.UncopiedSeconds)) + " more"
+		text += ", for about " + wholeSeconds(float64(r.UncopiedSeconds)) + " more"
 	}
 	return text
 }
@@ -170,7 +170,7 @@ func copyTable(t *ui.Table, title string, copies []openapi.VolumeCopy, opened bo
 		}
 		disk := string(c.State)
 		if c.AwaySeconds > 0 {
-			disk += " for " + ui.SecondsText(c.AwaySeconds)
+			disk += " for " + wholeSeconds(c.AwaySeconds)
 		}
 		stored := ""
 		if c.Bytes > 0 { // its daemon has reported it
@@ -179,3 +179,5 @@ func copyTable(t *ui.Table, title string, copies []openapi.VolumeCopy, opened bo
 		t.Row(c.DaemonID, disk, state, stored, c.Damaged)
 	}
 }
+
+func wholeSeconds(s float64) string { return ui.Seconds(s).Round(time.Second).String() }
