@@ -17,6 +17,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/textfile"
 	"github.com/gravenio/graven/openapi"
@@ -47,9 +48,11 @@ type Config struct {
 	// TCPSpin is how long an append that waits alone polls the TCP connections to the daemons before it sleeps, such as 20 µs.
 	// That saves the time of waking up if this program and the daemons have free CPUs. It has no effect with TLS. The default is 0.
 	TCPSpin time.Duration
+	// Name, Takeover, WaitForSpace and QuorumTimeout apply only to logs.
+
 	// Name is what the control plane shows other users about this writer. The default is the program's name.
 	Name string
-	// Takeover opens a log or a volume although another writer has it open. That writer is fenced.
+	// Takeover opens a log although another writer has it open. That writer is fenced.
 	Takeover bool
 	// WaitForSpace makes an append to a full log wait for a trim. Without it the append fails with ErrFull.
 	WaitForSpace bool
@@ -115,17 +118,17 @@ func Connect(cfg Config) (*Cluster, error) {
 		}
 	}
 	if err := cfg.complete(g); err != nil {
-		return nil, err
+		return nil, fault.Mark(err, ErrInvalid)
 	}
 	var urls []string
 	secured := false
 	for _, text := range textfile.List(cfg.API) {
 		u, err := apiclient.ParseURL(text)
 		if err != nil {
-			return nil, fmt.Errorf("graven: the API's address: %w", err)
+			return nil, fault.Mark(fmt.Errorf("graven: the API's address: %w", err), ErrInvalid)
 		}
 		if secured = secured || u.Scheme == "https"; cfg.hasToken() && u.Scheme != "https" && !isLoopback(u) {
-			return nil, fmt.Errorf("graven: %s would get the token unencrypted: use https://", u)
+			return nil, fault.Mark(fmt.Errorf("graven: %s would get the token unencrypted: use https://", u), ErrInvalid)
 		}
 		urls = append(urls, u.String())
 	}

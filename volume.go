@@ -98,13 +98,13 @@ func (c *Cluster) warn(text string) {
 
 func (c *Cluster) gateway(socket string) manage.GatewayOptions {
 	return manage.GatewayOptions{
-		Socket: socket, SocketUser: c.given.text("socket-user"), MigrationListen: c.given.text("migration-listen"), Takeover: c.cfg.Takeover,
+		Socket: socket, SocketUser: c.given.text("socket-user"), MigrationListen: c.given.text("migration-listen"),
 	}
 }
 
 // OpenVolume opens a volume for reading and writing, by its name or ID. This program is the
-// volume's gateway until it closes the volume. If another gateway or host has the volume, OpenVolume
-// fails with ErrInUse, unless Config.Takeover is set. ctx limits only the open.
+// volume's gateway until it closes the volume. If another gateway, host or guest has the volume,
+// OpenVolume fails with ErrInUse; [manage.Manager.Open] can take a volume over. ctx limits only the open.
 func (c *Cluster) OpenVolume(ctx context.Context, name string) (v *Volume, err error) {
 	err = c.manage(func(m *manage.Manager) error {
 		v, err = m.Open(ctx, name, c.gateway(""))

@@ -16,6 +16,9 @@ func InCluster(v *openapi.Volume) bool { return len(v.Stores) == 1 && v.Stores[0
 
 // FindVolume returns the record of a volume, by its name or ID.
 func FindVolume(ctx context.Context, api *openapi.ClientWithResponses, name string) (openapi.Volume, error) {
+	if name == "" {
+		return openapi.Volume{}, fault.Invalidf("the volume's name is empty")
+	}
 	rsp, err := Checked(api.GetVolumeWithResponse(ctx, name))
 	if err != nil {
 		return openapi.Volume{}, VolumeHint(err)

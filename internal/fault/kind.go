@@ -22,6 +22,17 @@ func Mark(err, kind error) error {
 	return &marked{err, kind}
 }
 
+// Unmarked returns err without the kinds that Mark has added last.
+func Unmarked(err error) error {
+	for {
+		m, ok := err.(*marked) //nolint:errorlint // only the outermost marks are removed
+		if !ok {
+			return err
+		}
+		err = m.err
+	}
+}
+
 type marked struct{ err, kind error }
 
 func (e *marked) Error() string   { return e.err.Error() }

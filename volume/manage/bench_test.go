@@ -22,7 +22,7 @@ type nbdDisk struct {
 	out  []byte
 }
 
-func dialNBD(b *testing.B, socket, export string) *nbdDisk {
+func dialNBD(b testing.TB, socket, export string) *nbdDisk {
 	conn := get(net.Dial("unix", socket))(b)
 	b.Cleanup(func() { _ = conn.Close() })
 	d := &nbdDisk{conn: conn, in: bufio.NewReaderSize(conn, 2*manage.BlockSize)}

@@ -3,8 +3,10 @@ package manage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
@@ -13,6 +15,11 @@ import (
 
 // storeTime is how long an operation waits for a checkpoint that has a new snapshot.
 const storeTime = 2 * time.Minute
+
+// notStored is the error after storeTime. It is not ErrNotFound: the snapshot exists.
+func notStored(name SnapshotName) error {
+	return fault.Mark(fmt.Errorf("the store does not have snapshot %s after %v", name, storeTime), ErrUnavailable)
+}
 
 // Changes calls f for the ranges, from an offset on, in which a snapshot may differ from an older
 // snapshot, or from an empty disk if older is "". It reads only the store, from any host.
@@ -24,8 +31,13 @@ func (m *Manager) Changes(ctx context.Context, name SnapshotName, older string, 
 			from, begun = int64(off+n), time.Now()
 			return f(int64(off), int64(n))
 		})
-		if !errors.Is(err, volume.ErrNoSnapshot) && !errors.Is(err, volume.ErrDamaged) || time.Since(begun) > storeTime {
+		if !errors.Is(err, volume.ErrNoSnapshot) && !errors.Is(err, volume.ErrDamaged) {
 			return err
+		}
+		if late := time.Since(begun) > storeTime; late && errors.Is(err, volume.ErrDamaged) {
+			return err
+		} else if late {
+			return notStored(name)
 		}
 		if err := wantSnapshots(ctx, c, name.Volume, name.Snapshot, older); err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 )
 
 // The kinds of errors; test with errors.Is. If a context ends an operation, errors.Is reports the
-// context's cause.
+// context's error and its cause.
 var (
 	// ErrInvalid: an argument or an option is wrong.
 	ErrInvalid = fault.ErrInvalid
@@ -73,6 +73,7 @@ func classify(ctx context.Context, failed *error) {
 	mark(ErrFull, is(volume.ErrFull, image.ErrNoRoom))
 	mark(ErrFenced, is(serving.ErrFenced, replog.ErrSuperseded))
 	mark(context.Cause(ctx), ctx.Err() != nil)
+	mark(ctx.Err(), ctx.Err() != nil)
 }
 
 // losesDataf returns an error of the kind [ErrLosesData].

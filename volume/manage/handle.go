@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -33,8 +32,11 @@ func (h *handle) init(ctx context.Context) {
 func (h *handle) do(ctx context.Context, request func(context.Context) error) (err error) {
 	h.requests.RLock()
 	defer h.requests.RUnlock()
-	if err := cmp.Or(context.Cause(h.life), context.Cause(ctx)); err != nil {
-		return err
+	if h.life.Err() != nil {
+		return context.Cause(h.life)
+	}
+	if ctx.Err() != nil {
+		return fault.Mark(context.Cause(ctx), ctx.Err())
 	}
 	if ctx != h.life {
 		var cancel context.CancelFunc

@@ -52,7 +52,7 @@ type Served struct {
 // unless that is nil, when clients can connect; an error of ready ends Serve.
 func (m *Manager) Serve(ctx context.Context, name string, o GatewayOptions, ready func(Served) error) (err error) {
 	defer classify(ctx, &err)
-	s, err := m.start(ctx, name, o, false)
+	s, err := m.start(ctx, name, o, nil)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,8 @@ func (m *Manager) Serve(ctx context.Context, name string, o GatewayOptions, read
 	return errors.Join(err, s.Close(ctx))
 }
 
-func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, anySocket bool) (*gateway.Server, error) {
+// start starts a gateway. fenced is nil unless this process uses the disk itself.
+func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenced func(error)) (*gateway.Server, error) {
 	migration := ports.Default()
 	if o.MigrationListen != "" {
 		if err := migration.Set(o.MigrationListen); err != nil {
@@ -73,7 +74,8 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, anyS
 		}
 	}
 	return m.begin().Start(ctx, name, gateway.ServerOptions{
-		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, AnySocket: anySocket, Monitor: o.Monitor,
+		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: o.Monitor,
+		Program: fenced != nil, Fenced: fenced,
 	})
 }
 

@@ -28,9 +28,9 @@ type Snapshot struct {
 	close  func()
 }
 
-// OpenSnapshot opens a snapshot for reading, on any host that reaches the volume's store. It does
-// not disturb the volume's gateway. It waits until the store has the snapshot, which takes some
-// seconds after the snapshot was taken. If the snapshot is deleted, or the store fails for some
+// OpenSnapshot opens a snapshot for reading, on any host that reaches the volume's store. It waits
+// until the store has the snapshot, which takes some seconds after the snapshot was taken. It opens
+// the volume only if the last gateway has ended before it stored the snapshot. If the snapshot is deleted, or the store fails for some
 // seconds, later reads fail: open the snapshot again.
 func (m *Manager) OpenSnapshot(ctx context.Context, name SnapshotName) (_ *Snapshot, err error) {
 	defer classify(ctx, &err)
@@ -42,11 +42,16 @@ func (m *Manager) OpenSnapshot(ctx context.Context, name SnapshotName) (_ *Snaps
 		}
 		s, err := t.openSnapshot(ctx, name.Snapshot)
 		switch {
-		case !errors.Is(err, volume.ErrNoSnapshot) || time.Since(begun) > storeTime:
+		case !errors.Is(err, volume.ErrNoSnapshot):
 			return s, err
+		case time.Since(begun) > storeTime:
+			return nil, notStored(name)
 		case t.volume.State == openapi.VolumeIdle && !opened: // a gateway has ended before it stored the snapshot
 			opened = true
 			err = t.open(ctx, "", func(*volume.Volume) error { return nil })
+			if classify(ctx, &err); errors.Is(err, ErrInUse) { // whoever has the volume stores the snapshot
+				err = nil
+			}
 		default:
 			err = wait.Sleep(ctx, wait.PollPause(begun))
 		}

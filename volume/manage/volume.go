@@ -19,7 +19,7 @@ import (
 // Requests may run concurrently, and share their commits. A request waits while too few replicas
 // or copies work, and does not need the control plane. A request that is not within the disk does
 // nothing, and fails with [ErrRange]. If a write fails for another reason than its range or its
-// alignment, any part of the write may have reached the disk.
+// alignment, any part of the write may have reached the disk, or may still reach it.
 type Volume struct {
 	h      handle
 	server *gateway.Server
@@ -28,25 +28,31 @@ type Volume struct {
 }
 
 // Open opens a volume for reading and writing. ctx limits only the open. If another gateway or host
-// has the volume, Open fails with [ErrInUse], unless o.Takeover is set.
+// has the volume, or a guest waits for a gateway, Open fails with [ErrInUse]. o.Takeover takes the
+// volume from other hosts and other programs, but not from a guest on this host.
 //
 // The process is the volume's gateway until [Volume.Close]: it takes the snapshots that other
 // clients ask for, rebuilds copies, and serves NBD clients at [Volume.URI]. Once another gateway
 // has taken the volume over, all requests fail with [ErrFenced].
 func (m *Manager) Open(ctx context.Context, name string, o GatewayOptions) (_ *Volume, err error) {
 	defer classify(ctx, &err)
-	s, err := m.start(ctx, name, o, true)
+	v := &Volume{}
+	v.h.init(ctx)
+	end := func(why error) {
+		classify(context.Background(), &why)
+		v.h.end(why)
+	}
+	s, err := m.start(ctx, name, o, end)
 	if err != nil {
+		v.h.end(err)
 		return nil, err
 	}
-	v := &Volume{server: s, served: servedOf(s)}
-	v.h.init(ctx)
+	v.server, v.served = s, servedOf(s)
 	ran := make(chan struct{})
 	go func() {
 		defer close(ran)
 		if err := s.Run(v.h.life); err != nil {
-			classify(context.Background(), &err)
-			v.h.end(err)
+			end(err)
 		}
 	}()
 	leave := func(bool) {}

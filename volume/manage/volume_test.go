@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -197,10 +198,8 @@ func TestOpenRefuses(t *testing.T) {
 	d.want(1, 0, 4096)
 }
 
-// An open volume needs no control plane. Operations say that it is unavailable.
-func TestNoControlPlane(t *testing.T) {
-	t.Parallel()
-	d, ctx := newDisk(t, small(1<<20)), t.Context()
+// managerBehindAProxy returns a manager for host h1, which a test can cut off from the API.
+func managerBehindAProxy(t *testing.T) (_ *manage.Manager, cut func(bool)) {
 	var down atomic.Bool
 	forward := httputil.NewSingleHostReverseProxy(get(url.Parse(api))(t))
 	forward.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
@@ -211,16 +210,25 @@ func TestNoControlPlane(t *testing.T) {
 		forward.ServeHTTP(w, r)
 	}))
 	t.Cleanup(proxy.Close)
-	m := managerAt(t, proxy.URL, "h1")
+	return managerAt(t, proxy.URL, "h1"), func(cut bool) {
+		down.Store(cut)
+		proxy.CloseClientConnections()
+	}
+}
+
+// An open volume needs no control plane. Operations say that it is unavailable.
+func TestNoControlPlane(t *testing.T) {
+	t.Parallel()
+	d, ctx := newDisk(t, small(1<<20)), t.Context()
+	m, cut := managerBehindAProxy(t)
 	v := get(m.Open(ctx, d.name, manage.GatewayOptions{}))(t)
-	down.Store(true)
-	proxy.CloseClientConnections()
+	cut(true)
 	get(v.WriteAt(filled(1, 4096), 0))(t)
 	wantFilled(t, v, 1, 0, 4096)
 	wantKind(t, "open", errorOf(m.Open(ctx, d.name, socketIn(t))), manage.ErrUnavailable)
 	wantKind(t, "snapshot", errorOf(m.CreateSnapshot(ctx, d.at("a"))), manage.ErrUnavailable)
 	wantKind(t, "create", errorOf(m.Create(ctx, newName(), small(4096))), manage.ErrUnavailable)
-	down.Store(false)
+	cut(false)
 	must(t, v.Close())
 	d.want(1, 0, 4096)
 }
@@ -246,4 +254,73 @@ func TestOpenVolumeIsAGateway(t *testing.T) {
 	wantKind(t, "delete", errorOf(d.Delete(ctx, d.name, manage.DeleteOptions{Snapshots: true})), manage.ErrInUse)
 	wantKind(t, "rename", errorOf(d.Rename(ctx, d.name, newName())), manage.ErrInUse)
 	get(v.WriteAt(filled(2, 4096), 0))(t)
+}
+
+// A guest whose gateway restarts has the disk in its caches. No program may write meanwhile.
+func TestOpenSparesAWaitingGuest(t *testing.T) {
+	t.Parallel()
+	d, o := newDisk(t, small(1<<20)), socketIn(t)
+	serving, stop := context.WithCancel(t.Context())
+	must(t, d.Serve(serving, d.name, o, func(manage.Served) error {
+		go func() {
+			defer stop()
+			guest := dialNBD(t, o.Socket, d.name) // it is this process, which outlasts the gateway
+			if _, err := guest.WriteAt(filled(1, 4096), 0); err != nil {
+				t.Error(err)
+			}
+		}()
+		return nil
+	}))
+	for what, o := range map[string]manage.GatewayOptions{"its socket": o, "another socket": socketIn(t)} {
+		v, err := d.Open(t.Context(), d.name, o)
+		if wantKind(t, "open at "+what, err, manage.ErrInUse); err == nil {
+			must(t, v.Close())
+		}
+	}
+}
+
+// The first write on the target of a migration would fence the source.
+func TestOpenRefusesAMigration(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, small(1<<20))
+	source := d.open(socketIn(t))
+	get(d.AddHost(t.Context(), d.name, "h2", openapi.HostJoin))(t)
+	v, err := d.on("h2").Open(t.Context(), d.name, socketIn(t))
+	if wantKind(t, "open on the target", err, manage.ErrInUse); err == nil {
+		must(t, v.Close())
+	}
+	get(source.WriteAt(filled(1, 4096), 0))(t)
+}
+
+// The usual reason for a takeover is that the host is cut off from the control plane.
+func TestFencedWithoutAControlPlane(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, small(1<<20))
+	m, cut := managerBehindAProxy(t)
+	v := get(m.Open(t.Context(), d.name, socketIn(t)))(t)
+	defer v.Close()
+	cut(true)
+	o := socketIn(t)
+	o.Takeover = true
+	d.on("h2").open(o)
+	ctx, cancel := context.WithTimeout(t.Context(), patience/4)
+	defer cancel()
+	for range 100 { // the first writes may get the error of the log itself
+		if err := errorOf(v.WriteAtContext(ctx, filled(1, 4096), 0)); !errors.Is(err, manage.ErrFenced) {
+			t.Fatalf("a write: %v", err)
+		}
+	}
+}
+
+func TestContextWithACause(t *testing.T) {
+	t.Parallel()
+	d := newDisk(t, small(1<<20))
+	v, cause := d.open(manage.GatewayOptions{}), errors.New("the program's own")
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(cause)
+	for _, kind := range []error{cause, context.Canceled} {
+		wantKind(t, "a request", errorOf(v.ReadAtContext(ctx, make([]byte, 512), 0)), kind)
+		wantKind(t, "an operation", errorOf(d.CreateSnapshot(ctx, d.at("a"))), kind)
+	}
+	wantKind(t, "no name", errorOf(d.Find(t.Context(), "")), manage.ErrInvalid)
 }

@@ -65,17 +65,26 @@ type Place struct {
 	Host   string // the other host that has the volume, or ""
 }
 
+// takeoverAttempts bounds the takeovers of one start. Until this gateway has opened the log, a
+// running gateway with a client can take the entry back.
+const takeoverAttempts = 20
+
 // Begin returns when the gateway has opened the volume, or knows that it has to wait. After an error, call Close.
 func (g *Gateway) Begin(ctx context.Context) (Place, error) {
-	if g.o.Takeover {
-		if err := g.o.Control.TakeOver(ctx); err != nil && !errors.Is(err, ErrNoLists) {
-			return Place{}, err
+	for range takeoverAttempts {
+		if g.o.Takeover {
+			if err := g.o.Control.TakeOver(ctx); err != nil && !errors.Is(err, ErrNoLists) {
+				return Place{}, err
+			}
 		}
-	}
-	for again := true; again; {
-		var err error
-		if again, err = g.turn(ctx); err != nil {
-			return Place{}, err
+		for again := true; again; {
+			var err error
+			if again, err = g.turn(ctx); err != nil {
+				return Place{}, err
+			}
+		}
+		if !g.o.Takeover || g.own != nil {
+			break
 		}
 	}
 	g.starting, g.o.Takeover = false, false

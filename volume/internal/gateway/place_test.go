@@ -27,7 +27,7 @@ func TestSocketInUse(t *testing.T) {
 	if _, err := server.takeSocket(t.Context()); !errors.Is(err, socket.ErrInUse) || !strings.Contains(err.Error(), "uses the socket "+usual) {
 		t.Errorf("another gateway: %v", err)
 	}
-	program := &Server{record: record, o: ServerOptions{AnySocket: true}}
+	program := &Server{record: record, o: ServerOptions{Program: true}}
 	for who, take := range map[string]func(context.Context) (*place, error){"a command": (&Gateway{Record: record}).takeSocket, "a program": program.takeSocket} {
 		at, err := take(t.Context())
 		if err != nil || at.lock.Path() == usual {

@@ -104,6 +104,9 @@ func (s *servedVolume) Err() error {
 
 // Close implements serving.Volume.
 func (s *servedVolume) Close(store bool) (err error) {
+	if why, tell := s.Err(), s.g.o.server.o.Fenced; tell != nil && errors.Is(why, serving.ErrFenced) {
+		tell(why)
+	}
 	if s.g.monitor != nil {
 		s.g.monitor.Closed()
 	}

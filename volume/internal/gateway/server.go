@@ -1,8 +1,10 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -26,8 +28,11 @@ type ServerOptions struct {
 
 	// Attached says that a disk of the kernel is about to use the socket, and needs its lock file.
 	Attached bool
-	// AnySocket allows a temporary socket if another volume is served at the usual socket.
-	AnySocket bool
+	// Program says that this process writes to the disk itself. It must not do so under a guest. It
+	// gets a temporary socket if another volume is served at the usual socket.
+	Program bool
+	// Fenced, unless nil, is called when another gateway has opened the volume's log.
+	Fenced func(why error)
 	// Monitor, unless nil, is called for each open of the volume.
 	Monitor func(volume string) Monitor
 }
@@ -60,6 +65,11 @@ func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *S
 		return nil, err
 	}
 	v := &s.record
+	if o.Program {
+		if err := s.spareGuests(); err != nil {
+			return nil, errors.Join(err, s.at.leave(false))
+		}
+	}
 	s.Disk = serving.New(serving.Options{
 		Name: v.Name, Host: c.Hostname, Takeover: o.Takeover, Logger: c.Logger,
 		Control: control.Hosts{API: c.API, VolumeID: v.VolumeID, Name: v.Name, Host: c.Hostname},
@@ -69,6 +79,9 @@ func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *S
 	})
 	if err = socket.Share(s.Socket(), o.SocketUser); err == nil {
 		s.Place, err = s.Disk.Begin(ctx)
+	}
+	if err == nil && o.Program && s.Place.Joined { // its first write would fence the source
+		err = InUsef("volume %s is being migrated from host %s", v.Name, s.Place.Host)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close(ctx))
@@ -88,9 +101,29 @@ func noteGone(err error, named, volume string) error {
 	return socket.NoteGone(path)
 }
 
+// spareGuests returns an error if a guest could continue on a disk that this process has changed. A
+// takeover fences the guests of other hosts permanently, but not the guests of this host.
+func (s *Server) spareGuests() error {
+	v := &s.record
+	if !s.o.Takeover {
+		return s.c.MayRewrite(v, s.at.lock.Last(v.VolumeID).WriterID)
+	}
+	for _, e := range v.Hosts {
+		if e.Host != s.c.Hostname {
+			continue
+		}
+		r, _ := socket.ReadRecord(cmp.Or(e.Socket, socket.Default(v.Name)))                              // without a record, no client waits
+		r.Clients = slices.DeleteFunc(r.Clients, func(p serving.Process) bool { return p.PID == r.PID }) // a program ends with its gateway
+		if r.VolumeID == v.VolumeID && r.HasClients() {
+			return InUsef("volume %s has a guest on this host", v.Name)
+		}
+	}
+	return notAttached(v)
+}
+
 func (s *Server) takeSocket(ctx context.Context) (*place, error) {
 	at, err := takePlace(ctx, s.o.Socket, s.record.Name)
-	if errors.Is(err, socket.ErrInUse) && s.o.AnySocket && s.o.Socket == "" {
+	if errors.Is(err, socket.ErrInUse) && s.o.Program && s.o.Socket == "" {
 		return takePrivatePlace(ctx, s.record.Name) // if the same volume is served there, its log is in use
 	}
 	return at, err

@@ -47,7 +47,7 @@ func adviseOnSignals(cmd *cobra.Command) *cobra.Command {
 		if ctx.Err() == nil || fault.HasHint(err) {
 			return err
 		}
-		if errors.Is(err, context.Canceled) {
+		if err != nil && errors.Is(fault.Unmarked(err), context.Canceled) {
 			err = context.Cause(ctx)
 		}
 		return fault.WithHint(err, "%s", advice)
