@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -91,8 +91,7 @@ func TestNothingIsAcknowledgedUnsynced(t *testing.T) {
 	c.untilState(a.ID(), openapi.DaemonUp)
 
 	const logs, records = 3, 100
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	acks, bytesAcked := 0, uint64(0)
@@ -207,8 +206,7 @@ func TestPowerCutKeepsWhatWasAcknowledged(t *testing.T) {
 	a := start(t, o)
 	c.untilState(a.ID(), openapi.DaemonUp)
 
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	rng, losses := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1)) // one each for the test and the callback
 	h := hello(t, c.open(c.createLog("l", 1)), 0)
 	ready := make(chan struct{})

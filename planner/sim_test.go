@@ -4,14 +4,15 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/gravenio/graven/internal/testseed"
 )
 
-var simSeed = flag.Uint64("seed", 0, "run the simulation of this seed only; 0 for random ones")
+var simSeed = flag.Uint64("seed", 0, "run the simulation of this seed only; 0 for the usual ones")
 
 // TestSimulation runs random clusters with random faults, and then without faults until no task runs.
 // Every plan must keep every promise of the package, and in the end nothing may be left that could be
@@ -26,11 +27,12 @@ func TestSimulation(t *testing.T) {
 		runs = 1
 	}
 	var seen tally
+	first := testseed.New(t) * worlds
 	t.Run("runs", func(t *testing.T) {
 		for i := range runs {
 			seed := *simSeed
 			if seed == 0 {
-				seed = rand.Uint64()/worlds*worlds + uint64(i%worlds)
+				seed = first + uint64(i)
 			}
 			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 				t.Parallel()

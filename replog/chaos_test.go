@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -19,9 +19,8 @@ import (
 // goroutine's in order.
 func TestEverythingAtOnce(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
-	t.Logf("seed %d", seed)
 	c := newCluster(t, setup{proxied: true, file: true, capacity: 2 << 20})
 	var current atomic.Pointer[Writer]
 	current.Store(c.open(OpenRequest{}))

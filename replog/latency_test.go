@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
@@ -23,8 +24,9 @@ func TestBuckets(t *testing.T) {
 		}
 	}
 	var all Durations
+	rng := rand.New(rand.NewPCG(testseed.New(t), 0))
 	for range 1000 {
-		all.add(time.Duration(rand.Int64N(int64(time.Second))))
+		all.add(time.Duration(rng.Int64N(int64(time.Second))))
 	}
 	last := uint64(0)
 	for s := 0.000001024; s < 80; s *= 2 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -18,8 +19,7 @@ import (
 // of daemons and logs.
 func TestSnapshotEqualsOneFromScratch(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	r := rand.New(rand.NewPCG(seed, 1))
 	all := store.Changed{Anew: true, Daemons: make(map[string]*store.Daemon), Logs: make(map[string]*store.Log)}
 	var kept snapshots

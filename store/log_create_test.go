@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 func reserved(t *testing.T, s *Store, id string) int64 {
@@ -121,8 +123,7 @@ func TestRacingCreatesNeverOverReserve(t *testing.T) {
 	t.Parallel()
 	s, other := shared.store, second(t, Options{})
 	const capacity, slots, workers, tries = 1 << 20, 12, 16, 4
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	ids := make([]string, 4)
 	for i := range ids {
 		ids[i] = daemon(t, s, func(r *RegisterRequest) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/placement"
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 // patient is a log on three daemons of its own, with spare ones that its rules
@@ -582,8 +583,7 @@ func TestReplacementRacesAtTheTransaction(t *testing.T) {
 func TestRacingReplacementsKeepTheBooks(t *testing.T) {
 	t.Parallel()
 	s, other := shared.store, second(t, Options{})
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	p := newPatient(t, s, 3)
 	a := open(t, s, p.Name)
 	all := append([]string{p.Replicas[0].DaemonID, p.Replicas[1].DaemonID, p.Replicas[2].DaemonID}, p.spare...)

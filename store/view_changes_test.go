@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/planner"
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 // randomKeys are an etcd with a few daemons and logs, changed at random.
@@ -94,8 +95,7 @@ func (k *randomKeys) tables(t *testing.T) *tables {
 // etcd is restored from a backup.
 func TestIncrementalUpdatesEqualTheWhole(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	k := &randomKeys{Rand: rand.New(rand.NewPCG(seed, 1)), values: make(map[string]string)}
 	v := newView(time.Hour)
 	kept := keptDaemonsAndLogs{changes: v.Changes()}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -116,7 +117,7 @@ func TestNothingIsReadAheadOfOtherReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, reads = 64 << 20, 1000
 		d, v, store := newFarDisk(t, size)
-		seed := rand.Uint64()
+		seed := testseed.New(t)
 		random := rand.New(rand.NewPCG(seed, 0))
 		for i := range uint64(reads) {
 			for _, off := range []uint64{random.Uint64N(size/block) * block, i * 16 * block} { // at random, and with gaps

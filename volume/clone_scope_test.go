@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
@@ -103,8 +104,8 @@ func (l *lineage) history(name string) (id format.ID, content []byte, mark byte)
 // only other snapshots need. The same holds for a clone of that clone.
 func TestCloneReadsOnlyItsSnapshot(t *testing.T) {
 	t.Parallel()
-	for i := range uint64(4) {
-		seed := uint64(time.Now().UnixNano()) + i
+	first := testseed.New(t)
+	for seed := first; seed < first+4; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) { cloneTwice(t, rand.New(rand.NewPCG(seed, 0))) })

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -173,12 +174,11 @@ func TestReportBeforeSweep(t *testing.T) {
 // A guest that overwrites its disk in a store with little more room waits at times, and never for good.
 func TestFullStoreAtRandom(t *testing.T) {
 	skipShort(t)
-	for range 2 {
+	seed := testseed.New(t)
+	for round := range uint64(2) {
 		synctest.Test(t, func(t *testing.T) {
 			const n, segment = 16 << 20, 256
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
-			rng := rand.New(rand.NewPCG(seed, 0))
+			rng := rand.New(rand.NewPCG(seed, round))
 			small := newLimited(n*3/2 + rng.IntN(2*n))
 			d, store := newSpace(t, n, func(o *Options) { o.Store, o.SegmentBlocks = small, segment })
 			small.memory = store

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -87,8 +88,7 @@ func TestMergedObjects(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const blocks = 8 << 10
 			d, store := newSpace(t, blocks*block, func(o *Options) { o.Version = version })
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
+			seed := testseed.New(t)
 			rng, disk := rand.New(rand.NewPCG(seed, 0)), make([]byte, blocks)
 			v := d.open()
 			for round := range 12 {
@@ -255,8 +255,7 @@ func TestStoreUnderRandomWrites(t *testing.T) {
 		const blocks = 8 << 10 // in small segments, so that they are as many as those of a disk of 1 GiB
 		d, store := newSpace(t, blocks*block, func(o *Options) { o.SegmentBlocks = 64 })
 		v := d.open()
-		seed := rand.Uint64()
-		t.Logf("seed %d", seed)
+		seed := testseed.New(t)
 		rng := rand.New(rand.NewPCG(seed, 0))
 		for i := range 6 * blocks {
 			d.write(v, 1, rng.Uint64N(blocks)*block, block)

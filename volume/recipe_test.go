@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -46,8 +46,7 @@ func TestSegmentsByRecipe(t *testing.T) {
 	store := &logStore{memory: m, t: t, log: d.log}
 	edit := d.edit
 	d.edit = func(o *Options) { edit(o); o.Store = store }
-	v, seed := d.open(), uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	v, seed := d.open(), testseed.New(t)
 	random, want := rand.New(rand.NewPCG(seed, 0)), make([]byte, size)
 	for written := 0; written < 4*size; {
 		off := random.Uint64N(size/block) * block

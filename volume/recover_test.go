@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -29,8 +30,7 @@ func (d *disk) recoverDisk(recorded string) *Recovery {
 // After the log is lost, the disk is what it was at one moment, and nothing that the store has is missing. The same if a segment is damaged.
 func TestRecover(t *testing.T) {
 	skipShort(t)
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	for round := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, round))
 		const blocks = 256

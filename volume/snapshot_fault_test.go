@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -282,8 +283,7 @@ func TestDeleteInFullStoreThatIsAway(t *testing.T) {
 // A thousand snapshots are taken and deleted while gateways are killed. Nothing of them is left.
 func TestSnapshotsBetweenCrashes(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	synctest.Test(t, func(t *testing.T) {
 		const n, blocks = 1 << 20, 8
 		ctx := context.Background()

@@ -11,7 +11,7 @@ func TestWorlds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds tests four times")
 	}
-	t.Setenv("GRAVEN_FULL", "")
+	t.Setenv("GRAVEN_SEED", "1")
 	t.Chdir("testdata/world")
 	out, _ := exec.Command(BuildWith(t, nil), "-test.v").CombinedOutput()
 	for _, want := range []string{

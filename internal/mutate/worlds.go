@@ -3,13 +3,14 @@ package mutate
 import (
 	"fmt"
 	"iter"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 const (
@@ -47,10 +48,7 @@ type Worlds struct {
 // every world that any mutant has played. root is the module's folder.
 func (w Worlds) Notice(t *testing.T, root string, all []Mutation) {
 	t.Helper()
-	program, first := buildUnlessShort(t, root, all), uint64(1)
-	if os.Getenv("GRAVEN_FULL") != "" {
-		first += rand.Uint64N(1 << 40)
-	}
+	program, first := buildUnlessShort(t, root, all), testseed.New(t)
 	var mu sync.Mutex
 	last := first
 	t.Run("without", func(t *testing.T) {

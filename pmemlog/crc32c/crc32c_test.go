@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/pmemlog/crc32c"
 )
 
@@ -42,8 +43,7 @@ func guarded(t testing.TB, n int) []byte {
 // random fills b with random bytes, and prints the seed.
 func random(t testing.TB, b []byte) *rand.Rand {
 	t.Helper()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for i := range b {
 		b[i] = byte(rng.Uint32())

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/internal/faultproxy"
 	"github.com/gravenio/graven/internal/softcard"
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"
 	"github.com/gravenio/graven/rdmaio/tcp"
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestContract(t *testing.T) {
 	t.Parallel()
 	rdmaiotest.Run(t, rdmaiotest.Provider{Transport: string(Verbs), Serve: func(tb testing.TB, host rdmaio.Host, deadAfter time.Duration) rdmaiotest.Link {
-		fabric := softcard.New(tb, uint64(time.Now().UnixNano()))
+		fabric := softcard.New(tb, testseed.New(tb))
 		proxy := faultproxy.Start(tb, serve(tb, "127.0.0.1", host, HostOptions{Cards: fabric.Open}))
 		d := NewDialer(Options{Cards: fabric.Open, TCP: tcp.Options{DeadAfter: deadAfter}})
 		return rdmaiotest.Link{

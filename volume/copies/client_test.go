@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -31,7 +31,7 @@ func TestClientIsAStore(t *testing.T) {
 		}
 		all[name] = b
 	}
-	seed := uint64(time.Now().UnixNano())
+	seed := testseed.New(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	for name, b := range all {
 		for range 50 {

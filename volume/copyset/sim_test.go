@@ -3,17 +3,17 @@ package copyset
 import (
 	"flag"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 var (
 	worlds = flag.Int("worlds", 1000, "how many worlds TestSim plays")
-	first  = flag.Uint64("world", 0, "seed of the first one; 0 takes a random one")
+	first  = flag.Uint64("world", 0, "seed of the first one; 0 for the usual one")
 )
 
 // fault is something that happens to hosts, requests and etcd.
@@ -175,7 +175,7 @@ func TestSim(t *testing.T) {
 	t.Parallel()
 	from, heads := *first, 0
 	if from == 0 {
-		from = rand.Uint64N(1 << 40)
+		from = testseed.New(t)
 	}
 	for seed := range mutate.Seeds(from, *worlds) {
 		heads += play(t, seed)

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 // someShortCheckpoint has a few pages at both ends of its disk.
@@ -31,7 +33,7 @@ func TestShortCheckpointOfTheLargestDisk(t *testing.T) {
 
 func TestShortCheckpointsAtRandom(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
+	seed := testseed.New(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	_, at := someCheckpoint2()
 	for range 200 {

@@ -4,14 +4,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
 // The map is compared with an array after random changes.
 func TestExtents(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	const size = 64
 	var m extents[format.Ref]

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -64,7 +65,7 @@ func TestAnyHistory(t *testing.T) {
 	t.Parallel()
 	from := *first
 	if from == 0 {
-		from = rand.Uint64()
+		from = testseed.New(t)
 	}
 	for seed := from; seed < from+60 && !t.Failed(); seed++ {
 		rng, alive := rand.New(rand.NewPCG(seed, 1)), []string{}

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
-var first = flag.Uint64("seed", 0, "the first seed; 0 for a random one")
+var first = flag.Uint64("seed", 0, "the first seed; 0 for the usual one")
 
 const (
 	places = 3 * format.PageRefs / 2 // blocks of the disk: two pages of the map
@@ -484,7 +485,7 @@ func TestAnyOrder(t *testing.T) {
 	t.Parallel()
 	from := *first
 	if from == 0 {
-		from = rand.Uint64()
+		from = testseed.New(t)
 	}
 	for seed := from; seed < from+100; seed++ {
 		w := newWorld(t, seed)

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
 // An open finds what the gateway before had put together extent by extent.
 func TestOverlay(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
+	seed := testseed.New(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	pieces := func(y *layer) (all []refPiece) {
 		y.all(func(place, blocks uint64, ref format.Ref) bool {

@@ -2,17 +2,17 @@ package sim
 
 import (
 	"flag"
-	"math/rand/v2"
 	"os"
 	"testing"
 	"testing/synctest"
 
 	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 var (
 	seeds = flag.Int("seeds", 0, "how many worlds to play; 0 for the usual number")
-	first = flag.Uint64("seed", 0, "the first world; 0 for a random one")
+	first = flag.Uint64("seed", 0, "the first world; 0 for the usual one")
 )
 
 func TestSim(t *testing.T) { play(t, worlds(10, 500), small) }
@@ -38,7 +38,7 @@ func play(t *testing.T, n int, s scale) {
 	t.Helper()
 	seed := *first
 	if seed == 0 {
-		seed = rand.Uint64()
+		seed = testseed.New(t)
 	}
 	for seed := range mutate.Seeds(seed, n) {
 		broken := ""

@@ -1,0 +1,14 @@
+package placement
+
+import (
+	"testing"
+
+	"github.com/gravenio/graven/internal/testseed"
+)
+
+func TestMain(m *testing.M) {
+	if err := testseed.ConfigureRapid(); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
