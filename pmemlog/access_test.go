@@ -157,6 +157,7 @@ func TestPoolThatIsBeingMade(t *testing.T) {
 	if !errors.As(err, &locked) || locked.Path != half {
 		t.Errorf("create while another makes it: %v, want %s locked", err, half)
 	}
+	must(t, unix.Flock(int(f.Fd()), unix.LOCK_UN)) // a child of another test may have a copy of f
 	must(t, f.Close())
 	must(t, createFile(path, fileOptions(1<<20)))
 	must(t, openFile(path))

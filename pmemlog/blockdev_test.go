@@ -83,8 +83,10 @@ func TestAPartOfABlockDevice(t *testing.T) {
 
 // A device that is in use is always refused. One with a file system is refused unless it
 // may be overwritten.
+//
+// The test is not parallel: a process that another test starts would inherit the device's
+// descriptor for a moment, and mount would find the device busy.
 func TestABlockDeviceOfSomethingElse(t *testing.T) {
-	t.Parallel()
 	dev := loopDevice(t, 16<<20)
 	mkfs, err := exec.LookPath("mkfs.ext4")
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"
@@ -189,11 +188,7 @@ func TestPanicInALookIsPassedOn(t *testing.T) {
 
 func TestFullFileSystemUnderPMem(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skip("needs the right to mount a tmpfs:", err)
-	}
-	t.Cleanup(func() { must(t, unix.Unmount(dir, 0)) })
+	dir := disk.Tmpfs(t, 1<<20)
 	p := get[*pmemlog.Pool](t)(pmemlog.CreatePMemPool(filepath.Join(dir, "pool"), fileOptions(4<<20), pmemlog.DurabilityFlush))
 	defer p.Close()
 	if _, err := p.Create(spec(1, 2<<20)); !errors.Is(err, pmemlog.ErrNoSpace) {

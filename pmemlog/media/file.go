@@ -40,7 +40,7 @@ func OpenFile(path string) (*File, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	if err := forgetCache(f, 0, 0); err != nil {
-		return nil, errors.Join(fmt.Errorf("pmemlog: open pool: %w", err), f.Close())
+		return nil, errors.Join(fmt.Errorf("pmemlog: open pool: %w", err), m.Close())
 	}
 	return m, nil
 }

@@ -28,7 +28,7 @@ func OpenMapping(path string, d Durability) (Mapping, error) {
 	}
 	m, err := lockMapping(f, d)
 	if err != nil {
-		return nil, errors.Join(err, f.Close())
+		return nil, errors.Join(err, closeFile(f))
 	}
 	return m, nil
 }

@@ -32,7 +32,7 @@ func OpenReadOnly(path string) (*ReadOnly, error) {
 	}
 	m := &ReadOnly{f: f}
 	if err := m.lock(); err != nil {
-		return nil, errors.Join(err, f.Close())
+		return nil, errors.Join(err, closeFile(f))
 	}
 	return m, nil
 }
