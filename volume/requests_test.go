@@ -115,6 +115,7 @@ func TestRequestsOfABackup(t *testing.T) {
 				d.write(v, 1, uint64(off)<<20, 1<<20)
 			}
 			take(t, v, "monday")
+			time.Sleep(5 * time.Minute) // so that the two days share no object
 			d.write(v, 2, 8<<20, 4<<20)
 			take(t, v, "tuesday")
 			openSnapshot(t, v, "tuesday").Close()
@@ -127,7 +128,10 @@ func TestRequestsOfABackup(t *testing.T) {
 			if got, want := changes(t, v, "tuesday", "monday", 0, 1<<30), fmt.Sprintf("u%d c%d u%d ", 8<<20, 4<<20, 1<<30-12<<20); got != want {
 				t.Errorf("changes %s, want %s", got, want)
 			}
-			wantPast(t, v, "tuesday", 8<<20, fill(2, 4<<20))
+			// One read of both halves would run them in parallel, and each might fetch the
+			// segment's checksums.
+			wantPast(t, v, "tuesday", 8<<20, fill(2, 2<<20))
+			wantPast(t, v, "tuesday", 10<<20, fill(2, 2<<20))
 			return store.requests.Load() - before
 		}
 		if small, large := backup(16<<20), backup(256<<20); small == 0 || large > small {
