@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -18,6 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gravenio/graven/internal/testport"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -90,12 +90,7 @@ func problem(w http.ResponseWriter, status int, p openapi.ProblemType) {
 // down is an address where nobody listens.
 func down(t *testing.T) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return "http://" + ln.Addr().String()
+	return "http://" + testport.Reserve(t)
 }
 
 func client(t *testing.T, o Options, urls ...string) *Client {

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/testport"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -69,10 +69,7 @@ func (d *daemon) start() {
 		}
 		d.pool = pool
 	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	ln := testport.Listen(d.t, testport.Reserve(d.t))
 	l, err := tcp.NewListener(ln, d, testTCP())
 	if err != nil {
 		d.t.Fatal(err)

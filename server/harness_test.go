@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -21,6 +20,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/legacy"
+	"github.com/gravenio/graven/internal/testport"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -67,10 +67,7 @@ func start(t *testing.T, o setup) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := testport.Listen(t, testport.Reserve(t))
 	sctx, stopStore := context.WithCancel(context.Background())
 	hctx, stopServer := context.WithCancel(context.Background())
 	stored, served := make(chan error, 1), make(chan error, 1)
@@ -129,10 +126,7 @@ func (c *cluster) restart() {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	ln, err := net.Listen("tcp", strings.TrimPrefix(c.url, "http://"))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	ln := testport.Listen(c.t, strings.TrimPrefix(c.url, "http://"))
 	ctx, stop := context.WithCancel(context.Background())
 	c.server, c.stop = srv, stop
 	go func() { c.served <- srv.Run(ctx, ln) }()

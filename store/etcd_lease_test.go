@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +18,8 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"github.com/gravenio/graven/internal/testport"
 )
 
 // brokenLease is a lease client whose streams end after some answers.
@@ -186,12 +188,7 @@ func cluster(t *testing.T) (members []*embed.Etcd, endpoints []string, closers [
 
 func freePort(t *testing.T) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	return int(netip.MustParseAddrPort(testport.Reserve(t)).Port())
 }
 
 func TestEtcdsLogGoesToSlog(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,6 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/gravenio/graven/internal/subprocess"
+	"github.com/gravenio/graven/internal/testport"
 )
 
 // Server is a running MinIO server.
@@ -35,14 +35,12 @@ type Server struct {
 func Start(t testing.TB) *Server {
 	t.Helper()
 	s := &Server{program: program(t), dir: t.TempDir(), AccessKey: "graven-test", SecretKey: rand.Text()}
+	address := testport.Reserve(t) // MinIO can't choose a port itself
 	t.Cleanup(func() { s.Stop(t) })
-	for range 5 {
-		if s.try(t, freeAddress(t)) {
-			return s
-		}
+	if !s.try(t, address) {
+		t.Fatalf("MinIO ended: %s", &s.output)
 	}
-	t.Fatalf("MinIO ended at each start: %s", &s.output)
-	return nil
+	return s
 }
 
 // program returns the path of minio.
@@ -68,17 +66,6 @@ func program(t testing.TB) string {
 	}
 	t.Skip("minio is not installed: tools/prereqs installs it")
 	return ""
-}
-
-// freeAddress returns an address that was free a moment ago. MinIO can't choose a port itself.
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // try starts the server at an address, and returns false if it ended before it answered.

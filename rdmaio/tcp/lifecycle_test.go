@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/testport"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"
 )
@@ -101,10 +102,7 @@ func TestASlowPeer(t *testing.T) {
 
 func TestAListenerThatEndsClosesItsSessions(t *testing.T) {
 	t.Parallel()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := testport.Listen(t, testport.Reserve(t))
 	host := rdmaiotest.NewReplica(t, ringSize)
 	l, err := NewListener(ln, host, quiet())
 	if err != nil {

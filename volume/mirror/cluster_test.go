@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http/httptest"
 	"slices"
 	"sync"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/testport"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -46,7 +46,7 @@ func newID() format.ID { return format.ID(uuid.New()) }
 
 func newHost(t testing.TB, mu *sync.Mutex, name string) *host {
 	t.Helper()
-	h := &host{t: t, mu: mu, name: name, hidden: true, options: copies.Options{Daemon: name}}
+	h := &host{t: t, mu: mu, name: name, address: testport.Reserve(t), hidden: true, options: copies.Options{Daemon: name}}
 	h.format()
 	h.start()
 	t.Cleanup(h.stop)
@@ -75,16 +75,9 @@ func (h *host) start() {
 		h.t.Fatal(err)
 	}
 	h.server = httptest.NewUnstartedServer(copies.Handler(h.disk))
-	if h.address != "" {
-		ln, err := net.Listen("tcp", h.address)
-		if err != nil {
-			h.t.Fatal(err)
-		}
-		_ = h.server.Listener.Close()
-		h.server.Listener = ln
-	}
+	_ = h.server.Listener.Close()
+	h.server.Listener = testport.Listen(h.t, h.address)
 	h.server.Start()
-	h.address = h.server.Listener.Addr().String()
 }
 
 func (h *host) stop() {

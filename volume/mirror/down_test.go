@@ -1,10 +1,11 @@
 package mirror
 
 import (
-	"net"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/internal/testport"
 )
 
 // Writes don't wait for an incomplete copy whose host is down: to connect to one without power takes seconds.
@@ -17,10 +18,7 @@ func TestNoWaitForHostThatIsDown(t *testing.T) {
 	c.hosts[1].stop()
 	c.put(s, 1)
 	s.refresh()
-	ln, err := net.Listen("tcp", c.hosts[1].address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := testport.Listen(t, c.hosts[1].address)
 	var asked atomic.Int32
 	done := make(chan struct{})
 	go func() {
