@@ -88,7 +88,7 @@ func (s *Store) giveUp(ctx context.Context) error {
 	var lost []Copy
 	all := s.all()
 	for _, m := range all {
-		asking, cancel := context.WithTimeout(ctx, s.opts.Patience)
+		asking, cancel := context.WithTimeout(ctx, s.opts.requestTimeout)
 		_, err := m.check(asking)
 		cancel()
 		c := m.is()
@@ -123,7 +123,7 @@ func (s *Store) findComplete(ctx context.Context, isNew bool, lost []format.ID) 
 		}
 		var err error
 		if isNew {
-			creating, cancel := context.WithTimeout(ctx, s.opts.Patience)
+			creating, cancel := context.WithTimeout(ctx, s.opts.requestTimeout)
 			err = m.create(creating, false)
 			cancel()
 		}

@@ -211,7 +211,10 @@ func (c *cluster) Change(_ context.Context, ch Change) (*State, error) {
 }
 
 func (c *cluster) options() Options {
-	return Options{Volume: c.volume, Control: c, Logger: slog.New(slog.DiscardHandler), Patience: time.Second, Every: 50 * time.Millisecond}
+	return Options{
+		Volume: c.volume, Control: c, Logger: slog.New(slog.DiscardHandler),
+		Patience: time.Second, Every: 50 * time.Millisecond, requestTimeout: 30 * time.Second,
+	}
 }
 
 // gateway opens the copies as a gateway does, whose heads name what they have to at once.

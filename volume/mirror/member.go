@@ -39,7 +39,7 @@ type member struct {
 func newMember(o *Options, c Copy, grant string) *member {
 	m := &member{id: c.ID, volume: c.Volume, disk: c.Disk, options: o, copy: c, newest: grant, used: grant}
 	m.client = copies.NewClient(copies.ClientOptions{
-		Disk: c.Disk.String(), Copy: c.ID.String(), Address: c.Address, Grant: grant, TLS: o.TLS, Silence: o.Patience, Transport: o.Transport,
+		Disk: c.Disk.String(), Copy: c.ID.String(), Address: c.Address, Grant: grant, TLS: o.TLS, Silence: o.requestTimeout, Transport: o.Transport,
 	})
 	return m
 }

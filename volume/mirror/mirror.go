@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,10 @@ type Options struct {
 	Confirm func(ctx context.Context) error
 	// Every is how often the control plane and the copies are asked how they are; 5 s if zero.
 	Every time.Duration
+
+	// requestTimeout limits one request to a daemon or to the control plane; Patience if zero.
+	// Tests shorten only Patience, so that a slow disk under the test is no failed host.
+	requestTimeout time.Duration
 }
 
 // Store is a volume's copies. Make it with New.
@@ -95,6 +100,7 @@ func New(ctx context.Context, o Options) (*Store, error) {
 			*d.value = d.usual
 		}
 	}
+	o.requestTimeout = cmp.Or(o.requestTimeout, o.Patience)
 	if o.Lost == nil {
 		o.Lost = func(string, error) {}
 	}
@@ -217,7 +223,7 @@ func (s *Store) change(ctx context.Context, decide func() (Change, bool)) error 
 	if !wanted {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.opts.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.opts.requestTimeout)
 	defer cancel()
 	if s.opts.Confirm != nil && len(c.Complete)+len(c.Remove) > 0 {
 		if err := s.opts.Confirm(ctx); err != nil {

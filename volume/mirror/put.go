@@ -181,7 +181,7 @@ func (p *putting) askAgain(ctx context.Context) {
 		p.s.mu.Lock()
 		m := p.s.members[id]
 		p.s.mu.Unlock()
-		ctx, cancel := context.WithTimeout(ctx, p.s.opts.Patience)
+		ctx, cancel := context.WithTimeout(ctx, p.s.opts.requestTimeout)
 		if m == nil {
 			cancel()
 			continue

@@ -73,7 +73,7 @@ func (s *Store) hasNext() bool {
 
 // refresh asks the control plane and the copies how they are.
 func (s *Store) refresh() {
-	ctx, cancel := context.WithTimeout(s.ctx, s.opts.Patience)
+	ctx, cancel := context.WithTimeout(s.ctx, s.opts.requestTimeout)
 	defer cancel()
 	err := s.lookNow(ctx)
 	if err != nil {
@@ -211,7 +211,7 @@ func (s *Store) areVouched(vouched []*member) bool {
 
 // vouch finds out what a complete copy lacks now.
 func (s *Store) vouch(m *member) error {
-	ctx, cancel := context.WithTimeout(s.ctx, s.opts.Patience)
+	ctx, cancel := context.WithTimeout(s.ctx, s.opts.requestTimeout)
 	defer cancel()
 	if err := s.check(ctx, m); err != nil {
 		return err
