@@ -57,8 +57,10 @@ func TestAdmit(t *testing.T) {
 }
 
 // A client that hangs up just before the server stops has left by itself, although the server has not read that yet.
+//
+// The test is not parallel: a process that another test starts would keep the client's socket open
+// for a moment.
 func TestClientLeavesAsServerStops(t *testing.T) {
-	t.Parallel()
 	ln, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	if err != nil {
 		t.Fatal(err)
