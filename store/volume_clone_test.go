@@ -25,6 +25,9 @@ func cloneReq(t *testing.T, s *Store, v *Volume) CreateVolumeRequest {
 	t.Helper()
 	r := volumeReq(t, s)
 	r.From, r.SizeBytes, r.Stores = &SnapshotOf{v.Name, "monday"}, 0, nil
+	if len(v.Copies) > 0 {
+		attractCopies(t, s, r.Log.Daemons...)
+	}
 	return r
 }
 

@@ -42,10 +42,24 @@ func withDisks(t *testing.T, s *Store, n int, edit ...func(*RegisterRequest)) (d
 func onDisks(t *testing.T, s *Store) CreateVolumeRequest {
 	r := volumeReq(t, s)
 	r.Stores[0].URL = ClusterStore
+	attractCopies(t, s, r.Log.Daemons...)
 	return r
 }
 
-// diskVolume returns a served volume with a copy on each of the disks. All copies are complete. Other tests use the same etcd, so the volume is created on any
+// attractCopies gives disks to the daemons of a volume's log in the shared etcd. The volume's
+// copies are then placed there, and not on the disks of other tests, which may count their copies
+// or delete their daemons.
+func attractCopies(t *testing.T, s *Store, daemonIDs ...string) {
+	t.Helper()
+	if s != shared.store {
+		return
+	}
+	for _, id := range daemonIDs {
+		report(t, s, disk(RegisterRequest{DaemonID: id, Incarnation: 1}))
+	}
+}
+
+// diskVolume returns a served volume with a copy on each of the disks. All copies are complete. The volume is created on other
 // disks, and then its record is changed.
 func diskVolume(t *testing.T, s *Store, ds ...ReportDiskRequest) (*Volume, ChangeCopiesRequest) {
 	t.Helper()

@@ -89,8 +89,10 @@ func TestMoveVolume(t *testing.T) {
 func TestMoveVolumeToDisks(t *testing.T) {
 	t.Parallel()
 	s, ctx := shared.store, t.Context()
-	withDisks(t, s, 2)
 	v := makeVolume(t, s)
+	for _, r := range v.Log.Replicas {
+		attractCopies(t, s, r.DaemonID)
+	}
 	disks := VolumeStore{StoreID: v.VolumeID, URL: ClusterStore}
 	w := moving(t, s, v, disks)
 	set, err := s.ChangeCopies(ctx, v.VolumeID, ChangeCopiesRequest{Writer: w})
