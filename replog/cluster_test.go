@@ -394,6 +394,15 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	}
 }
 
+// awaitRenewals waits until the writer has renewed its lease n more times. The writer looks at
+// its replicas' health after each renewal.
+func (c *cluster) awaitRenewals(n int) {
+	c.t.Helper()
+	renews := func(c *cluster) int { return c.renews }
+	before := c.get(renews)
+	eventually(c.t, "the lease is renewed", func() bool { return c.get(renews) >= before+n })
+}
+
 // payload returns the payload of a numbered record; sizes vary.
 func payload(i int) []byte {
 	head := fmt.Appendf(nil, "record %d;", i)

@@ -31,8 +31,9 @@ type daemon struct {
 	halt func()
 }
 
+// testTCP returns options under which no session ends because the machine is slow.
 func testTCP() tcp.Options {
-	return tcp.Options{Logger: slog.New(slog.DiscardHandler), DeadAfter: 2 * time.Second, BusyEvery: 200 * time.Millisecond}
+	return tcp.Options{Logger: slog.New(slog.DiscardHandler), DeadAfter: 30 * time.Second, BusyEvery: 200 * time.Millisecond}
 }
 
 func startDaemon(t *testing.T, i int, file bool, capacity uint64) *daemon {

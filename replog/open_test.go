@@ -5,13 +5,48 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/gravenio/graven/pmemlog/format"
+	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
 )
+
+// openInVain returns the error of an open whose deadline passes once the open is stuck.
+func (c *cluster) openInVain(control Control, o Options, stuck func() bool) error {
+	c.t.Helper()
+	ctx, cancel := context.WithCancelCause(testContext(c.t))
+	defer cancel(nil)
+	ended := make(chan error, 1)
+	go func() {
+		w, err := Open(ctx, control, OpenRequest{Log: "vm-1"}, o)
+		if err == nil {
+			_ = w.Close() // the caller reports that it was opened
+		}
+		ended <- err
+	}()
+	eventually(c.t, "the open is stuck", func() bool { return stuck() || len(ended) > 0 })
+	if len(ended) == 0 {
+		c.awaitRenewals(4) // the writer acts on what it has heard
+	}
+	cancel(context.DeadlineExceeded)
+	return <-ended
+}
+
+// fenceSeen is a session that notes when its replica has answered a fence.
+type fenceSeen struct {
+	rdmaio.Session
+	answered *atomic.Bool
+}
+
+func (s fenceSeen) Fence(ctx context.Context) (format.Report, error) {
+	defer s.answered.Store(true)
+	return s.Session.Fence(ctx)
+}
 
 // TestOpenSaysWhatItWaitsFor: the error names each replica and what is wrong with it.
 func TestOpenSaysWhatItWaitsFor(t *testing.T) {
@@ -27,9 +62,16 @@ func TestOpenSaysWhatItWaitsFor(t *testing.T) {
 	if err := c.daemons[2].pool.Delete(c.log.Replicas[2].ID); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
-	defer cancel()
-	_, err := Open(ctx, c, OpenRequest{Log: "vm-1"}, c.options())
+	var answered atomic.Bool
+	var dials [3]atomic.Int32
+	o := c.options()
+	dial := o.Dial
+	o.Dial = func(ctx context.Context, a string, h rdmaio.Hello, ev rdmaio.Events) (rdmaio.Session, rdmaio.Welcome, error) {
+		dials[slices.IndexFunc(c.daemons, func(d *daemon) bool { return d.address() == a })].Add(1)
+		return dial(ctx, a, h, ev)
+	}
+	c.wrapped(c.daemons[0].address(), func(s rdmaio.Session) rdmaio.Session { return fenceSeen{s, &answered} })(&o)
+	err := c.openInVain(c, o, func() bool { return answered.Load() && dials[1].Load() > 1 && dials[2].Load() > 1 })
 	if _, named := errors.AsType[*ReplicasError](err); !named || !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("open: %v", err)
 	}
@@ -215,9 +257,13 @@ func TestChosenDiesWhileLoaded(t *testing.T) {
 }
 
 // refusing never records a replica as present.
-type refusing struct{ *cluster }
+type refusing struct {
+	*cluster
+	calls *atomic.Int32
+}
 
-func (refusing) MakePresent(context.Context, Grant, []format.ID) error {
+func (r refusing) MakePresent(context.Context, Grant, []format.ID) error {
+	r.calls.Add(1)
 	return errors.New("no such log")
 }
 
@@ -226,9 +272,8 @@ func (refusing) MakePresent(context.Context, Grant, []format.ID) error {
 func TestOpenSaysWhyNothingIsPresent(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, setup{})
-	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
-	defer cancel()
-	_, err := Open(ctx, refusing{c}, OpenRequest{Log: "vm-1"}, c.options())
+	var calls atomic.Int32
+	err := c.openInVain(refusing{c, &calls}, c.options(), func() bool { return int(calls.Load()) > len(c.daemons) })
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "not recorded it as present") || !strings.Contains(err.Error(), "no such log") {
 		t.Fatalf("%v", err)
 	}

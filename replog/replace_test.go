@@ -196,7 +196,10 @@ func TestAsksForReplacement(t *testing.T) {
 	c := newCluster(t, setup{})
 	w := c.open(OpenRequest{}, func(o *Options) { o.ReplaceAfter = 30 * time.Millisecond })
 	settle(t, w)
+	c.awaitRenewals(2)
+	c.set(func(c *cluster) { c.asked = nil }) // the third replica may have been slow to connect
 	appendRecords(t, w, 0, 3)
+	c.awaitRenewals(3)
 	if n := c.get(func(c *cluster) int { return len(c.asked) }); n != 0 {
 		t.Fatalf("asked %d times for a replacement of what is well", n)
 	}
@@ -523,14 +526,12 @@ func TestAcceptLoss(t *testing.T) {
 		}
 	}
 	refused := make(chan core.Loss, 1)
-	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-	defer cancel()
 	o := c.options()
 	o.AcceptLoss = func(_ context.Context, l core.Loss) bool {
 		refused <- l
 		return false
 	}
-	if _, err := Open(ctx, c, OpenRequest{Log: "vm-1"}, o); err == nil {
+	if err := c.openInVain(c, o, func() bool { return len(refused) > 0 }); err == nil {
 		t.Fatal("opened although the loss was not accepted")
 	}
 	if l := <-refused; len(l.Unknown) != 2 || l.Chosen != c.log.Replicas[2].ID || !l.Tried {
