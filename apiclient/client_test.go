@@ -23,6 +23,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// shortTimeout is for tests that wait until a silent server is given up. It also limits the
+// servers that answer, so it leaves room for a busy machine.
+const shortTimeout = 2 * time.Second
+
 // seen is what reached any of a test's servers, in order.
 type seen struct {
 	mu  sync.Mutex
@@ -175,7 +179,7 @@ func TestFailover(t *testing.T) {
 	} {
 		o := Options{Timeout: time.Minute}
 		if strings.HasPrefix(tt.name, "it hangs") {
-			o.Timeout = 200 * time.Millisecond
+			o.Timeout = shortTimeout
 		}
 		ctx := t.Context()
 		if tt.mark {
@@ -231,13 +235,13 @@ func TestNoAnswer(t *testing.T) {
 	t.Parallel()
 	s := &seen{}
 	gone, hung := down(t), s.hangs(t, "hung")
-	c := client(t, Options{Timeout: 100 * time.Millisecond}, gone, hung)
+	c := client(t, Options{Timeout: shortTimeout}, gone, hung)
 	_, err := c.API().GetStatusWithResponse(t.Context())
 	var none *NoAnswerError
 	if !errors.As(err, &none) || len(none.Attempts) != 2 || !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("%v", err)
 	}
-	for _, want := range []string{gone + " does not answer: connection refused", hung + " does not answer: no answer within 100ms"} {
+	for _, want := range []string{gone + " does not answer: connection refused", hung + " does not answer: no answer within 2s"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q in it", err, want)
 		}

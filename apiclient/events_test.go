@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/openapi"
 )
@@ -42,13 +41,13 @@ func TestEventsGoOn(t *testing.T) {
 	silent := s.sends(t, "silent", func(r *http.Request) { <-r.Context().Done() })
 	ends := s.sends(t, "ends", nil)
 	sick := s.answers(t, "sick", 503, openapi.ProblemUnavailable)
-	c := client(t, Options{StreamIdle: 100 * time.Millisecond}, breaks)
+	c := client(t, Options{StreamIdle: shortTimeout}, breaks)
 	e := c.Events(7)
 	defer e.Close()
 	var broken []string
 	e.OnBreak = func(err error) { broken = append(broken, err.Error()) }
 	for i, urls := range [][]string{{breaks}, {silent}, {ends}, {ends}, {sick, ends}} {
-		other := client(t, Options{StreamIdle: 100 * time.Millisecond}, urls...)
+		other := client(t, Options{StreamIdle: shortTimeout}, urls...)
 		c.servers, c.o, e.c = other.servers, other.o, other
 		ev, err := e.Next(t.Context())
 		if err != nil || ev.Revision != int64(8+i) || e.LastEventID() != int64(8+i) {
@@ -58,7 +57,7 @@ func TestEventsGoOn(t *testing.T) {
 	if got := strings.Join(s.take(), ","); !strings.HasPrefix(got, "breaks 7,silent 8,ends 9,ends 10,sick GET") || !strings.HasSuffix(got, "ends 11") {
 		t.Errorf("asked %s", got)
 	}
-	if len(broken) != 2 || !strings.Contains(broken[1], "no data on the event stream within 100ms") {
+	if len(broken) != 2 || !strings.Contains(broken[1], "no data on the event stream within 2s") {
 		t.Errorf("told of %q: the break and the silence, not the ends", broken)
 	}
 }

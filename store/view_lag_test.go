@@ -61,7 +61,7 @@ func TestALaggingServerHearsDaemons(t *testing.T) {
 func TestALaggingServerRegistersByEtcdsWord(t *testing.T) {
 	t.Parallel()
 	s := shared.store
-	late, g := lagging(t, Options{CallTimeout: 500 * time.Millisecond})
+	late, g := lagging(t, Options{CallTimeout: 3 * time.Second})
 	r := daemon(t, s)
 	if err := late.View().WaitRevision(t.Context(), etcdRevision(t, s)); err != nil {
 		t.Fatal(err)

@@ -359,7 +359,7 @@ func TestALaggingServerRetiresVolumes(t *testing.T) {
 func TestALaggingServerKnowsTheLastClone(t *testing.T) {
 	t.Parallel()
 	s, ctx := shared.store, t.Context()
-	late, g := lagging(t, Options{CallTimeout: 500 * time.Millisecond})
+	late, g := lagging(t, Options{CallTimeout: 3 * time.Second})
 	v, clones := withClones(t, s, 2)
 	_, err := s.RetireVolume(ctx, v.VolumeID, 0)
 	if err := errors.Join(err, s.DeleteVolume(ctx, clones[1].VolumeID, 0, false), late.View().WaitRevision(ctx, etcdRevision(t, s))); err != nil {

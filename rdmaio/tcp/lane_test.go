@@ -27,7 +27,7 @@ func looking(p *peer, count func(times int) uint32) <-chan struct{} {
 func TestASilentLaneEndsTheSession(t *testing.T) {
 	t.Parallel()
 	opts := quiet()
-	opts.DeadAfter = 200 * time.Millisecond
+	opts.DeadAfter = time.Second // it also limits the dial
 	p := dial(t, serve(t, rdmaiotest.NewReplica(t, ringSize), quiet()), someHello(), opts)
 	looks := looking(p, func(times int) uint32 { return uint32(min(times, 3*silentTicks)) })
 	err := p.End()

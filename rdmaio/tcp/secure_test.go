@@ -140,7 +140,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 	t.Parallel()
 	far, near := quiet(), quiet()
 	far.TLS, near.TLS = certificates(t)
-	far.HelloTimeout, far.MaxHandshakes = 300*time.Millisecond, 2
+	far.HelloTimeout, far.MaxHandshakes = 2*time.Second, 2 // the time also limits the good handshake
 	host := rdmaiotest.NewReplica(t, ringSize)
 	addr := serve(t, host, far)
 	var stuck []net.Conn

@@ -37,27 +37,31 @@ func raw(t *testing.T, c *Client, method, name, header string, body []byte) (net
 func TestSilentClients(t *testing.T) {
 	t.Parallel()
 	d := withCopy(t)
-	c := serve(t, d, newHandler(d, nil, 100*time.Millisecond))
+	impatient, ended := newHandler(d, nil, time.Second), make(chan struct{}, 2)
+	c := serve(t, d, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() { ended <- struct{}{} }()
+		impatient.ServeHTTP(w, r)
+	}))
 	name, b := object(t, format.KindSegment, 1, 2048)
 	_, answer := raw(t, c, "PUT", name, fmt.Sprintf("Content-Length: %d", len(b)), b[:3<<20])
 	r, err := http.ReadResponse(answer, nil)
 	if err != nil || r.StatusCode != http.StatusInternalServerError {
 		t.Errorf("the answer to half an object is %v, %v", r, err)
 	}
-	for len(d.inUse()) > 0 { // until the request has ended
-		time.Sleep(time.Millisecond)
+	if <-ended; len(d.inUse()) > 0 {
+		t.Errorf("still in use are %v", d.inUse())
 	}
 	if left, err := filepath.Glob(filepath.Join(Folder(d.dir, copyID), ownerID, "*", "*")); err != nil || len(left) > 0 {
 		t.Errorf("left are %v, %v", left, err)
 	}
-	if err := c.Put(t.Context(), name, b); err != nil {
+	if err := serve(t, d, Handler(d)).Put(t.Context(), name, b); err != nil {
 		t.Fatal(err)
 	}
 	_, answer = raw(t, c, "GET", name, "", nil)
 	if _, err := answer.Peek(1); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(300 * time.Millisecond) // the buffers are full, and the agent gives up
+	<-ended // the buffers are full, and the agent gives up
 	if n, err := io.Copy(io.Discard, answer); err == nil && n >= int64(len(b)) {
 		t.Errorf("the agent has waited with %d bytes, %v", n, err)
 	}

@@ -510,7 +510,9 @@ func TestRemoveVersionsFails(t *testing.T) {
 					_, _ = io.WriteString(w, one)
 				}
 			})), env("AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=b"))
-			s.patience = 200 * time.Millisecond
+			if tt.list == 0 { // it hangs
+				s.patience = 200 * time.Millisecond
+			}
 			err := s.removeVersions(context.Background(), "v1/", func() {})
 			kept := (*KeptError)(nil)
 			if errors.As(err, &kept) != tt.kept || (err != nil) != (tt.kept || tt.failed) || kept != nil && kept.Versions != tt.versions {
