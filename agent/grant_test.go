@@ -79,10 +79,10 @@ func TestRenewedGrant(t *testing.T) {
 	w = write(t, first.Addr(), hello(t, now, indexOf(t, now, old.Replicas[0].ReplicaID)), nil)
 	w.commit("two")
 	keys := first.trust.keys()
-	first.trust.setRing(grant.Ring{}) // the term is fenced, and by this grant: that is enough
+	first.believe(grant.Ring{}) // the term is fenced, and by this grant: that is enough
 	w = write(t, first.Addr(), w.hello, nil)
 	w.commit("three")
-	first.trust.setRing(keys)
+	first.believe(keys)
 
 	holder := agents[learner.DaemonID]
 	h := hello(t, now, indexOf(t, now, learner.ReplicaID))

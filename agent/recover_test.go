@@ -223,7 +223,9 @@ func TestRecoveryWaitsForDaemons(t *testing.T) {
 	if v := f.log(log).SetVersion; v != log.SetVersion {
 		t.Errorf("set version %d", v)
 	}
-	f.start(down...)
+	// The daemon whose replica stays returns first. Otherwise the recovery could finish before it
+	// is back, and leave the log degraded.
+	f.start(down[1], down[0])
 	f.replaced(log, learner)
 	f.holds(log, "l")
 }

@@ -141,8 +141,8 @@ func newForger(t *testing.T, a *running, o *openapi.OpenedLog, key string) *forg
 	t.Helper()
 	f := &forger{t: t, good: signer(t, 11), retired: signer(t, 12)}
 	known := a.trust.keys()
-	a.trust.setRing(grant.Ring{Keys: publicOf(t, f.good), Retired: publicOf(t, f.retired)})
-	t.Cleanup(func() { a.trust.setRing(known) })
+	a.believe(grant.Ring{Keys: publicOf(t, f.good), Retired: publicOf(t, f.retired)})
+	t.Cleanup(func() { a.believe(known) })
 	f.c = grant.Claims{
 		Cluster: o.ClusterID, LogID: o.LogID, Epoch: uint64(o.Epoch), Nonce: o.Nonce, Rights: grant.RightWrite, ClientKey: key,
 		Period:   a.trust.present(),
@@ -332,6 +332,16 @@ func (c *cluster) cutOff(a *running) {
 		var m dto.Metric
 		return a.metrics.renewalFailures.Write(&m) == nil && m.GetCounter().GetValue() > 0
 	})
+}
+
+// believe replaces the agent's grant keys. The answers to the first heartbeats can still carry the
+// cluster's keys, so the new keys get a higher version, which makes the agent ignore these answers.
+func (r *running) believe(ring grant.Ring) {
+	r.t.Helper()
+	eventually(r.t, "the cluster's keys are stored", func() bool { return r.trust.keptVersion() != 0 })
+	r.trust.mu.Lock()
+	defer r.trust.mu.Unlock()
+	r.trust.ring, r.trust.heard = ring, r.trust.kept+1
 }
 
 // inPeriod has the agent believe that this is the period.

@@ -315,7 +315,7 @@ func TestFencedGrantOutlivesItsKey(t *testing.T) {
 	w := write(t, a.Addr(), hello(t, opened, 0), nil)
 	w.commit("one")
 	next := c.open(log)
-	a.trust.setRing(grant.Ring{})
+	a.believe(grant.Ring{})
 	w = write(t, a.Addr(), hello(t, opened, 0), nil)
 	w.commit("two")
 	if _, _, err := dial(a.Addr(), hello(t, next, 0), noEvents()); !errors.Is(err, rdmaio.ErrGrant) {

@@ -99,7 +99,7 @@ func withDisk(t *testing.T, o *Options) string {
 func storeGrant(t *testing.T, a *running, volumeID, copyID, key string) string {
 	t.Helper()
 	k := signer(t, 11)
-	a.trust.setRing(grant.Ring{Keys: publicOf(t, k)})
+	a.believe(grant.Ring{Keys: publicOf(t, k)})
 	token, err := grant.SignStore(k, grant.StoreClaims{
 		Cluster: a.pool.Identity().Cluster.String(), VolumeID: volumeID, Write: []string{copyID}, ClientKey: key, Period: a.trust.present(),
 	})

@@ -83,12 +83,6 @@ func (t *trust) keptVersion() int64 {
 	return int64(t.kept)
 }
 
-func (t *trust) setRing(r grant.Ring) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.ring = r
-}
-
 func (t *trust) keys() grant.Ring {
 	t.mu.Lock()
 	defer t.mu.Unlock()
