@@ -260,16 +260,18 @@ vmtest: prereqs build $(LINUX) $(GOTESTSUM) ## tests in a virtual machine with a
 
 POWERCUTS ?= 2
 MIGRATIONS ?= 12
+# Fresh seeds, except in make test-all.
+GUESTSEEDS ?= GRAVEN_FULL=1
 
 .PHONY: guesttest
 guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, POWERCUTS power cuts under SQLite, and MIGRATIONS live migrations
-	$(REQUIRE) go test $(GUESTEXEC) ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates)$$' -count=1 -timeout 0 -v \
+	$(REQUIRE) $(GUESTSEEDS) go test $(GUESTEXEC) ./cmd/graven -run '^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates)$$' -count=1 -timeout 0 -v \
 		-guestkernel $(LINUX) -powercuts $(POWERCUTS) -migrations $(MIGRATIONS) $(GUESTFLAGS)
 
 .PHONY: guesttest-unless-passed
 guesttest-unless-passed: prereqs $(LINUX) $(PASSED) # the shortest guesttest
 	@mkdir -p $(TEST_RESULTS); state=$$($(PASSED) state); PASSED_STATE=$$state $(MAKE) --no-print-directory guesttest \
-		POWERCUTS=1 MIGRATIONS=6 GUESTFLAGS='-skip S3' GUESTEXEC='-exec "$(PASSED) binary guesttest"'
+		POWERCUTS=1 MIGRATIONS=6 GUESTSEEDS= GUESTFLAGS='-skip S3' GUESTEXEC='-exec "$(PASSED) binary guesttest"'
 
 DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs mkfs.xfs xfs_repair xfs_growfs blkid)
 

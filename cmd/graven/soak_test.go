@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/soak"
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 var (
 	soakFor  = flag.Duration("soak", 10*time.Second, "how long TestSoak works; `make soak` takes SOAKTIME")
-	soakSeed = flag.Uint64("soakseed", 0, "seed of TestSoak; 0 takes one from the clock")
+	soakSeed = flag.Uint64("soakseed", 0, "seed of TestSoak; 0 for the usual one")
 )
 
 // Many clients work on a cluster whose servers, agents and etcd members are
@@ -21,7 +22,7 @@ func TestSoak(t *testing.T) {
 	}
 	seed := *soakSeed
 	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
+		seed = testseed.New(t)
 	}
 	t.Logf("seed %d", seed)
 	report, err := soak.Run(t.Context(), soak.Options{

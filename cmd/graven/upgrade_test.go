@@ -12,14 +12,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/internal/fleet"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/openapi"
 )
 
-var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 takes one from the clock")
+var upgradeSeed = flag.Uint64("upgradeseed", 0, "seed of TestRollingUpgrade; 0 for the usual one")
 
 // Releases with a certain lack. internal/release has their commits, and knows the last release.
 const (
@@ -64,7 +64,7 @@ func TestRollingUpgrade(t *testing.T) {
 	skipShort(t)
 	seed := *upgradeSeed
 	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
+		seed = testseed.New(t)
 	}
 	t.Logf("seed %d: -upgradeseed repeats the order and the requests, but not their timing", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

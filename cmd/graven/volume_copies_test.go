@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -25,8 +26,7 @@ type copiesLoad struct{ *torture }
 // newCopiesLoad starts agents, of which so many have a disk for copies, and a volume on them. A copy is replaced when it has been away for some seconds.
 func newCopiesLoad(t *testing.T, agents, disks int, create ...string) *copiesLoad {
 	t.Helper()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	s := newSite(t, 0)
 	h := &copiesLoad{&torture{site: s, program: "graven", random: rand.New(rand.NewPCG(seed, 0)), sockets: t.TempDir(), flags: []string{"--log-level", "info"}}}
 	for i := range agents {

@@ -16,12 +16,13 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/miniotest"
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 var (
 	guestKernel = flag.String("guestkernel", "", "folder with the kernel of the tests' virtual machine; `make guesttest` names it")
 	powerCuts   = flag.Int("powercuts", 2, "how often TestVolumePowerCut cuts the power")
-	guestSeed   = flag.Uint64("guestseed", 0, "seed of TestVolumePowerCut; 0 takes one from the clock")
+	guestSeed   = flag.Uint64("guestseed", 0, "seed of TestVolumePowerCut; 0 for the usual one")
 )
 
 // guest is a virtual machine that runs commands. The volume is its disk /dev/vda.
@@ -232,7 +233,7 @@ func TestVolumePowerCut(t *testing.T) {
 	initramfs := packGuest(t)
 	seed := *guestSeed
 	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
+		seed = testseed.New(t)
 	}
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -50,7 +50,7 @@ func TestVolumeMigrates(t *testing.T) {
 	initramfs := packGuest(t)
 	seed := *guestSeed
 	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
+		seed = testseed.New(t)
 	}
 	t.Logf("seed %d", seed)
 	m := newMigrating(t, initramfs, rand.New(rand.NewPCG(seed, 0)))

@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/internal/miniotest"
+	"github.com/gravenio/graven/internal/testseed"
 )
 
 // volumeHost is a host with a cluster, a volume and its gateway, all of which can be killed and started again. The
@@ -257,8 +257,7 @@ var gatewayKills = flag.Int("gatewaykills", 3, "how often TestVolumeSurvives kil
 // everything is killed, and started again. It gets no error, and nothing is lost.
 func TestVolumeSurvives(t *testing.T) {
 	skipShort(t)
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	const size = 64 << 20
 	h := newVolumeHost(t, fmt.Sprint(size))
 	w := newDiskWriter(t, h, size, seed)

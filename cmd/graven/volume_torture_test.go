@@ -12,12 +12,13 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 
 var (
 	tortureFor  = flag.Duration("torture", time.Minute, "how long TestVolumeTorture repeats its faults; each comes once at least")
-	tortureSeed = flag.Uint64("tortureseed", 0, "seed of TestVolumeTorture's requests and faults; 0 takes one from the clock")
+	tortureSeed = flag.Uint64("tortureseed", 0, "seed of TestVolumeTorture's requests and faults; 0 for the usual one")
 )
 
 // Parts of a cluster are killed, or hang, while clients use a volume. After each fault, all that was written is compared. The
@@ -26,7 +27,7 @@ func TestVolumeTorture(t *testing.T) {
 	skipUnasked(t)
 	seed := *tortureSeed
 	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
+		seed = testseed.New(t)
 	}
 	t.Logf("seed %d: -tortureseed repeats the requests and the faults, but not their timing", seed)
 	h := newTorture(t, rand.New(rand.NewPCG(seed, 0)))

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/testseed"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -36,8 +37,7 @@ func changeAtRandom(s *served, rng *rand.Rand, size int) {
 func TestVolumeExportImport(t *testing.T) {
 	skipShort(t)
 	c, dir := volumeCluster(t), t.TempDir()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.New(t)
 	rng, days := rand.New(rand.NewPCG(seed, 0)), []string{"monday", "tuesday", "wednesday"}
 	file := func(name string) string { return filepath.Join(dir, name) }
 	graven1 := func(args ...string) (string, int) {
