@@ -21,7 +21,7 @@ func markOf(life, revision int64) openapi.EtcdMark {
 // one than before, and by the first registration after a restart.
 func TestMarkOutlivesARestart(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newOwnCluster(t) // it rotates the grant keys, which other tests replace
 	o := c.options("d1")
 	type shown struct {
 		put  bool
