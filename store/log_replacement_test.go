@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/grant"
-	"github.com/gravenio/graven/placement"
 	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/placement"
 )
 
 // patient is a log on three daemons of its own, with spare ones that its rules

@@ -13,8 +13,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/planner"
 	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/planner"
 )
 
 // randomKeys are an etcd with a few daemons and logs, changed at random.
