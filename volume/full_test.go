@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 const fullDisk = 256 << 20
@@ -296,4 +297,36 @@ func TestTidyInAFullStore(t *testing.T) {
 			t.Errorf("%v; the store has %d bytes", err, store.size())
 		}
 	})
+}
+
+// The first checkpoint of a large disk is stored before the volume has a layout. If the store is
+// full then, the open waits for room.
+func TestFirstOpenInAFullStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store := &fullForNow{}
+		store.full.Store(true)
+		d, inner := newSpace(t, 2<<40, func(o *Options) { o.Store = store })
+		store.memory = inner
+		time.AfterFunc(time.Minute, func() { store.full.Store(false) })
+		v := d.open()
+		defer kill(v)
+		if store.full.Load() {
+			t.Fatal("the volume was opened without storing anything: the test needs a larger disk")
+		}
+		d.write(v, 1, 0, block)
+	})
+}
+
+// fullForNow is a store that refuses all objects while it is full.
+type fullForNow struct {
+	*memory
+	full atomic.Bool
+}
+
+func (r *fullForNow) Put(ctx context.Context, name string, b []byte) error {
+	if r.full.Load() {
+		return objects.ErrFull
+	}
+	return r.memory.Put(ctx, name, b)
 }

@@ -51,6 +51,10 @@ func (v *Volume) mergeForRoom() {
 		return
 	}
 	v.mu.Lock()
+	if v.layout == nil { // the open stores the first checkpoint, so nothing can be freed
+		v.mu.Unlock()
+		return
+	}
 	next := v.layout.FullMerge()
 	if next == nil && !v.freer.some() {
 		next = v.layout.TrimMerge()
