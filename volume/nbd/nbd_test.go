@@ -123,6 +123,15 @@ func dial(t *testing.T, path string) *client {
 	return c
 }
 
+// Close hangs up at once. A plain close would not while a process that another test starts has a
+// copy of the socket.
+func (c *client) Close() error {
+	if conn, ok := c.Conn.(*net.UnixConn); ok {
+		_, _ = conn.CloseRead(), conn.CloseWrite() // the server may have hung up first
+	}
+	return c.Conn.Close()
+}
+
 func (c *client) read(n int) []byte {
 	c.t.Helper()
 	b := make([]byte, n)
