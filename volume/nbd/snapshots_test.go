@@ -343,8 +343,10 @@ func TestMemoryOfSnapshots(t *testing.T) {
 		c.chooses(name)
 		c.request(0, cmdRead, 1, 0, MaxPayload, nil)
 		backups = append(backups, c)
+		if len(backups) == 1 { // it gets the memory first, since its reply is read first
+			<-begun
+		}
 	}
-	<-begun
 	guest := dial(t, path)
 	guest.choose()
 	guest.request(0, cmdRead, 1, 0, MaxPayload, nil)
