@@ -31,7 +31,7 @@ func TestPortStaysReserved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer syscall.Close(fd)
+	defer func() { _ = syscall.Close(fd) }()
 	at := netip.MustParseAddrPort(address)
 	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())}); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("another socket binds to the port: %v", err)
