@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -127,7 +128,9 @@ func dial(t *testing.T, path string) *client {
 // copy of the socket.
 func (c *client) Close() error {
 	if conn, ok := c.Conn.(*net.UnixConn); ok {
-		_, _ = conn.CloseRead(), conn.CloseWrite() // the server may have hung up first
+		if raw, err := conn.SyscallConn(); err == nil { // both directions in one step, as close does
+			_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
+		}
 	}
 	return c.Conn.Close()
 }

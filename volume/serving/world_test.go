@@ -345,6 +345,16 @@ func (w *world) start(name string, edit ...func(*Options)) *host {
 	return h
 }
 
+// until waits for a state of the gateway, of which the world gets no notice.
+func (h *host) until(what string, ok func() bool) {
+	h.w.t.Helper()
+	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			h.w.t.Fatalf("waited in vain: %s", what)
+		}
+	}
+}
+
 // restart starts the next gateway on the socket.
 func (h *host) restart() *host {
 	h.w.t.Helper()
