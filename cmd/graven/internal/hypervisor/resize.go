@@ -137,7 +137,7 @@ func (d *GuestDisk) Grow(ctx context.Context, to int64) (err error) {
 	for _, node := range d.nodes {
 		for begun := time.Now(); ; {
 			var said string
-			err = d.Call(ctx, "human-Monitor-command", map[string]any{"command-line": fmt.Sprintf(`qemu-io %s "read -q 0 512"`, node)}, &said)
+			err = d.Call(ctx, "human-monitor-command", map[string]any{"command-line": fmt.Sprintf(`qemu-io %s "read -q 0 512"`, node)}, &said)
 			if err != nil {
 				break
 			}
