@@ -17,6 +17,12 @@ type List = hostlist.List
 // Now is [hostlist.Now].
 type Now = hostlist.Now
 
+// Sight is [hostlist.Sight].
+type Sight = hostlist.Sight
+
+// Use is [hostlist.Use].
+type Use = hostlist.Use
+
 // Step is [hostlist.Step].
 type Step = hostlist.Step
 
@@ -31,6 +37,14 @@ const (
 	CloseLog   = hostlist.CloseLog
 	Enter      = hostlist.Enter
 	JoinAgain  = hostlist.JoinAgain
+
+	Unused    = hostlist.Unused
+	Migrating = hostlist.Migrating
+	Waiting   = hostlist.Waiting
+	Unknown   = hostlist.Unknown
+	Unseen    = hostlist.Unseen
+	Ended     = hostlist.Ended
+	Running   = hostlist.Running
 )
 
 // The errors of volume/hostlist.
