@@ -2,6 +2,7 @@ package graven_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"os"
@@ -41,21 +42,22 @@ func createLog(ctx context.Context, name string) error {
 func TestOpen(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	if err := createLog(ctx, "l2"); err != nil {
+	name := "l" + strings.ToLower(rand.Text()) // the cluster outlasts a repetition of the test
+	if err := createLog(ctx, name); err != nil {
 		t.Fatal(err)
 	}
-	l, err := graven.Open(ctx, graven.Config{}, "l2")
+	l, err := graven.Open(ctx, graven.Config{}, name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := graven.Open(ctx, graven.Config{}, "l2"); !errors.Is(err, graven.ErrInUse) || !strings.Contains(err.Error(), "Takeover") {
+	if _, err := graven.Open(ctx, graven.Config{}, name); !errors.Is(err, graven.ErrInUse) || !strings.Contains(err.Error(), "Takeover") {
 		t.Errorf("a second writer: %v", err)
 	}
 	lsn, err := l.Append(ctx, []byte("one"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, err := graven.Open(ctx, graven.Config{Takeover: true, Via: "tcp"}, "l2")
+	next, err := graven.Open(ctx, graven.Config{Takeover: true, Via: "tcp"}, name)
 	if err != nil {
 		t.Fatal(err)
 	}

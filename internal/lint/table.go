@@ -74,9 +74,9 @@ func Table() []Package {
 		}},
 		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
 		{Path: "cmd/graven/internal/ui", Imports: []string{
-			".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/hostname",
-			"internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/words", "openapi", "pmemlog",
-			"rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage",
+			".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/labels",
+			"internal/logopen", "internal/settings", "internal/textfile", "internal/words", "openapi", "pmemlog", "rdmaio/tcp",
+			"rdmaio/verbs", "replog", "volume/manage",
 		}, Tests: []string{"pmemlog/format"}},
 		{Path: ".", Imports: []string{
 			"apiclient", "identity", "internal/fault", "internal/settings", "internal/textfile", "internal/words", "openapi",
@@ -107,8 +107,8 @@ func Table() []Package {
 		{Path: "volume/manage", Imports: []string{
 			"apiclient", "internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/hostname",
 			"internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/socket", "internal/wait", "internal/words",
-			"openapi", "replog", "volume", "volume/copies", "volume/format", "volume/internal/feedback", "volume/internal/gateway",
-			"volume/internal/image", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
+			"openapi", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback",
+			"volume/internal/gateway", "volume/internal/image", "volume/mirror", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
 		}, Tests: []string{".", "pmemlog/format"}},
 		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},
 		{Path: "volume/internal/image", Imports: []string{

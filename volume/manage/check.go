@@ -91,9 +91,9 @@ func readObjects(ctx context.Context, c *gateway.Cluster, v *openapi.Volume) (*v
 	}
 	defer func() { _ = store.Close() }() // nothing was written
 	var read, total atomic.Int64
-	defer c.Feedback.Track(feedback.Check, func() Progress {
+	defer c.Feedback.Track(feedback.Check, func() feedback.Progress {
 		done, all := read.Load(), total.Load()
-		return Progress{Text: fmt.Sprintf("checking %s: %s of %s read", v.Name, words.Size(done), words.Size(all)), Done: done, Left: max(0, all-done)}
+		return feedback.Progress{Text: fmt.Sprintf("checking %s: %s of %s read", v.Name, words.Size(done), words.Size(all)), Done: done, Left: max(0, all-done)}
 	})()
 	if lacksCopies(ctx, store, v) {
 		return &volume.Checked{}, nil

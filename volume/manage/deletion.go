@@ -157,9 +157,9 @@ func (d *deletion) prune(ctx context.Context, id string, left *openapi.RetiredVo
 // removing reports how many objects f has removed.
 func (d *deletion) removing(f func(removed func()) error) error {
 	var removed atomic.Uint64
-	defer d.Feedback.Track(feedback.Remove, func() Progress {
+	defer d.Feedback.Track(feedback.Remove, func() feedback.Progress {
 		n := removed.Load()
-		return Progress{Text: words.Count(n, "object") + " removed", Done: int64(n)}
+		return feedback.Progress{Text: words.Count(n, "object") + " removed", Done: int64(n)}
 	})()
 	return f(func() { removed.Add(1) })
 }

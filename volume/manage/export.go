@@ -56,9 +56,9 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 	}
 	var copied atomic.Uint64
 	err = e.read(ctx, func(ctx context.Context, s image.Snapshot) error {
-		defer e.Feedback.Track(feedback.Export, func() Progress {
+		defer e.Feedback.Track(feedback.Export, func() feedback.Progress {
 			done := copied.Load()
-			return Progress{Text: words.Size(done) + " exported", Done: int64(done)}
+			return feedback.Progress{Text: words.Size(done) + " exported", Done: int64(done)}
 		})()
 		t := image.Target{Format: image.FormatDiff, From: e.from, To: e.to}
 		if o.Raw {

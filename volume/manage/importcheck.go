@@ -136,9 +136,9 @@ func (i *importer) compare(ctx context.Context, v *volume.Volume, h rbddiff.Head
 		return err
 	}
 	defer s.Close()
-	stop := i.Feedback.Track(feedback.Compare, func() Progress {
+	stop := i.Feedback.Track(feedback.Compare, func() feedback.Progress {
 		done := i.copied.Load()
-		return Progress{Text: words.Size(done) + " compared", Done: int64(done)}
+		return feedback.Progress{Text: words.Size(done) + " compared", Done: int64(done)}
 	})
 	defer stop()
 	i.known = true

@@ -103,7 +103,7 @@ func (i *importer) fill(ctx context.Context, g *gateway.Gateway, to *image.Bound
 		}
 	}
 	size := im.Size // CopyTo changes it
-	stop := i.Feedback.Track(feedback.Import, func() Progress { return i.progress(v, size) })
+	stop := i.Feedback.Track(feedback.Import, func() feedback.Progress { return i.progress(v, size) })
 	err := im.CopyTo(ctx, to, &i.copied)
 	if stop(); err != nil {
 		return i.copyFailed(ctx, cmp.Or(to.Failure(), err))
@@ -126,15 +126,15 @@ func (i *importer) fill(ctx context.Context, g *gateway.Gateway, to *image.Bound
 }
 
 // progress says how much of the image is on the disk. size is 0 if it is unknown.
-func (i *importer) progress(v *volume.Volume, size uint64) Progress {
+func (i *importer) progress(v *volume.Volume, size uint64) feedback.Progress {
 	im, done := i.image, i.copied.Load()
 	switch {
 	case im.Format == image.FormatRaw && size > 0:
-		return Progress{Text: fmt.Sprintf("%s of %s imported", words.Size(done), words.Size(size)), Done: int64(done), Left: int64(size - min(size, done))}
+		return feedback.Progress{Text: fmt.Sprintf("%s of %s imported", words.Size(done), words.Size(size)), Done: int64(done), Left: int64(size - min(size, done))}
 	case im.Format != image.FormatRaw && im.Format != image.FormatDiff: // qemu-img does not count
 		done = v.Stats().Used
 	}
-	return Progress{Text: words.Size(done) + " imported", Done: int64(done)}
+	return feedback.Progress{Text: words.Size(done) + " imported", Done: int64(done)}
 }
 
 // finish takes the snapshot that an export names, and removes the mark.

@@ -3,6 +3,7 @@ package manage
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"log/slog"
 	"time"
 
@@ -10,12 +11,19 @@ import (
 	"github.com/gravenio/graven/internal/hostname"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/replog/control"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
 
-// Daemons connects to the daemons of a cluster. *graven.Daemons implements it.
-type Daemons = gateway.Daemons
+// Daemons connects to the daemons of a cluster. *graven.Daemons implements it, and documents the
+// methods.
+type Daemons interface {
+	Control(api *openapi.ClientWithResponses, name string) *control.Client
+	Options(o replog.Options) replog.Options
+	Proof() (clientKey string, config func(host string) (*tls.Config, error))
+}
 
 // Options configure a [Manager].
 type Options struct {
@@ -47,8 +55,8 @@ const (
 // volume's name or its ID.
 type Manager struct {
 	cluster  gateway.Cluster // without Feedback
-	notify   func(Notice)
-	progress func(Progress)
+	notify   func(feedback.Notice)
+	progress func(feedback.Progress)
 }
 
 // New checks the options. It does not connect.

@@ -127,7 +127,7 @@ func (m *volumeMove) wait(ctx context.Context, id string) error {
 			m.Feedback.Notef("%s still has objects of the volume, which its gateway will remove: %s", v.FormerStores[left].URL, v.Report.CopyError)
 			return nil
 		case isUnderRepair(&v):
-			m.Feedback.Report(Progress{Step: feedback.Move, Text: "waiting for the agent that repairs " + v.Name})
+			m.Feedback.Report(feedback.Progress{Step: feedback.Move, Text: "waiting for the agent that repairs " + v.Name})
 		case v.State == openapi.VolumeIdle:
 			if err = m.here(ctx, id); err != nil {
 				if now, ferr := m.Find(ctx, id); ferr == nil && isUnderRepair(&now) { // since the last request
@@ -162,7 +162,7 @@ func (m *volumeMove) interrupted(ctx context.Context, err error) error {
 // here moves the volume in this process, until a gateway takes over.
 func (m *volumeMove) here(ctx context.Context, id string) error {
 	return m.Use(ctx, id, gateway.Options{Mode: gateway.Background, Writer: "volume move"}, func(g *gateway.Gateway) (err error) {
-		defer m.Feedback.Track(feedback.Move, func() Progress { return copying(m.name, g.Copying().Bytes) })()
+		defer m.Feedback.Track(feedback.Move, func() feedback.Progress { return copying(m.name, g.Copying().Bytes) })()
 		for ended := false; err == nil && !ended && g.IsMoving(); {
 			select {
 			case <-g.Volume.Done(): // a gateway has the volume
@@ -177,19 +177,19 @@ func (m *volumeMove) here(ctx context.Context, id string) error {
 }
 
 // servedProgress says how far the gateway of a volume is with its move.
-func servedProgress(v *openapi.Volume) Progress {
+func servedProgress(v *openapi.Volume) feedback.Progress {
 	switch r := v.Report; {
 	case r == nil:
 		return copying(v.Name, 0)
 	case r.CopyError != "":
-		return Progress{Step: feedback.Move, Text: fmt.Sprintf("moving %s: %s", v.Name, r.CopyError), Left: r.UncopiedBytes}
+		return feedback.Progress{Step: feedback.Move, Text: fmt.Sprintf("moving %s: %s", v.Name, r.CopyError), Left: r.UncopiedBytes}
 	default:
 		return copying(v.Name, r.UncopiedBytes)
 	}
 }
 
-func copying(name string, left int64) Progress {
-	p := Progress{Step: feedback.Move, Text: "moving " + name, Left: left}
+func copying(name string, left int64) feedback.Progress {
+	p := feedback.Progress{Step: feedback.Move, Text: "moving " + name, Left: left}
 	if left > 0 {
 		p.Text += ": " + words.Size(left) + " left"
 	}

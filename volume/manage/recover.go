@@ -12,13 +12,13 @@ import (
 )
 
 // Loss names what a recovery is about to give up.
-type Loss = gateway.Loss
+type Loss int
 
 // The losses.
 const (
-	LosesWrites = gateway.LosesWrites // the newest writes
-	LosesLog    = gateway.LosesLog    // the log, which is replaced, and the writes that only the log had
-	LosesMore   = gateway.LosesMore   // the newest writes, after the log was replaced
+	LosesWrites = Loss(gateway.LosesWrites) // the newest writes
+	LosesLog    = Loss(gateway.LosesLog)    // the log, which is replaced, and the writes that only the log had
+	LosesMore   = Loss(gateway.LosesMore)   // the newest writes, after the log was replaced
 )
 
 // RecoverOptions configure [Manager.Recover].
@@ -51,13 +51,14 @@ type StoredDisk struct {
 // writes. It changes nothing in a volume that can be opened.
 func (m *Manager) Recover(ctx context.Context, name string, o RecoverOptions) (_ *RecoverResult, err error) {
 	defer classify(ctx, &err)
-	recovery := &gateway.Recovery{NewLog: o.NewLog, Zone: cmp.Or(o.Zone, time.UTC), Confirm: o.Confirm}
+	recovery := &gateway.Recovery{NewLog: o.NewLog, Zone: cmp.Or(o.Zone, time.UTC)}
 	var refused atomic.Bool
-	if o.Confirm == nil {
-		recovery.Confirm = func(_ context.Context, name string, _ Loss) error {
-			refused.Store(true)
-			return fmt.Errorf("volume %s can't be recovered without a loss of data, which was not confirmed", name)
+	recovery.Confirm = func(ctx context.Context, name string, loss gateway.Loss) error {
+		if o.Confirm != nil {
+			return o.Confirm(ctx, name, Loss(loss))
 		}
+		refused.Store(true)
+		return fmt.Errorf("volume %s can't be recovered without a loss of data, which was not confirmed", name)
 	}
 	r := &RecoverResult{}
 	err = m.begin().Use(ctx, name, gateway.Options{Mode: gateway.Rewrite, Recovery: recovery}, func(g *gateway.Gateway) error {

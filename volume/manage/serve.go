@@ -7,15 +7,21 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/ports"
 	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/replog"
+	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/gateway"
+	"github.com/gravenio/graven/volume/mirror"
 )
 
-// Monitor measures a volume while this host has it. It has three methods:
-//
-//	Observe(*volume.Request) // after each request, from any goroutine; must not keep its argument
-//	Opened(stats func() volume.Stats, copying func() mirror.Progress, log *replog.Writer)
-//	Closed() // ends the use of the arguments of Opened
-type Monitor = gateway.Monitor
+// Monitor measures a volume while this host has it.
+type Monitor interface {
+	// Observe is called after each request, from any goroutine. It must not keep its argument.
+	Observe(*volume.Request)
+	// Opened is called when the volume is open. The arguments can be used until Closed is called.
+	Opened(stats func() volume.Stats, copying func() mirror.Progress, log *replog.Writer)
+	// Closed is called before the volume is closed.
+	Closed()
+}
 
 // GatewayOptions configure the gateway that [Manager.Serve] and [Manager.Open] run.
 type GatewayOptions struct {
@@ -73,8 +79,12 @@ func (m *Manager) start(ctx context.Context, name string, o GatewayOptions, fenc
 			return nil, fault.Invalidf("the address for migrations is %q: %s", o.MigrationListen, err)
 		}
 	}
+	var monitor func(string) gateway.Monitor
+	if o.Monitor != nil {
+		monitor = func(name string) gateway.Monitor { return o.Monitor(name) }
+	}
 	return m.begin().Start(ctx, name, gateway.ServerOptions{
-		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: o.Monitor,
+		Socket: o.Socket, SocketUser: o.SocketUser, Migration: migration, Takeover: o.Takeover, Attached: o.Attached, Monitor: monitor,
 		Program: fenced != nil, Fenced: fenced,
 	})
 }

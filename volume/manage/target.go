@@ -94,7 +94,7 @@ func findAfterKilled(ctx context.Context, c *gateway.Cluster, name string) (open
 		defer c.Feedback.End(feedback.Wait)
 	}
 	for err == nil && gateway.WasKilledHere(&v) {
-		c.Feedback.Report(Progress{Step: feedback.Wait, Text: "waiting for the end of the lease of a command that was killed"})
+		c.Feedback.Report(feedback.Progress{Step: feedback.Wait, Text: "waiting for the end of the lease of a command that was killed"})
 		if err = wait.Sleep(ctx, pollTime); err == nil {
 			v, err = c.Find(ctx, name)
 		}
