@@ -93,7 +93,7 @@ func newVolume(o Options) (*Volume, error) {
 	v.packer = newPacker(life, &o, st, &v.upload, &v.throttle, v.heads.notify)
 	v.heads = newHeadWriter(life, &o, &v.order, st, &v.throttle, v.checkpoints, v.reclaim.logTrimmed)
 	v.snapshots = newSnapshotter(life, o.Log, st, v, v.checkpoints.startIfDue)
-	v.settler = newSettler(life, v.Settle)
+	v.settler = newSettler(life, v.settleAll)
 	v.ahead = newPrefetcher(life, &o, limits, st, v.loadWindow, v.store.logNoDirectIO)
 	v.reclaim = newReclaimer(life, &o, limits, &v.reader, &v.ahead, v.memory, v.checkpoints.startToShrinkIndex)
 	return v, nil

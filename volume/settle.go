@@ -46,11 +46,11 @@ func (v *Volume) settleAll(r *request) error {
 // has gone, and must take effect without waiting for the next write.
 type settler struct {
 	life   lifetime
-	settle func(context.Context) error // see Volume.Settle
-	wakeup chan struct{}               // capacity 1
+	settle func(*request) error // see Volume.settleAll
+	wakeup chan struct{}        // capacity 1
 }
 
-func newSettler(life lifetime, settle func(context.Context) error) settler {
+func newSettler(life lifetime, settle func(*request) error) settler {
 	return settler{life: life, settle: settle, wakeup: make(chan struct{}, 1)}
 }
 
@@ -61,7 +61,7 @@ func (s *settler) run() {
 	for {
 		select {
 		case <-s.wakeup:
-			_ = s.settle(s.life.ctx) // it fails only when the volume ends
+			_ = s.settle(background(s.life.ctx)) // it fails only when the volume ends
 		case <-s.life.ctx.Done():
 			return
 		}
