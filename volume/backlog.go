@@ -15,7 +15,7 @@ const (
 	minCollectTime = 2 * time.Second
 )
 
-var errDeferred = errors.New("somebody waits for the checkpoint")
+var errDeferred = errors.New("garbage collection is deferred: a caller waits for the checkpoint")
 
 // backlog is the garbage collection that checkpoints have deferred.
 type backlog struct {

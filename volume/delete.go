@@ -20,7 +20,8 @@ const (
 )
 
 // deleter deletes the objects that checkpoints have dropped. It holds each object back until the
-// checkpoint that dropped it is registered, because a recovery may start from the one before.
+// checkpoint that dropped it is registered, because until then a recovery may start from an older
+// checkpoint.
 type deleter struct {
 	life          lifetime
 	store         *storeClient

@@ -42,22 +42,24 @@
 // that owns its state and channels. newVolume gives each job only the parts and functions that it
 // uses. [Volume.Close] cancels all these goroutines, and waits for them:
 //
-//	type          goroutines       woken by                  work
-//	packer        1 cutter         commits, flushes, timer   cuts segments
-//	              2 or 4 workers   the cutter                store segments
-//	headWriter    1                stored objects, timer     commits heads, trims the log
-//	checkpointer  1 a checkpoint   see checkpoint.go         builds it, runs the collector
-//	              1 a checkpoint   its committed head        stores its second copy
-//	deleter       1                registrations, garbage    deletes dropped objects
-//	sweeper       1                the open, a store copy    finds orphaned objects
-//	settler       1                a failed request          indexes its records
-//	prober        1                an abandoned read         retries until the store answers
-//	prefetcher    1 a window       sequential reads          fills the window
-//	reclaimer     1                timer, activity           releases memory
+//	type          goroutines        woken by                 work
+//	packer        1 cutter          commits, flushes, timer  cuts segments
+//	              2 or 4 workers    the cutter               store segments
+//	headWriter    1                 stored objects, timer    commits heads, trims the log
+//	checkpointer  1 per checkpoint  see checkpoint.go        builds it, runs the collector
+//	              1 per checkpoint  its committed head       stores its second copy
+//	deleter       1                 registrations, garbage   deletes dropped objects
+//	sweeper       1                 the open, a store copy   finds orphaned objects
+//	settler       1                 a failed request         indexes its records
+//	prober        1                 an abandoned read        retries until the store answers
+//	prefetcher    1 per window      sequential reads         fills the window
+//	reclaimer     1                 timer, activity          releases memory
 //
-// Two more goroutines end the open and the volume when the log ends. Concurrent requests to the
-// store run on short-lived goroutines, for which their caller waits. No job here scrubs: [Check]
-// runs on demand without a Volume, and packages volume/mirror and volume/copies audit the copies.
+// Two more goroutines end the open and the volume when the log ends. Some calls start goroutines of
+// their own, and wait for them before they return: concurrent requests to the store, the watch for
+// a full store in Rollback and Resize, and the registration of checkpoints in Tidy. No job here
+// scrubs: [Check] runs on demand without a Volume, and packages volume/mirror and volume/copies
+// audit the copies.
 //
 // A goroutine acquires locks in this order:
 //
