@@ -161,17 +161,18 @@
 //
 // # Replacing a replica
 //
-// A log's record lists its set and at most one learner, which names the replica
-// that it replaces and counts for nothing. StartReplacement adds it and reserves
-// its bytes. It leaves the list of learners in one of two ways, each one
-// transaction: SetReplicas makes it present, takes the replaced one out and
-// raises the set version; SetReplicas or AbandonReplacement takes it out itself.
-// What leaves the list is condemned. A replica ID is never used again, so a learner
-// that is not in the record can never be promoted. The journal's entry is written in
-// the same transaction.
+// A log's record lists its replica set and at most one learner. The learner names the replica that
+// it replaces, and counts towards no quorum. StartReplacement adds the learner and reserves its
+// bytes. One transaction ends the replacement, in either of two ways:
 //
-// Nothing is written to have a log without a writer recovered: the step for the
-// learner's daemon follows from the record and the absent lease.
+//   - SetReplicas promotes the learner, removes the replaced replica, and raises the set version.
+//   - SetReplicas or AbandonReplacement removes the learner.
+//
+// The same transaction condemns the removed replica, and writes the journal entry. A replica ID is
+// never used again, so a learner that is not in the record can never be promoted.
+//
+// If the log has no writer, the learner's daemon recovers the log. That step has no record of its
+// own: it follows from the log's record and the absent lease.
 //
 // # Copies
 //
@@ -197,10 +198,10 @@
 // In exported names, the API and etcd, a task is called an operator. One server, elected through
 // etcd, plans tasks (package planner) and starts them. Each of its writes compares the key of its
 // election, so a former leader can't write. The transaction that adds a learner also writes the
-// task of the replacement, and the one that removes the learner from the list ends it, so the two
-// records always agree. Any server hands a recovery or a scrub to the daemon, with each answer to a
-// heartbeat, until the daemon has reported the result. The task to remove a condemned replica has
-// no record of its own: it follows from the replica's key.
+// task of the replacement, and the transaction that promotes or removes the learner ends that task,
+// so the two records always agree. Any server hands a recovery or a scrub to the daemon, with each
+// answer to a heartbeat, until the daemon has reported the result. The task to remove a condemned
+// replica has no record of its own: it follows from the replica's key.
 //
 // For a daemon that was given up as lost, no space is accounted: its condemned replicas are
 // dropped, and later ones are not recorded. The logs still list its replicas, as unknown, until
@@ -264,7 +265,7 @@
 // which no live daemon lacks it: daemons report the version of the keys on their disk, a daemon
 // with an older version gets the newest with each answer, and a daemon that registers gets them
 // after its live record is written. The store has private keys only for the published key and
-// for the one that signs.
+// for the signing key.
 //
 // A grant names the period in which it was created. A server starts the next period when the
 // current one has lasted for Options.GrantPeriod on the server's monotonic clock. If several

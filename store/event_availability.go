@@ -100,7 +100,7 @@ func (v *View) affectedBy(daemonID string, t availabilityChange) []subject {
 	}
 	var out []subject
 	for _, id := range slices.Sorted(maps.Keys(d.replicas)) {
-		if _, learner := d.learners[id]; !learner && (t.all || slices.Contains(t.replicas, id)) { // a learner counts for nothing
+		if _, learner := d.learners[id]; !learner && (t.all || slices.Contains(t.replicas, id)) { // a learner is not in the replica set
 			out = append(out, subject{kind: EventLog, id: d.replicas[id]})
 		}
 	}

@@ -198,7 +198,7 @@ type WriterRef struct {
 	Epoch    uint64
 	// Nonce is compared if it is not empty.
 	Nonce string
-	// ClientKey is for the renewed grant; "" keeps the one of the open.
+	// ClientKey is for the renewed grant; "" keeps the key with which the log was opened.
 	ClientKey string
 	// Copies has, in a renewal or a close, the replicas that hold all that the writer has
 	// committed; nil is no report. Untouched says that the writer has committed nothing, so

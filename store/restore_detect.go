@@ -11,9 +11,9 @@ import (
 )
 
 // etcd's revision only grows, and a linearizable read never returns a lower revision than a read
-// that ended before it began. An etcd that does so was rolled back: somebody replaced its data with
-// an older copy. Its ID may be the same. The view's watch can't detect this, because it would wait
-// for a future revision and miss all changes below it.
+// that ended before it began. An etcd that returns a lower revision was rolled back: its data was
+// replaced with an older copy. Its ID may be the same. The view's watch can't detect the rollback,
+// because the watch would wait for a future revision and miss all changes below that revision.
 //
 // A server that has just started knows no earlier revision. It learns of a rollback from the
 // revision watermarks of daemons; see EtcdMark.

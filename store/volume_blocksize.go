@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// newBlockSize is the logical block size of a new volume, and VolumeBlock that of one without a
-	// schema.BlockSizeRecord.
+	// newBlockSize is the logical block size of a new volume. A volume without a
+	// schema.BlockSizeRecord has the size VolumeBlock.
 	newBlockSize = 512
 	// blockSizesLevel is the first level of servers that tell gateways a volume's block size.
 	blockSizesLevel = 3

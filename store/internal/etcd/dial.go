@@ -115,7 +115,7 @@ func (f reloadingCredentials) Clone() credentials.TransportCredentials {
 	return reloadingCredentials{f.TransportCredentials.Clone(), f.config}
 }
 
-// Close closes the connections. First close what uses Client.
+// Close closes the connections. Stop all users of Client first.
 func (x *External) Close() error {
 	x.leader.drop()
 	return x.Client.Close()
