@@ -52,7 +52,7 @@ func (d *doctor) etcdClock(ctx context.Context, endpoint string, o store.DialOpt
 
 // noEtcd returns why there is no connection to a member, which etcd's client does not say, or nil.
 func noEtcd(ctx context.Context, endpoint string, o store.DialOptions) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the client has waited for long already
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the caller has already waited for etcd
 	defer cancel()
 	rsp, err := etcdVersion(ctx, endpoint, o)
 	switch {

@@ -109,7 +109,7 @@ func (fl *appendFlags) check() error {
 func (fl *appendFlags) options() replog.Options {
 	o := replog.Options{WaitForSpace: fl.trim, QuorumTimeout: fl.quorumTimeout, ReplaceAfter: fl.replaceAfter}
 	if o.ReplaceAfter <= 0 {
-		o.ReplaceAfter = -1 // there, 0 is the default
+		o.ReplaceAfter = -1 // in the options, 0 selects the default
 	}
 	return o
 }

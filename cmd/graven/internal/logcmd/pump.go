@@ -154,7 +154,7 @@ func (p *pump) submit(ctx context.Context, blocks <-chan block, spare chan<- []b
 			spare <- b.data[:cap(b.data)] // Submit has copied it
 		}
 		switch {
-		case b.err == io.EOF: //nolint:errorlint // read hands it on bare
+		case b.err == io.EOF: //nolint:errorlint // read does not wrap io.EOF
 			return nil
 		case b.err != nil:
 			return fmt.Errorf("read the input: %w", b.err)

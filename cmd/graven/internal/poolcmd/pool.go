@@ -33,7 +33,7 @@ Stop the agent first. Only format and remove change a pool.`,
 type View struct {
 	*pmemlog.Inspection
 	Path string
-	node string // what it lies in
+	node string // whether the pool is a file or a block device
 	bare *pmemlog.ReadOnly
 }
 

@@ -48,7 +48,7 @@ func ServeCSI(ctx context.Context, a *ui.App, fl CSIFlags, o csi.Options) (err e
 	}
 	path := strings.TrimPrefix(fl.endpoint, "unix://")
 	if info, err := os.Lstat(path); err == nil && info.Mode()&os.ModeSocket != 0 {
-		_ = os.Remove(path) // the last driver has left it; else Listen says what is wrong
+		_ = os.Remove(path) // a stale socket; Listen reports other problems
 	}
 	ln, err := net.Listen("unix", path)
 	if err != nil {

@@ -40,7 +40,7 @@ type App struct {
 	Build     Build
 
 	mu      sync.Mutex
-	clients []*apiclient.Client // that Execute closes
+	clients []*apiclient.Client // closed by Execute
 }
 
 // Output formats.

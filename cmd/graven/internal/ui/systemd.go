@@ -38,7 +38,7 @@ func NotifyReady() {
 	}
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
-		return // systemd says itself that it heard nothing
+		return // systemd reports the missing notification
 	}
 	defer conn.Close()
 	_, _ = conn.Write([]byte("READY=1"))

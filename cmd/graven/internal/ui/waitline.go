@@ -18,7 +18,7 @@ func IsTerminal(stream any) bool {
 // WaitLine is a line in which a waiting command shows the progress.
 type WaitLine struct {
 	App   *App
-	shown string // what it says
+	shown string // the text of the line
 }
 
 // Progress shows a line if it is new. On a terminal, it replaces the last line.

@@ -43,7 +43,7 @@ func WriteWhole(path string, fill func(*os.File) error) error {
 // createUnnamed creates an unnamed file (O_TMPFILE) in the path's folder, so that a killed process
 // leaves nothing behind. Not all file systems support unnamed files.
 func createUnnamed(path string) (*os.File, error) {
-	if _, err := os.Stat("/proc/self/fd"); err != nil { // by which it gets its name
+	if _, err := os.Stat("/proc/self/fd"); err != nil { // needed to link the file to its name
 		return nil, err
 	}
 	return os.OpenFile(filepath.Dir(path), os.O_RDWR|unix.O_TMPFILE, 0o600)
