@@ -10,6 +10,7 @@ import (
 	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/serving"
 )
 
 // MarkName is the name of the snapshot that marks an unfinished import.
@@ -73,7 +74,9 @@ func (g *Gateway) checkImport(ctx context.Context) (err error) {
 		err = TakeMark(ctx, g.Volume, imported.Mark(imported.Creates))
 	}
 	if u := UnfinishedImport(g.Volume); err == nil && u != nil && g.o.Mode == serve {
-		err = notServed{RefuseUnfinished(g.Record.Name, u)}
+		// ErrGone ends even a gateway that has waited for the volume, which would otherwise block
+		// the rollback.
+		err = fault.Mark(RefuseUnfinished(g.Record.Name, u), serving.ErrGone)
 		if rerr := g.Snapshots.Report(ctx, ""); rerr != nil {
 			g.Logger.Debug("the list of snapshots was not reported", "err", rerr)
 		}
@@ -83,9 +86,6 @@ func (g *Gateway) checkImport(ctx context.Context) (err error) {
 	}
 	return err
 }
-
-// notServed ends even a gateway that has waited for the volume, which would otherwise block the rollback.
-type notServed struct{ error }
 
 // RefuseUnfinished returns the error for the use of a disk with a part of an import.
 func RefuseUnfinished(name string, u *imported.Unfinished) error {
