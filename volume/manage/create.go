@@ -45,6 +45,9 @@ type CreateOptions struct {
 type CreateResult struct {
 	Result
 	Record openapi.Volume
+
+	// JSON is Record as the API server has sent it, with the members that later releases add.
+	JSON []byte
 	// Place says what kind of place the store is. It is zero for a clone, and on the daemons' disks.
 	// Warnings says what a kind that is not durable means; no Notice repeats that warning.
 	Place objects.Place
@@ -98,7 +101,7 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 	if o.Placement.Media == "" && apicall.IsVolatile(ctx, c.API, c.made.Log.Replicas) {
 		c.Feedback.Warnf("%s", apicall.VolatileWarning)
 	}
-	r := &CreateResult{resultOf(c.Cluster, &c.made), c.made, c.place}
+	r := &CreateResult{resultOf(c.Cluster, &c.made), c.made, c.body, c.place}
 	if risk := storeRisk(c.place); risk != "" {
 		r.Warnings = append(r.Warnings, risk)
 	}
@@ -112,6 +115,7 @@ type creation struct {
 	request openapi.CreateVolumeRequest
 	place   objects.Place
 	made    openapi.Volume
+	body    []byte // from which made was decoded
 }
 
 // inStore creates the record of a volume that is not a clone.
@@ -145,7 +149,22 @@ func (c *creation) post(ctx context.Context) error {
 	if err != nil {
 		return apicall.NameHint(apicall.VolumeHint(err), c.request.Name)
 	}
-	c.made, err = apicall.Decoded[openapi.Volume](rsp.Body)
+	return c.keep(rsp.Body)
+}
+
+// reload gets the record again, after the disk was made.
+func (c *creation) reload(ctx context.Context) error {
+	rsp, err := apicall.Checked(c.API.GetVolumeWithResponse(ctx, c.made.VolumeID))
+	if err != nil {
+		return apicall.VolumeHint(err)
+	}
+	return c.keep(rsp.Body)
+}
+
+// keep takes the record from an answer of the API.
+func (c *creation) keep(body []byte) (err error) {
+	c.body = body
+	c.made, err = apicall.Decoded[openapi.Volume](body)
 	return err
 }
 

@@ -51,8 +51,7 @@ func (c *creation) clone(ctx context.Context) error {
 		return fault.WithHint(fmt.Errorf("volume %s was created, and its disk is not complete yet: %w", name, err),
 			"`graven volume %s` continues, and `graven volume rm %s` deletes it", next, name)
 	}
-	c.made, err = c.Find(ctx, c.made.VolumeID)
-	return err
+	return c.reload(ctx)
 }
 
 // fromImage creates a volume, and copies an image to it. If the copy fails, it deletes the volume.
@@ -81,8 +80,7 @@ func (c *creation) fromImage(ctx context.Context) error {
 		}
 		return fault.DefaultHint(fmt.Errorf("volume %s was not created: %w", name, err), "repeat the command, with the whole image")
 	}
-	c.made, err = c.Find(ctx, c.made.VolumeID)
-	return err
+	return c.reload(ctx)
 }
 
 // wasLeftUnfilled reports whether the volume was created for an import that has not ended. Only the volume itself says that for certain.

@@ -165,7 +165,7 @@ func create(ctx context.Context, a *ui.App, transport ui.TransportFlags, name st
 		return err
 	}
 	v := &r.Record
-	if err := a.ShowValue(v, func(t *ui.Table) { volumeDetails(t, v) }); err != nil {
+	if err := a.Show(r.JSON, func(t *ui.Table) { volumeDetails(t, v) }); err != nil {
 		return err
 	}
 	switch {
