@@ -3,8 +3,9 @@ package image
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume"
@@ -21,8 +22,11 @@ type Reader struct {
 type Reopening struct {
 	open   func(context.Context) (*Reader, error)
 	failed func(request, open error) error
+	size   uint64
 
-	mu  sync.RWMutex // held for reading during requests
+	// use is a read-write lock whose waits end with a context. A request holds 1, and replace holds
+	// exclusive.
+	use *semaphore.Weighted
 	now *Reader
 	err error // why there is no further reader
 }
@@ -30,12 +34,13 @@ type Reopening struct {
 // NewReopening returns a snapshot that reads from first, and after a failure from what open
 // returns. If open fails, too, failed returns the error for this request and all later failures.
 func NewReopening(first *Reader, open func(context.Context) (*Reader, error), failed func(request, open error) error) *Reopening {
-	return &Reopening{now: first, open: open, failed: failed}
+	return &Reopening{now: first, open: open, failed: failed, size: first.Size(), use: semaphore.NewWeighted(exclusive)}
 }
 
 const (
 	reopens     = 4 // for one request
 	reopenPause = 250 * time.Millisecond
+	exclusive   = 1 << 30 // more than there are requests at a time
 )
 
 // Close closes the present reader. No request may run.
@@ -43,10 +48,12 @@ func (l *Reopening) Close() { l.now.Close() }
 
 func (l *Reopening) do(ctx context.Context, request func(Snapshot) error) error {
 	for i := 0; ; i++ {
-		l.mu.RLock()
+		if l.use.Acquire(ctx, 1) != nil {
+			return context.Cause(ctx)
+		}
 		r := l.now
 		err := request(r)
-		l.mu.RUnlock()
+		l.use.Release(1)
 		if err == nil || ctx.Err() != nil || i == reopens {
 			return err
 		}
@@ -58,8 +65,10 @@ func (l *Reopening) do(ctx context.Context, request func(Snapshot) error) error 
 
 // replace opens another reader, unless another request has done so.
 func (l *Reopening) replace(ctx context.Context, failed *Reader, why error, attempt int) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	if l.use.Acquire(ctx, exclusive) != nil {
+		return context.Cause(ctx)
+	}
+	defer l.use.Release(exclusive)
 	if l.now != failed || l.err != nil {
 		return l.err
 	}
@@ -84,11 +93,7 @@ func (l *Reopening) replace(ctx context.Context, failed *Reader, why error, atte
 }
 
 // Size implements Snapshot.
-func (l *Reopening) Size() uint64 {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.now.Size()
-}
+func (l *Reopening) Size() uint64 { return l.size }
 
 // Read implements Snapshot.
 func (l *Reopening) Read(ctx context.Context, p []byte, off uint64) error {
