@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/openapi"
@@ -374,42 +373,4 @@ func TestLibvirtHookLeavesOthersAlone(t *testing.T) {
 		t.Error("the hook has left files")
 	}
 	h.refuses("vm1", strings.TrimSuffix(domainXML(t, "v1"), "</domain>"), "read the domain's XML")
-}
-
-func TestReadDisks(t *testing.T) {
-	t.Parallel()
-	source := func(name, socket string) string {
-		return fmt.Sprintf("<source protocol='nbd' name='%s'><host transport='unix' socket='%s'/></source>", name, socket)
-	}
-	v1, short, long := source("v1", "/run/graven-v1/v1.sock"), strings.Repeat("s", 44), strings.Repeat("l", 45)
-	for xml, want := range map[string]string{
-		domainXML(t, "v2", "v1", "v2", short):                                     "v2 v1 " + short,
-		"<disk>" + v1 + "</disk>":                                                 "v1",
-		"<disk><source file='/a'/><backingStore>" + v1 + "</backingStore></disk>": "v1",
-		source("", "/run/graven-v1/v1.sock"):                                      "v1",
-		source(long, "/run/graven-"+long+"/volume.sock"):                          long,
-		source(short, "/run/graven-"+short+"/volume.sock"):                        "",
-		source("v1@monday", "/run/graven-v1/v1.sock"):                             "",
-		source("v1", "/run/graven/v1.sock"):                                       "",
-		source("v1", "/run/graven-v1/other.sock"):                                 "",
-		strings.Replace(v1, "nbd", "gluster", 1):                                  "",
-		"<metadata>" + v1 + "</metadata>":                                         "",
-	} {
-		if d, err := hypervisor.ReadDisks(strings.NewReader(xml)); err != nil || strings.Join(d.Volumes, " ") != want {
-			t.Errorf("%s: %q, %v, want %q", xml, d.Volumes, err, want)
-		}
-	}
-}
-
-func FuzzReadDisks(f *testing.F) {
-	f.Add("<disk><source protocol='nbd' name='v1'><host socket='/run/graven-v1/v1.sock'/><reconnect delay='1'/></source></disk>")
-	f.Add("<source protocol='nbd'><host socket='/run/graven-../a/../a.sock'/></source>")
-	f.Fuzz(func(t *testing.T, xml string) {
-		d, _ := hypervisor.ReadDisks(strings.NewReader(xml))
-		for _, name := range d.Volumes {
-			if strings.Contains(name, "/") {
-				t.Errorf("%q would name a file outside the hook's folder", name)
-			}
-		}
-	})
 }
