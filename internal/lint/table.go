@@ -63,8 +63,8 @@ func Table() []Package {
 			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/words", "openapi",
 		}},
 		{Path: "cmd/graven/internal/benchcmd", Imports: []string{
-			".", "agent", "cmd/graven/internal/ui", "internal/apicall", "internal/bench", "internal/fault", "internal/words",
-			"openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
+			".", "agent", "cmd/graven/internal/ui", "internal/apicall", "internal/bench", "internal/fault", "internal/limits",
+			"internal/words", "openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
 		}},
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
 			"cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi",

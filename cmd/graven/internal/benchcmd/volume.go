@@ -11,15 +11,13 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/format"
 )
 
-// Bounds of `graven bench volume`.
-const (
-	minVolumeRing = 64 << 20
-	maxVolumeRing = 64 << 30
-)
+// maxVolumeRing is the largest log of `graven bench volume`.
+const maxVolumeRing = 64 << 30
 
 func newBenchVolume(a *ui.App) *cobra.Command {
 	o := bench.VolumeOptions{Size: 1 << 30, Ring: 256 << 20}
@@ -87,7 +85,7 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	switch {
 	case o.Size < 1<<20 || o.Size%(1<<20) != 0 || o.Size > format.MaxSize:
 		return fault.Invalidf("--size is %s: must be a multiple of 1MiB, up to %s", (*ui.Size)(&o.Size), new(ui.Size(format.MaxSize)))
-	case o.Ring < minVolumeRing || o.Ring > maxVolumeRing:
+	case o.Ring < limits.MinLogCapacity || o.Ring > maxVolumeRing:
 		return fault.Invalidf("--capacity is %s: must be 64MiB to 64GiB", (*ui.Size)(&o.Ring))
 	case o.Laps < 1 || o.Laps > 1000:
 		return fault.Invalidf("--laps is %d: must be 1 to 1000", o.Laps)
