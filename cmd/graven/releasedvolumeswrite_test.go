@@ -72,6 +72,9 @@ func (w *volumesWriter) write(name string, first uint64, end syscall.Signal) {
 	w.change(client, w.disks[name], &nbdRequest{command: nbdZeroes, sectors: sectors{first + 21, first + 50}})
 	gateway.signal(w.t, end)
 	gateway.exit(w.t)
+	if end == syscall.SIGTERM { // the client would count as a guest that waits for a gateway
+		w.run("volume", "release", name, "--hostname", "pinned")
+	}
 }
 
 // snapshot writes to a volume, and takes a snapshot.
