@@ -4,7 +4,7 @@
 package httplog
 
 import (
-	"log"
+	"log" //nolint:depguard // The released signature has this type.
 	"log/slog"
 
 	"github.com/gravenio/graven/internal/httplog"

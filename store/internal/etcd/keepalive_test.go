@@ -84,7 +84,7 @@ func TestRenewerSurvivesBrokenStreams(t *testing.T) {
 		}
 		wg.Wait()
 		stop()
-		<-done
+		_ = <-done // the context has ended
 		if lease.streams.Load() < 5 || len(k.waiting) != 0 {
 			t.Errorf("%d streams, %d leases still waited for", lease.streams.Load(), len(k.waiting))
 		}
