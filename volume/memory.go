@@ -67,7 +67,7 @@ const (
 )
 
 func (v *Volume) memory() Memory {
-	m := Memory{Log: v.log.Tail() - v.log.TrimLSN(), Buffers: uint64(v.upload.buffers.lent.Load())}
+	m := Memory{Log: v.untrimmed(), Buffers: uint64(v.upload.buffers.lent.Load())}
 	if l, ok := v.log.(Releaser); ok {
 		m.Log = l.Held()
 	}

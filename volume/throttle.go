@@ -29,9 +29,15 @@ const (
 	throttleFill = 0.5       // the fill above which writes are throttled
 )
 
+// untrimmed returns how many bytes the log holds.
+func (v *Volume) untrimmed() uint64 {
+	begin := v.log.TrimLSN() // first, because a trim may pass an older tail
+	return min(v.log.Tail()-begin, v.opts.Ring)
+}
+
 // fill returns how full the log or the in-memory index is, whichever is fuller.
 func (v *Volume) fill() float64 {
-	used := float64(v.log.Tail()-v.log.TrimLSN()) / float64(v.limits.log)
+	used := float64(v.untrimmed()) / float64(v.limits.log)
 	if v.throttle.light.Load() {
 		used = min(1, used*max(1, float64(v.limits.log)/lightRing))
 	}

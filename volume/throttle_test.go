@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,5 +71,53 @@ func TestLogIsNotFullWhileTheStoreWorks(t *testing.T) {
 			t.Errorf("the log was %.2f full", fullest)
 		}
 		kill(v)
+	})
+}
+
+// busyLog lets other work happen right after a caller has read one end of the log.
+type busyLog struct {
+	*ringLog
+	meanwhile atomic.Pointer[func()] // is called once
+}
+
+func (l *busyLog) after(lsn uint64) uint64 {
+	if f := l.meanwhile.Swap(nil); f != nil {
+		(*f)()
+	}
+	return lsn
+}
+
+func (l *busyLog) Tail() uint64    { return l.after(l.ringLog.Tail()) }
+func (l *busyLog) TrimLSN() uint64 { return l.after(l.ringLog.TrimLSN()) }
+
+// A log that grows and is trimmed while the volume measures it does not count as full.
+func TestTrimWhileTheLogIsMeasured(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log := &busyLog{}
+		d, _ := newSpace(t, 1<<20, func(o *Options) { o.Log = log })
+		log.ringLog = d.log
+		v := d.open()
+		defer kill(v)
+		arm := func() {
+			synctest.Wait()
+			log.meanwhile.Store(new(func() {
+				d.write(v, 1, 0, block)
+				if err := v.pack(t.Context()); err != nil {
+					t.Error(err)
+				}
+				synctest.Wait()
+			}))
+		}
+		arm()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // of the test's own time
+		defer cancel()
+		if err := v.Write(ctx, fill(2, block), block); err != nil {
+			t.Errorf("a write to an empty log: %v", err)
+		}
+		arm()
+		if m := v.memory(); m.Log > d.log.capacity() {
+			t.Errorf("the log takes %d bytes", m.Log)
+		}
 	})
 }
