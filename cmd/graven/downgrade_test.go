@@ -47,7 +47,7 @@ func TestServerTakenBack(t *testing.T) {
 	s := newSite(t, 0)
 	first, second := s.Servers()[0], s.Servers()[1]
 	for _, id := range []string{"d1", "d2", "d3"} {
-		a, err := s.AddAgent(id, 256<<20, true, "--ttl", siteTTL.String())
+		a, err := s.AddAgent(id, 256<<20, true, "--ttl", "15s") // outlasts the times without a server
 		s.ok(err)
 		s.ok(a.Start())
 	}

@@ -68,8 +68,11 @@ func TestRenewerSurvivesBrokenStreams(t *testing.T) {
 		lease := &brokenLease{answers: 3, ttl: func(id int64) int64 { return id % 7 }}
 		k := newRenewer(lease)
 		running, stop := context.WithCancel(t.Context())
-		done := make(chan error)
-		go func() { done <- k.run(running) }()
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			_ = k.run(running) // it ends with the context
+		}()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour) // of the test's own time
 		defer cancel()
 		var wg sync.WaitGroup
@@ -84,7 +87,7 @@ func TestRenewerSurvivesBrokenStreams(t *testing.T) {
 		}
 		wg.Wait()
 		stop()
-		_ = <-done // the context has ended
+		<-done
 		if lease.streams.Load() < 5 || len(k.waiting) != 0 {
 			t.Errorf("%d streams, %d leases still waited for", lease.streams.Load(), len(k.waiting))
 		}
