@@ -1,10 +1,12 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -60,7 +62,7 @@ func moveVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to o
 		return to, setStore(ctx, c, v, to.URL)
 	}
 	if slices.ContainsFunc(v.FormerStores, func(f openapi.FormerStore) bool { return f.StoreID == to.StoreID }) {
-		if to, err = storeWithin(ctx, to.URL, v.Name); err != nil {
+		if to, err = storeWithin(ctx, to.URL, v); err != nil {
 			return to, err
 		}
 		c.Feedback.Infof("The volume was in that store before. It gets a place of its own there: %s.", to.URL)
@@ -75,13 +77,21 @@ func moveVolume(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to o
 	return to, m.wait(ctx, v.VolumeID)
 }
 
-// storeWithin makes a store within another store, for a volume that was there before and can't return.
-func storeWithin(ctx context.Context, url, volume string) (openapi.VolumeStore, error) {
+// storeWithin returns a store within another store, for a volume that was there before and can't
+// return. It makes that store, unless an earlier move has given the volume such a store.
+func storeWithin(ctx context.Context, url string, v *openapi.Volume) (openapi.VolumeStore, error) {
 	where, err := objects.ParseLocation(url)
 	if err != nil {
 		return openapi.VolumeStore{}, err
 	}
-	where = where.Within(volume + "-" + uuid.NewString()[:8])
+	prefix := v.Name + "-"
+	for _, s := range v.Stores {
+		at, err := objects.ParseLocation(s.URL)
+		if name := path.Base(cmp.Or(at.Dir, at.Prefix)); err == nil && strings.HasPrefix(name, prefix) && at == where.Within(name) {
+			return s, nil
+		}
+	}
+	where = where.Within(prefix + uuid.NewString()[:8])
 	if where.Dir != "" {
 		if err := os.Mkdir(where.Dir, 0o700); err != nil {
 			return openapi.VolumeStore{}, err

@@ -71,3 +71,22 @@ func TestDeletionDuringAMove(t *testing.T) {
 		}
 	}
 }
+
+// A volume that returns to a store gets a place within that store. A repeated move finds the place.
+func TestInterruptedMoveToAFormerStore(t *testing.T) {
+	t.Parallel()
+	o := inFolder(t, 64<<20)
+	d := newDisk(t, o)
+	d.fill(1, 0, 1<<20)
+	get(d.Move(t.Context(), d.name, t.TempDir()))(t)
+	place := filepath.Join(o.Store, d.name+"-0123abcd") // as an interrupted move has left it
+	must(t, os.Mkdir(place, 0o700))
+	target := openapi.VolumeStore{StoreID: get(objects.CreateFolder(place, ""))(t), URL: "file://" + place}
+	get(apicall.Checked(client(t).MoveVolumeWithResponse(t.Context(), d.name, target)))(t)
+	for range 2 { // the second move has nothing to do
+		if r := get(d.Move(t.Context(), d.name, o.Store))(t); r.Store != target {
+			t.Fatalf("the volume is in %+v, want %+v", r.Store, target)
+		}
+	}
+	wantFilled(t, d.open(manage.GatewayOptions{}), 1, 0, 1<<20)
+}
