@@ -67,6 +67,9 @@ func restoreMarker(ctx context.Context, c *gateway.Cluster, where objects.Locati
 
 // storeRisk returns a warning about a store that can lose a volume, or "".
 func storeRisk(p objects.Place) string {
+	if p == (objects.Place{}) { // the zero kind is KindLocal
+		return ""
+	}
 	switch p.Kind {
 	case objects.KindLocal:
 		return "the store is " + p.Text + ": if this host is lost, so is the volume"
