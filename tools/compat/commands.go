@@ -19,8 +19,8 @@ const lister = "tools/compat/_lister"
 // compareCommands compares the commands, and their flags with types, shorthands, defaults and settings.
 func compareCommands(released, current source) (changes []string, err error) {
 	folder, root := filepath.Join(released.dir, lister), "root.go"
-	if _, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) { // before 0.7.0
-		folder, root = filepath.Join(current.dir, lister), "root06.go"
+	if _, err := os.Stat(filepath.Join(folder, root)); errors.Is(err, fs.ErrNotExist) { // before 0.8.0
+		folder, root = filepath.Join(current.dir, lister), "root07.go"
 	}
 	before, err := released.commands(folder, root)
 	if err != nil {

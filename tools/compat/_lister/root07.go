@@ -1,4 +1,4 @@
-// This file replaces root.go for the releases before 0.7.0, which have no lister.
+// This file replaces root.go for the releases before 0.8.0, which had all commands in package main.
 
 package main
 
