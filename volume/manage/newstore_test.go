@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/volume/objects"
 )
 
 func TestClusterStoreHoweverItIsTyped(t *testing.T) {
@@ -12,5 +13,13 @@ func TestClusterStoreHoweverItIsTyped(t *testing.T) {
 		if got, _, err := newStore(t.Context(), nil, text); got.URL != apicall.ClusterStore || err != nil {
 			t.Errorf("as --store, %q is %q, %v", text, got.URL, err)
 		}
+	}
+}
+
+// Clones, and volumes on the daemons' disks, have no place.
+func TestNoPlaceIsNoRisk(t *testing.T) {
+	t.Parallel()
+	if risk := storeRisk(objects.Place{}); risk != "" {
+		t.Errorf("the warning is %q", risk)
 	}
 }
