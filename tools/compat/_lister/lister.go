@@ -1,5 +1,5 @@
 // This file is compiled into cmd/graven by ../commands.go. The program then prints what scripts may
-// rely on, one fact a line, and exits. root.go or root06.go connects it with the program.
+// rely on, one fact a line, and exits. root.go or root07.go connects it with the program.
 
 package main
 
