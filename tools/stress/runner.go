@@ -61,13 +61,18 @@ func (s suite) binary(work string) string {
 	return filepath.Join(folder, filepath.Base(folder)+".test")
 }
 
+// timeout ends a run that hangs. It grows with the suite, because a test with a cluster takes minutes under load.
+func (s suite) timeout() time.Duration {
+	return 20*time.Minute + time.Duration(len(s.tests))*2*time.Minute
+}
+
 // repeat runs the suites in turn. It prints the output of each test's first failure.
 func (r runner) repeat(ctx context.Context, suites []suite, work string) tally {
 	defer keepBusy(r.load)()
 	results := tally{}
 	for round, begun := 0, time.Now(); round < minRounds || time.Since(begun) < r.duration; round++ {
 		for _, s := range suites {
-			out, err := r.command(ctx, s, s.binary(work), "-test.v", "-test.paniconexit0", "-test.timeout=20m",
+			out, err := r.command(ctx, s, s.binary(work), "-test.v", "-test.paniconexit0", "-test.timeout="+s.timeout().String(),
 				"-test.run=^("+strings.Join(s.tests, "|")+")$").CombinedOutput()
 			if ctx.Err() != nil {
 				return results
