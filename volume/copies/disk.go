@@ -165,8 +165,8 @@ func (d *Disk) check(o *Options) error {
 	case m.Daemon != "" && o.Daemon != "" && m.Daemon != o.Daemon:
 		return fmt.Errorf("%w: %s is disk %s of daemon %s, not of %s; mount this daemon's disk there, or if that daemon is lost, give this daemon the disk with its copies: graven store release %s", ErrOtherDaemon, d.dir, m.Disk, m.Daemon, o.Daemon, d.dir)
 	case o.Known.Disk != "" && m.Disk != o.Known.Disk && m.Daemon != "": // such as the folder below the disk that should be mounted there
-		return fmt.Errorf("%w: %s has disk %s, which the daemon has replaced by disk %s; mount the file system of the newer disk there, or if it is lost, %s, and run: graven store format %s",
-			ErrNoDisk, d.dir, m.Disk, o.Known.Disk, setAside, d.dir)
+		return fmt.Errorf("%w: %s has disk %s, which the daemon has replaced by disk %s; mount the file system of the newer disk there, or go back to this disk with its copies: graven store release %s",
+			ErrNoDisk, d.dir, m.Disk, o.Known.Disk, d.dir)
 	case m.Disk == o.Known.Disk && m.Opens < o.Known.Opens:
 		return fmt.Errorf("%w: %s was opened %d times, but disk %s %d times; mount the newest image, or %s, and run: graven store format %s",
 			ErrOldImage, d.dir, m.Opens, m.Disk, o.Known.Opens, setAside, d.dir)

@@ -32,8 +32,21 @@ func (d *Disk) statfs() (free, all uint64, err error) {
 	if d.spare != nil {
 		free -= min(free, d.spare())
 	}
+	if hasFewInodes(&s) {
+		free = min(free, s.Ffree*bytesPerInode)
+	}
 	return free, all, nil
 }
+
+// Each object takes an inode. Below fewInodes, an inode counts as bytesPerInode of room, so the disk
+// is full for segments while checkpoints, which free inodes, still fit.
+const (
+	fewInodes     = 512
+	bytesPerInode = 128 << 10
+)
+
+// hasFewInodes is false for a file system that does not count its inodes.
+func hasFewInodes(s *unix.Statfs_t) bool { return s.Files > 0 && s.Ffree < min(fewInodes, s.Files/2) }
 
 // sizeVaries reports whether the file system is a ZFS dataset: that is as large as what it holds and what other datasets leave.
 func (d *Disk) sizeVaries() bool {

@@ -58,3 +58,37 @@ func TestLastRoomIsForCheckpoints(t *testing.T) {
 	}
 	put(t, c, format.KindPages, 1, 40)
 }
+
+// A file system with free bytes but without inodes is full. Its last inodes are for checkpoints.
+func TestDiskWithoutInodesIsFull(t *testing.T) {
+	t.Parallel()
+	var all, left atomic.Uint64
+	d := opened(t, formatted(t, t.TempDir()), Options{statfs: func(s *unix.Statfs_t) error {
+		*s = unix.Statfs_t{Bsize: 1 << 20, Blocks: 1 << 20, Bavail: 1 << 20, Files: all.Load(), Ffree: left.Load()}
+		return nil
+	}})
+	for _, c := range []struct {
+		all, left           uint64
+		segment, checkpoint bool
+	}{
+		{0, 0, true, true}, // btrfs does not count inodes
+		{1 << 18, 1 << 17, true, true},
+		{1 << 18, 100, false, true},
+		{1 << 18, 0, false, false},
+	} {
+		all.Store(c.all)
+		left.Store(c.left)
+		if s := d.Status(); (s.Free == s.Size) != c.segment || s.Err != nil {
+			t.Errorf("%+v: the status is %+v", c, s)
+		}
+		for kind, fits := range map[format.Kind]bool{format.KindSegment: c.segment, format.KindCheckpoint: c.checkpoint} {
+			release, err := d.reserve(kind, 1<<20)
+			if err == nil {
+				release()
+			}
+			if errors.Is(err, objects.ErrFull) == fits {
+				t.Errorf("%+v: an object of kind %c: %v", c, kind, err)
+			}
+		}
+	}
+}
