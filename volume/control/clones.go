@@ -28,6 +28,7 @@ func (s *Snapshots) hold(ctx context.Context, snapshot format.ID, t *openapi.Sna
 		// After any other error the task comes again, to this gateway or the next: a result would end the clone.
 		return errors.Is(err, volume.ErrNoSnapshot) || errors.Is(err, volume.ErrClones), err
 	}
+	s.renumber()
 	if err := s.report(context.WithoutCancel(ctx)); err != nil {
 		s.log.Warn("the control plane does not know yet that a snapshot is kept for a clone; retrying", "err", err)
 		return false, nil
@@ -41,10 +42,18 @@ func (s *Snapshots) release(ctx context.Context, snapshot format.ID, t *openapi.
 	ctx, cancel := context.WithTimeout(ctx, releaseTime)
 	defer cancel()
 	if ok && s.disk.HoldSnapshot(ctx, snapshot, clone, false) == nil {
+		s.renumber()
 		return true
 	}
 	s.releases = time.Now().Add(releaseEvery)
 	return false
+}
+
+// renumber has the list sent with the task's result if a hold has changed what deletions would free.
+func (s *Snapshots) renumber() {
+	if !same(s.disk.Snapshots(), s.list) {
+		s.taken = time.Time{}
+	}
 }
 
 // Settle carries out all tasks that wait, and reports their results. It is for a volume that is open only for that.
