@@ -97,14 +97,15 @@ func (i *importer) begin(ctx context.Context, g *gateway.Gateway) error {
 // fill copies the file. before is the size that the disk had before the import.
 func (i *importer) fill(ctx context.Context, g *gateway.Gateway, to *image.BoundedDisk, before uint64) error {
 	v, im := g.Volume, i.image
-	if im.Header().From == "" && v.Stats().Used > 0 {
-		if err := v.Discard(ctx, 0, v.Size()); err != nil {
-			return err
-		}
+	clearRest, err := i.clearDisk(ctx, v, to)
+	if err != nil {
+		return err
 	}
 	size := im.Size // CopyTo changes it
 	stop := i.Feedback.Track(feedback.Import, func() feedback.Progress { return i.progress(v, size) })
-	err := im.CopyTo(ctx, to, &i.copied)
+	if err = im.CopyTo(ctx, to, &i.copied); err == nil {
+		err = clearRest(ctx)
+	}
 	if stop(); err != nil {
 		return i.copyFailed(ctx, cmp.Or(to.Failure(), err))
 	}

@@ -1,0 +1,44 @@
+package manage_test
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// A backup volume gets a full export whenever its source has deleted their last common snapshot.
+func TestFullImportSharesWithSnapshots(t *testing.T) {
+	t.Parallel()
+	const size = 16 << 20
+	o, first := inFolder(t, size), randomBytes(1, size)
+	backup := newDisk(t, o)
+	get(backup.load(pipe(first), manage.ImportOptions{}))(t)
+	backup.snapshot("monday")
+
+	second := slices.Clone(first)
+	copy(second[3<<20+100:], filled(7, 9000))
+	clear(second[5<<20 : 7<<20+512])
+	clear(second[size-1<<20:])
+	image, from := pipe(second), small(0)
+	from.Image = &image
+	source := newDisk(t, from)
+	source.snapshot("tuesday")
+	var export bytes.Buffer
+	get(source.Export(t.Context(), source.at("tuesday"), &export, manage.ExportOptions{}))(t)
+
+	emptier := slices.Concat(second[:9<<20+512], make([]byte, size-9<<20-512))
+	for _, c := range []struct{ file, disk []byte }{{export.Bytes(), second}, {emptier, emptier}} {
+		get(backup.load(file(t, c.file), manage.ImportOptions{Replace: true}))(t)
+		backup.wantContents(c.disk)
+		if used := backup.record().Report.UsedBytes; used > size-3<<20 {
+			t.Errorf("%d bytes are used, so zeroes were written", used)
+		}
+		if _, bytes := stored(t, o.Store); bytes > size+2<<20 {
+			t.Errorf("the store has %d MiB for 16 MiB", bytes>>20)
+		}
+	}
+	backup.rollBack("monday")
+	backup.wantContents(first)
+}
