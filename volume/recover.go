@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
@@ -232,92 +230,4 @@ func (r *Recovery) joinLog(head *format.Head) {
 	if !r.Log {
 		r.upto = log.Tail()
 	}
-}
-
-// Apply carries out the recovery atomically. Afterwards the disk can be opened. Apply stores the
-// segments under new names, because an earlier gateway's request to delete them may still be in
-// flight. Their damaged blocks stay damaged.
-func (r *Recovery) Apply(ctx context.Context) error {
-	v := r.v
-	defer v.life.cancel()
-	if err := r.copySegments(ctx); err != nil {
-		return err
-	}
-	top, name := *r.top, v.upload.name(format.KindCheckpoint, r.highest+1)
-	top.Version, top.Upto = r.version, r.upto
-	object := top.Encode(format.Trailer{Name: name, Before: r.number, End: r.upto})
-	if err := v.upload.putObject(ctx, name, object); err != nil {
-		return err
-	}
-	h := &format.Head{
-		Version: r.version, Size: top.Size, Upto: r.upto, Checkpoint: name.Number, Stores: []format.ID{v.opts.StoreID},
-		LastSegment: top.LastSegment, LastTerm: top.LastTerm,
-	}
-	if n := uint64(len(r.segments)); n > 0 {
-		h.LastSegment, h.Writers = top.LastSegment+n, []format.Writer{{First: top.LastSegment + 1, Term: v.opts.Term}}
-		if r.version != format.Version1 {
-			h.LastTerm = v.opts.Term
-		}
-	}
-	return v.heads.append(ctx, h)
-}
-
-// copySegments stores the segments under this writer's names. It stores the first segment last,
-// because only that segment leads to the others: after an interruption, the next recovery follows
-// the old chain to its end.
-func (r *Recovery) copySegments(ctx context.Context) error {
-	var g errgroup.Group
-	g.SetLimit(puts)
-	for i := 1; i < len(r.segments); i++ {
-		g.Go(func() error { return r.copySegment(ctx, i) })
-	}
-	if err := g.Wait(); err != nil || len(r.segments) == 0 {
-		return err
-	}
-	return r.copySegment(ctx, 0)
-}
-
-func (r *Recovery) copySegment(ctx context.Context, i int) error {
-	d, v := &r.segments[i], r.v
-	before := d.Before
-	if i > 0 {
-		before.Term = v.opts.Term
-	}
-	b := format.NewBuilder(format.Trailer{Name: v.upload.name(format.KindSegment, d.Number.Number), Version: r.version, Before: before, First: d.First, End: d.End}, nil)
-	from := layout.Object{Name: d.Name, Version: d.Version, Blocks: int(d.Blocks)}
-	tree := &format.Checkpoint{Objects: []format.Object{{
-		First: format.SegmentRef(d.Number.Number, 0), Number: d.Number.Number, Blocks: uint16(d.Blocks), Version: uint8(d.Version),
-	}}, Authors: []format.Author{{Volume: d.Volume, Term: d.Term}}}
-	for _, e := range d.Extents {
-		if e.Ref == format.Hole {
-			b.AddZeroes(e.Place, e.Blocks)
-			continue
-		}
-		p := make([]byte, int(e.Blocks)*block)
-		whole := v.reader.readStored(inTree(ctx, tree), p, e.Ref)
-		if whole != nil && !isGone(whole) {
-			return whole
-		}
-		for at := range uint64(e.Blocks) {
-			one, err := p[at*block:][:block], whole
-			if whole != nil {
-				err = v.reader.readStored(inTree(ctx, tree), one, e.Ref.Plus(at))
-			}
-			ref := format.Hole
-			switch {
-			case err == nil:
-				ref, err = b.Add(e.Place+at, func(to []byte) error { copy(to, one); return nil })
-			case isGone(err):
-				ref, err = b.AddDamaged(e.Place + at)
-			}
-			if err == nil && ref != e.Ref.Plus(at) {
-				err = v.reader.damaged(from, fmt.Errorf("%w: block %v is where %v should be", format.ErrCorrupt, e.Ref.Plus(at), ref))
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	object, _ := b.Finish()
-	return v.upload.putObject(ctx, v.upload.name(format.KindSegment, d.Number.Number), object)
 }
