@@ -27,7 +27,8 @@ const patience = 20 * time.Second
 // blocks as they like.
 const connections = 64
 
-// S3 is a store in an S3 bucket. It sends each request once; callers repeat what fails.
+// S3 is a store in an S3 bucket. List and Tail wait some seconds for a busy server. Other requests
+// are sent once; callers repeat what fails.
 type S3 struct {
 	at        Location
 	prefix    string // of all keys; empty, or with a slash at its end
@@ -61,7 +62,7 @@ func newS3(l Location, getenv func(string) string) (*S3, error) {
 		s.prefix = l.Prefix + "/"
 	}
 	s.client, err = minio.NewCore(host, &minio.Options{
-		Creds: s.keys, Secure: secure, Transport: transport, Region: l.Region, MaxRetries: 1,
+		Creds: s.keys, Secure: secure, Transport: repeater{transport}, Region: l.Region, MaxRetries: 1,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("use the S3 endpoint %s: %w", l.Endpoint, err)
@@ -108,7 +109,7 @@ func (s *S3) recognize(ctx context.Context, id string) error {
 }
 
 func (s *S3) id(ctx context.Context) (string, error) {
-	b, err := s.tail(ctx, markerName, 64)
+	b, err := s.tail(s.outlasting(ctx), markerName, 64)
 	if err != nil {
 		return "", err
 	}
@@ -209,7 +210,7 @@ func (s *S3) getPart(ctx context.Context, name string, off int64, p []byte) erro
 // Tail implements [Store].
 func (s *S3) Tail(ctx context.Context, name string, most int64) (b []byte, err error) {
 	err = s.readable(ctx, func() (err error) {
-		b, err = s.tail(ctx, name, most)
+		b, err = s.tail(s.outlasting(ctx), name, most)
 		return err
 	})
 	return b, err
@@ -284,7 +285,7 @@ func (s *S3) list(ctx context.Context, prefix string, o minio.ListObjectsOptions
 	slow := time.AfterFunc(s.patience, func() { cancel(fmt.Errorf("the S3 server took longer than %v", s.patience)) })
 	defer slow.Stop()
 	o.Prefix, o.Recursive = s.prefix+prefix, true
-	for info := range s.client.ListObjectsIter(ctx, s.at.Bucket, o) {
+	for info := range s.client.ListObjectsIter(s.outlasting(ctx), s.at.Bucket, o) {
 		slow.Stop()
 		if info.Err != nil {
 			return s.failed(ctx, "list", prefix, info.Err)
