@@ -38,6 +38,18 @@ type AdoptedOrigin struct {
 	Ownership
 }
 
+// etcd allows a transaction 128 comparisons and 128 writes. A nested transaction counts as one
+// write, and gets what the larger of these numbers leaves.
+const (
+	nestedWrites    = 32
+	maxComparedKeys = 16
+	// maxComparedDaemons bounds the comparisons that daemons still exist. A copy on a further daemon
+	// that is deleted during the adoption counts as lost, and is replaced.
+	maxComparedDaemons = 48
+	// maxAdoptedOrigins is the longest chain of deleted origins. Only store disks limit it to maxOrigins.
+	maxAdoptedOrigins = 1000
+)
+
 // mayAdopt returns an error unless the caller is an admin: the objects may be any client's.
 func mayAdopt(ctx context.Context) error {
 	if p, ok := caller.In(ctx); ok && !p.Is(caller.RoleAdmin) {
@@ -46,15 +58,15 @@ func mayAdopt(ctx context.Context) error {
 	return nil
 }
 
-func (a *Adoption) check() error {
+func (a *Adoption) check(mostOrigins int) error {
 	if a.Epoch >= MaxLife<<generationShift {
 		return invalid("adopt.epoch", "must be below %d, not %d", MaxLife<<generationShift, a.Epoch)
 	}
 	if a.InitialFormat < 1 || a.InitialFormat > NewVolumeFormat {
 		return invalid("adopt.initial_format", "must be 1 to %d, not %d", NewVolumeFormat, a.InitialFormat)
 	}
-	if len(a.Origins) > maxOrigins {
-		return invalid("adopt.origins", "must be at most %d, not %d", maxOrigins, len(a.Origins))
+	if len(a.Origins) > mostOrigins {
+		return invalid("adopt.origins", "must be at most %d, not %d", mostOrigins, len(a.Origins))
 	}
 	errs := []error{checkUUID("adopt.volume_id", a.VolumeID), a.checkIfSet()}
 	seen := map[string]bool{a.VolumeID: true}
@@ -88,7 +100,11 @@ func (s *Store) beginAdoption(ctx context.Context, v *volumeCreation, a *Adoptio
 	if v.from != nil {
 		return invalid("adopt", "must be without from")
 	}
-	if err := a.check(); err != nil {
+	mostOrigins := maxAdoptedOrigins
+	if v.rec.UsesStoreDisks() {
+		mostOrigins = maxOrigins
+	}
+	if err := a.check(mostOrigins); err != nil {
 		return err
 	}
 	v.id, v.adopt, v.rec.Adopted, v.rec.InitialFormat = a.VolumeID, a, true, a.InitialFormat
@@ -109,20 +125,20 @@ func (a *Adoption) complete(rec *schema.LogRecord) {
 	}
 }
 
-// readUnknown returns an error if the volume is registered, and otherwise the comparisons that it
-// is still unregistered.
-func (s *Store) readUnknown(ctx context.Context, id string) ([]clientv3.Cmp, error) {
+// readUnknown returns an error if the volume is registered, and otherwise the revision at which
+// it was not.
+func (s *Store) readUnknown(ctx context.Context, id string) (int64, error) {
 	es, rev, err := s.read(ctx, schema.PrefixVolumes+id, schema.PrefixRetired+id)
 	if err == nil {
 		err = s.view.WaitRevision(ctx, rev) // the view must have the disks' reports
 	}
 	switch {
 	case err != nil:
-		return nil, err
+		return 0, err
 	case es[0].Exists() || es[1].Exists():
-		return nil, &messageError{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
+		return 0, &messageError{ErrConflict, fmt.Sprintf("the cluster knows volume %s, so it can't be adopted", id)}
 	}
-	return []clientv3.Cmp{es[0].Unchanged(), es[1].Unchanged()}, nil
+	return rev, nil
 }
 
 // addAdopted returns the comparisons and writes for the copies of an adopted volume, and for its
@@ -131,18 +147,62 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, generation ui
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, nil, err
 	}
-	var c setChange
+	rev, err := s.readUnknown(ctx, v.id)
+	if err != nil {
+		return nil, nil, err
+	}
+	var c adoptionChange
 	if err := s.adoptObjects(ctx, &c, v, v.id, v.copies.InGeneration(generation)); err != nil {
 		return nil, nil, err
 	}
+	if err := s.adoptOrigins(ctx, &c, v, generation); err != nil {
+		return nil, nil, err
+	}
+	return append(c.cmps, c.stillAbsent(rev)...), nested(c.ops), nil
+}
+
+// adoptionChange is an adoption's part of a transaction.
+type adoptionChange struct {
+	setChange
+	absent []string // keys that would register its volumes, or give up their copies
+}
+
+// stillAbsent compares that the absent keys were not created after a revision. If they are too
+// many, it compares their whole tables.
+func (c *adoptionChange) stillAbsent(rev int64) (cmps []clientv3.Cmp) {
+	if len(c.absent) <= maxComparedKeys {
+		for _, key := range c.absent {
+			cmps = append(cmps, etcd.Entry{Key: key}.Unchanged())
+		}
+		return cmps
+	}
+	for _, table := range []string{schema.PrefixVolumes, schema.PrefixRetired, schema.PrefixUnneeded} {
+		cmps = append(cmps, clientv3.Compare(clientv3.CreateRevision(table), "<", rev+1).WithPrefix())
+	}
+	return cmps
+}
+
+// nested packs many writes into few.
+func nested(ops []clientv3.Op) (packed []clientv3.Op) {
+	if len(ops) <= nestedWrites {
+		return ops
+	}
+	for some := range slices.Chunk(ops, nestedWrites) {
+		packed = append(packed, clientv3.OpTxn(nil, some, nil))
+	}
+	return packed
+}
+
+// adoptOrigins adds the records of a clone's deleted origins, up to the first registered origin.
+func (s *Store) adoptOrigins(ctx context.Context, c *adoptionChange, v *volumeCreation, generation uint64) error {
 	clone, name := v.id, v.rec.Name
 	for i := range v.adopt.Origins {
 		o := &v.adopt.Origins[i]
-		if known, err := s.joinOrigin(ctx, &c, v, &o.VolumeOrigin, clone, name); known || err != nil {
-			return c.cmps, c.ops, err
+		if known, err := s.joinOrigin(ctx, c, v, &o.VolumeOrigin, clone, name); known || err != nil {
+			return err
 		}
 		if o.Checkpoint == "" || len(o.Checkpoint) > maxCheckpoint {
-			return nil, nil, &messageError{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)}
+			return &messageError{ErrConflict, fmt.Sprintf("the cluster does not know volume %s, from which %s was cloned: adopt the origin first", o.VolumeID, name)}
 		}
 		retired := schema.RetiredRecord{Header: schema.NewHeader(), RetiredVolume: RetiredVolume{Checkpoint: o.Checkpoint, Clones: []string{clone}}, Name: o.Volume, DeletedAt: time.Now().UTC()}
 		if i+1 < len(v.adopt.Origins) {
@@ -150,22 +210,21 @@ func (s *Store) addAdopted(ctx context.Context, v *volumeCreation, generation ui
 		}
 		set := v.copies.InGeneration(generation)
 		set.Owner, set.Groups = o.Owner, o.Groups
-		if err := s.adoptObjects(ctx, &c, v, o.VolumeID, set); err != nil {
-			return nil, nil, err
+		if err := s.adoptObjects(ctx, c, v, o.VolumeID, set); err != nil {
+			return err
 		}
 		c.ops = append(c.ops, put(schema.PrefixRetired+o.VolumeID, retired))
 		clone, name = o.VolumeID, o.Volume
 	}
-	return c.cmps, c.ops, nil
+	return nil
 }
 
-// adoptObjects adds the comparison that a volume is unregistered and, for a volume on store disks,
-// the write of its copy set. No copy counts as complete until the first gateway has compared the
-// copies.
-func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreation, id string, set schema.CopySetRecord) error {
-	unknown, err := s.readUnknown(ctx, id)
-	if c.cmps = append(c.cmps, unknown...); err != nil || !v.rec.UsesStoreDisks() {
-		return err
+// adoptObjects adds the copy set of a volume on store disks. No copy counts as complete until the
+// first gateway has compared the copies.
+func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCreation, id string, set schema.CopySetRecord) error {
+	c.absent = append(c.absent, schema.PrefixVolumes+id, schema.PrefixRetired+id)
+	if !v.rec.UsesStoreDisks() {
+		return nil
 	}
 	daemons, found, err := s.remaining(ctx, s.view.unlistedOf(id))
 	switch {
@@ -177,13 +236,13 @@ func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreatio
 		return &messageError{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
 			id, len(found), describeCopies(found), maxCopies)}
 	}
-	for _, d := range daemons { // origins share daemons, and etcd limits the comparisons of a transaction
-		if !slices.ContainsFunc(c.cmps, func(have clientv3.Cmp) bool { return bytes.Equal(have.KeyBytes(), d.KeyBytes()) }) {
+	for _, d := range daemons { // origins share daemons
+		if len(c.cmps) < maxComparedDaemons && !slices.ContainsFunc(c.cmps, func(have clientv3.Cmp) bool { return bytes.Equal(have.KeyBytes(), d.KeyBytes()) }) {
 			c.cmps = append(c.cmps, d)
 		}
 	}
 	for _, one := range found {
-		c.cmps = append(c.cmps, etcd.Entry{Key: schema.UnneededKey(one.DaemonID, one.CopyID)}.Unchanged())
+		c.absent = append(c.absent, schema.UnneededKey(one.DaemonID, one.CopyID))
 	}
 	set.Number, set.Copies = 1, found
 	c.ops = append(c.ops, put(schema.PrefixCopies+id, set))
@@ -193,7 +252,7 @@ func (s *Store) adoptObjects(ctx context.Context, c *setChange, v *volumeCreatio
 // joinOrigin registers a clone with its origin, and reports whether the origin is registered.
 // Unless the origin was deleted, its gateway must confirm that it holds the snapshot, as for a new
 // clone.
-func (s *Store) joinOrigin(ctx context.Context, c *setChange, v *volumeCreation, o *VolumeOrigin, clone, name string) (known bool, err error) {
+func (s *Store) joinOrigin(ctx context.Context, c *adoptionChange, v *volumeCreation, o *VolumeOrigin, clone, name string) (known bool, err error) {
 	es, _, err := s.read(ctx, schema.PrefixVolumes+o.VolumeID, schema.PrefixRetired+o.VolumeID)
 	switch {
 	case err != nil:

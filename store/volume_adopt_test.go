@@ -72,6 +72,17 @@ func volumeAdoptionRaces() []race {
 			}
 			return twoClones(t, p, o, r.Adopt.VolumeID)
 		}},
+		{"CreateLog", "an adopted clone of many deleted origins, one of which is adopted as living meanwhile", schema.TableVolumes, func(t *testing.T, p *plan) error {
+			living, r := adoptionReq(t, s), adoptionReq(t, s)
+			for range maxComparedKeys {
+				r.Adopt.Origins = append(r.Adopt.Origins, origin(uuid.NewString(), "last"))
+			}
+			living.Adopt.VolumeID, living.Stores = r.Adopt.Origins[1].VolumeID, r.Stores
+			p.before = other(t, living)
+			err := adopt(t, p, r)
+			retired, _ := recordOf[schema.RetiredRecord](t, schema.PrefixRetired+living.Adopt.VolumeID)
+			return errors.Join(err, equal("a living volume counts as deleted", retired != nil, false))
+		}},
 		{"CreateLog", "an adopted clone and the deletion of its origin begun", schema.TableVolumes, func(t *testing.T, p *plan) error {
 			v := makeVolume(t, s)
 			r := adoptionReq(t, s, origin(v.VolumeID, ""))

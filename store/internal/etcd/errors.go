@@ -22,7 +22,8 @@ var errCallTimeout = errors.New("etcd did not answer in time")
 var ErrLeaseLost = fmt.Errorf("%w: etcd has lost a lease; try again", ErrUnavailable)
 
 // WrapError converts an error of etcd's client: to the cause if the caller's context has ended,
-// otherwise to one that wraps ErrUnavailable, ErrNoSpace or ErrCompacted.
+// otherwise to one that wraps ErrUnavailable, ErrNoSpace or ErrCompacted. A request that exceeds
+// etcd's limits has none of these kinds, because a retry can't help.
 func WrapError(ctx context.Context, op string, err error) error {
 	switch {
 	case err == nil:
@@ -31,6 +32,8 @@ func WrapError(ctx context.Context, op string, err error) error {
 		return fmt.Errorf("%s: %w: %w", op, ErrCompacted, err)
 	case errors.Is(err, rpctypes.ErrNoSpace):
 		return fmt.Errorf("%s: %w: %w", op, ErrNoSpace, ErrUnavailable)
+	case errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrRequestTooLarge):
+		return fmt.Errorf("%s: %w: raise etcd's --max-txn-ops or --max-request-bytes", op, err)
 	case ctx.Err() != nil && !errors.Is(context.Cause(ctx), errCallTimeout):
 		return fmt.Errorf("%s: %w", op, context.Cause(ctx))
 	case ctx.Err() != nil:
