@@ -39,7 +39,7 @@ func NewCatalog(known *openapi.VolumeList) *Catalog {
 
 func (c *Catalog) add(v *Volume) {
 	if now, known := c.cluster[v.ID]; known {
-		v.Known, v.Deleted = true, now == nil
+		v.Known, v.Deleted, v.pruned = true, now == nil, false
 		if now != nil {
 			v.Name, v.Unfinished = now.Name, now.Adopting && now.State != openapi.VolumeDeleting
 		}

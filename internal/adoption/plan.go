@@ -28,6 +28,8 @@ type Step struct {
 	Request openapi.CreateVolumeRequest
 	// Doubts say why the volume may lack writes that exist elsewhere.
 	Doubts []string
+	// Guesses say what the store leaves open, what is assumed, and how to decide otherwise.
+	Guesses []string
 }
 
 // Plan is what has to be adopted.
@@ -76,6 +78,9 @@ func (c *Catalog) Plan(picks []Pick, all bool) (*Plan, error) {
 	var wanted []*Volume
 	for _, pick := range picks {
 		v, err := c.find(pick.Volume)
+		if err == nil && v.pruned && v.Deleted { // the user overrules the guess
+			v.Deleted, v.pruned = false, false
+		}
 		switch {
 		case err != nil:
 			return nil, err
@@ -167,7 +172,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 	a := &openapi.Adoption{
 		VolumeID: v.ID, Epoch: int64(v.epoch), InitialFormat: int32(cmp.Or(v.version, format.Version2)), Owner: v.about.Owner, Groups: v.about.Groups,
 	}
-	s := &Step{Volume: v, Doubts: v.doubts(), Request: openapi.CreateVolumeRequest{
+	s := &Step{Volume: v, Doubts: v.doubts(), Guesses: p.guesses(v), Request: openapi.CreateVolumeRequest{
 		Name: p.nameOf(v), SizeBytes: cmp.Or(v.Size, p.picks[v].Size), Adopt: a,
 		BlockSizeBytes: cmp.Or(v.about.BlockSize, format.BlockSize), // the only one of releases without descriptions
 		Replicas:       v.about.Replicas, AckQuorum: v.about.AckQuorum, LogCapacityBytes: v.about.LogBytes,
@@ -190,7 +195,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 		}
 		one.Checkpoint, one.Owner, one.Groups = origin.Checkpoint, origin.about.Owner, origin.about.Groups
 		a.Origins, o = append(a.Origins, one), origin.Origin
-		s.Doubts = append(s.Doubts, origin.doubts()...)
+		s.Doubts, s.Guesses = append(s.Doubts, origin.doubts()...), append(s.Guesses, p.guesses(origin)...)
 		p.noteClones(origin)
 	}
 	return s, nil
@@ -207,7 +212,7 @@ func (p *planner) check(s *Step) error {
 	case r.SizeBytes < s.Least && s.Size == 0:
 		return fmt.Errorf("--size is %d bytes, and the volume has data up to byte %d", r.SizeBytes, s.Least)
 	}
-	return nil
+	return p.checkNamesakes(s.Volume)
 }
 
 // ErrSize means that the operator has to say how large a disk is.

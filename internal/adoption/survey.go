@@ -39,6 +39,9 @@ type Volume struct {
 	// Err says why it can't be adopted.
 	Err error
 
+	// pruned says that its objects are those of a deleted volume, and no record or user says so.
+	pruned bool
+
 	about   description.Description // zero without one
 	epoch   uint64                  // the highest in the names of its objects
 	version uint32
@@ -233,8 +236,10 @@ func (h *holding) compare(v *Volume, top *format.Checkpoint) {
 			count(has)
 		}
 	}
-	// The description may be missing, or older than the deletion, after which all is gone that no clone needs.
-	v.Deleted = v.Deleted || len(v.holds) > 0 && gone > 0 && left == 0
+	// A deletion removes all that no clone needs, but a living volume can lose just these objects. A
+	// description may be older than the deletion. It is believed, because that mistake costs no data.
+	v.pruned = !v.Deleted && len(v.holds) > 0 && gone > 0 && left == 0
+	v.Deleted = v.Deleted || v.pruned && h.about == nil
 }
 
 // follow counts the segments after the checkpoint's last one, and returns the newest writer's of each number.

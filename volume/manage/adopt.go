@@ -29,6 +29,9 @@ type AdoptOptions struct {
 	Volumes []Pick
 	// All adopts every volume whose name the store has.
 	All bool
+	// Deleted names origins that were deleted, although their descriptions don't say so. To keep an
+	// origin that is taken for deleted, name it in Volumes. See [StoredVolume.Guess].
+	Deleted []string
 	// AcceptDataLoss also adopts volumes that lack objects, or of which only one copy was found.
 	AcceptDataLoss bool
 	// Confirm, unless nil, is called with the names of the volumes. Its error ends the operation.
@@ -59,6 +62,9 @@ type AdoptResult struct {
 // Adopt adopts volumes that are in a store and that the cluster does not know, with their origins
 // and clones. Each volume gets a new log, and loses the writes that only its old log had. No other
 // cluster may use the volumes. Adopt needs the rights of an admin.
+//
+// If the adoption of a volume fails, Adopt goes on with the others. It then returns the result
+// together with the first error.
 func (m *Manager) Adopt(ctx context.Context, store string, o AdoptOptions) (_ *AdoptResult, err error) {
 	defer classify(ctx, &err)
 	c := &adopter{Cluster: m.begin(), o: o, store: store}
@@ -74,6 +80,11 @@ func (m *Manager) Adopt(ctx context.Context, store string, o AdoptOptions) (_ *A
 		return nil, err
 	}
 	c.warnOfOtherStores(catalog, &known, at)
+	for _, name := range o.Deleted {
+		if err := catalog.MarkDeleted(name); err != nil {
+			return nil, fault.Mark(err, ErrInvalid)
+		}
+	}
 	var picks []adoption.Pick
 	for _, p := range o.Volumes {
 		picks = append(picks, adoption.Pick{Volume: p.Volume, Name: p.Name, Size: p.Size})
@@ -85,16 +96,7 @@ func (m *Manager) Adopt(ctx context.Context, store string, o AdoptOptions) (_ *A
 	if err != nil {
 		return nil, err
 	}
-	r := &AdoptResult{Adopted: []AdoptedVolume{}, Left: len(plan.Left)}
-	for i := range plan.Steps {
-		adopted, err := c.adopt(ctx, &plan.Steps[i], at)
-		if err != nil {
-			return nil, adoptionFailed(plan.Steps[i].Request.Name, err)
-		}
-		r.Adopted = append(r.Adopted, adopted)
-	}
-	r.Warnings = c.Feedback.Warnings()
-	return r, nil
+	return c.run(ctx, plan, at)
 }
 
 // adopter is one call of Adopt.
@@ -102,6 +104,31 @@ type adopter struct {
 	*gateway.Cluster
 	o     AdoptOptions
 	store string
+}
+
+// run carries out the steps, except those whose origin has failed.
+func (r *adopter) run(ctx context.Context, plan *adoption.Plan, store openapi.VolumeStore) (_ *AdoptResult, first error) {
+	out, failed := &AdoptResult{Adopted: []AdoptedVolume{}}, map[string]bool{}
+	for i := range plan.Steps {
+		s := &plan.Steps[i]
+		adopted, err := AdoptedVolume{}, errors.New("its origin was not adopted")
+		if !slices.ContainsFunc(s.Request.Adopt.Origins, func(o openapi.AdoptedOrigin) bool { return failed[o.VolumeID] }) {
+			adopted, err = r.adopt(ctx, s, store)
+		}
+		if err == nil {
+			out.Adopted = append(out.Adopted, adopted)
+			continue
+		}
+		err = adoptionFailed(s.Request.Name, err)
+		if failed[s.ID], first = true, cmp.Or(first, err); ctx.Err() != nil {
+			break
+		}
+		if len(plan.Steps) > 1 {
+			r.Feedback.Notef("%v", err)
+		}
+	}
+	out.Left, out.Warnings = len(plan.Left)+len(plan.Steps)-len(out.Adopted), r.Feedback.Warnings()
+	return out, first
 }
 
 // warnOfOtherStores names the volumes in a folder or a bucket that the cluster uses in another store. A move can leave objects in both stores, and the
@@ -124,12 +151,14 @@ func (r *adopter) warnOfOtherStores(c *adoption.Catalog, known *openapi.VolumeLi
 	}
 }
 
-// adoptionFailed adds what to do when a volume could not be adopted. Earlier volumes stay adopted.
+// adoptionFailed adds what to do when a volume could not be adopted.
 func adoptionFailed(name string, err error) error {
 	err = fmt.Errorf("adopt volume %s: %w", name, err)
 	switch {
 	case openapi.IsProblem(err, openapi.ProblemNoPlacement):
 		return fault.WithHint(err, "its new log does not fit: start more agents, or repeat the command with a lower --replicas or --capacity")
+	case errors.Is(err, volume.ErrFull):
+		return fault.WithHint(err, "free some space in the store, or enlarge it; then repeat the command")
 	case errors.Is(err, volume.ErrDamaged):
 		return fault.WithHint(err, "put the object back from the store's backup, or add --accept-data-loss to adopt the disk as it was before")
 	}
@@ -147,11 +176,13 @@ func (r *adopter) confirmPlan(ctx context.Context, plan *adoption.Plan) error {
 	for _, text := range plan.Notes {
 		r.Feedback.Notef("%s", text)
 	}
-	var names, doubts []string
+	var names, doubts, guesses []string
 	for i := range plan.Steps {
 		names, doubts = append(names, plan.Steps[i].Request.Name), append(doubts, plan.Steps[i].Doubts...)
+		guesses = append(guesses, plan.Steps[i].Guesses...)
 	}
-	for _, text := range doubts {
+	slices.Sort(guesses) // clones share origins
+	for _, text := range append(slices.Compact(guesses), doubts...) {
 		r.Feedback.Warnf("%s", text)
 	}
 	switch {

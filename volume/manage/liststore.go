@@ -33,6 +33,7 @@ type StoredVolume struct {
 	Missing     int       `json:"missing_objects,omitempty"`
 	Daemons     []string  `json:"daemons,omitempty"`
 	Problem     string    `json:"problem,omitempty"`
+	Guess       string    `json:"guess,omitempty"` // why it is uncertain whether the volume was deleted
 }
 
 // listPatience is how long ListStore waits for the API if it can do without.
@@ -74,6 +75,7 @@ func (m *Manager) ListStore(ctx context.Context, place string) (_ []StoredVolume
 func storedVolumeOf(c *adoption.Catalog, v *adoption.Volume, asked bool) StoredVolume {
 	out := StoredVolume{
 		VolumeID: v.ID, Name: v.Name, SizeBytes: v.Size, StoredBytes: v.Bytes, Snapshots: v.Snapshots, Checkpoint: v.Time, Segments: v.Segments, Missing: v.Missing, Daemons: v.Daemons,
+		Guess: v.Guess(),
 	}
 	if o := v.Origin; o != nil {
 		out.ClonedFrom = SnapshotName{cmp.Or(o.Volume, o.VolumeID), o.Snapshot}.String()

@@ -37,6 +37,11 @@ command then lists all volumes there, and works without a cluster.`,
 			if err != nil {
 				return err
 			}
+			for i := range items {
+				if guess := items[i].Guess; guess != "" {
+					ui.Note(a.Err, "note: %s", guess)
+				}
+			}
 			return a.ShowValue(map[string]any{"items": items}, func(t *ui.Table) { storedRows(t, items) })
 		},
 	}

@@ -20,6 +20,7 @@ import (
 // adoptFlags are the flags of `volume adopt`.
 type adoptFlags struct {
 	store            string
+	deleted          []string
 	all, yes, accept bool
 	size, capacity   ui.Size
 	replicas         int32
@@ -59,6 +60,7 @@ command is interrupted, repeat it.`,
 	f.Int32Var(&r.replicas, "replicas", 0, "number of each log's replicas, 1 to 7 (default as before, or 3)")
 	f.Var(&r.capacity, "capacity", "size of each log's ring (default as before, or 256MiB)")
 	f.BoolVar(&r.accept, "accept-data-loss", false, "also adopt volumes that lack objects, or of which only one copy was found")
+	f.StringArrayVar(&r.deleted, "deleted", nil, "`VOLUME` that was deleted and is kept only for its clones, if the store leaves that open (repeatable)")
 	f.BoolVar(&r.yes, "yes", false, "don't ask")
 	r.placement.Register(f)
 	r.transport.Register(f, verbs.Auto)
@@ -104,7 +106,7 @@ func (r *adoptFlags) run(ctx context.Context, a *ui.App, picks []manage.Pick) er
 	if err != nil {
 		return err
 	}
-	o := manage.AdoptOptions{Volumes: picks, All: r.all, AcceptDataLoss: r.accept, Replicas: r.replicas, LogCapacity: int64(r.capacity), Placement: r.placement.Placement()}
+	o := manage.AdoptOptions{Volumes: picks, All: r.all, Deleted: r.deleted, AcceptDataLoss: r.accept, Replicas: r.replicas, LogCapacity: int64(r.capacity), Placement: r.placement.Placement()}
 	if !r.yes {
 		o.Confirm = func(ctx context.Context, volumes []string) error {
 			ui.Note(a.Err, "This adopts %s. No gateway, also of another cluster, may use them.", words.List(volumes))
@@ -112,7 +114,7 @@ func (r *adoptFlags) run(ctx context.Context, a *ui.App, picks []manage.Pick) er
 		}
 	}
 	done, err := m.Adopt(ctx, r.store, o)
-	if err != nil {
+	if done == nil || err != nil && len(done.Adopted) == 0 {
 		return err
 	}
 	if err := a.ShowValue(map[string]any{"items": done.Adopted}, func(t *ui.Table) { adoptedRows(t, done.Adopted) }); err != nil {
@@ -121,10 +123,10 @@ func (r *adoptFlags) run(ctx context.Context, a *ui.App, picks []manage.Pick) er
 	if len(done.Adopted) > 0 {
 		ui.Note(a.Err, "\nCheck the guests' file systems before they are used: they may be as after a power cut.")
 	}
-	if done.Left > 0 {
+	if err == nil && done.Left > 0 {
 		return fmt.Errorf("%s not adopted, for the reasons above", words.Count(uint64(done.Left), "volume"))
 	}
-	return nil
+	return err
 }
 
 func adoptedRows(t *ui.Table, all []manage.AdoptedVolume) {
