@@ -38,6 +38,7 @@ type Agent struct {
 	monitor    *monitor
 	forgets    string        // why the pool is lost when the machine restarts; empty if it is not known to be
 	news       chan struct{} // asks for a heartbeat now
+	writersDue atomic.Bool   // see writersChanged
 	card       usable        // the RDMA card for writers; Run sets it before the agent registers
 
 	incarnation atomic.Uint64

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/pmemlog"
@@ -15,6 +16,7 @@ import (
 type hosted struct {
 	replica *pmemlog.Replica
 	hint    *pmemlog.HintTimer
+	writer  atomic.Pointer[target] // the session of the last fence, while it lasts; heartbeats must not wait for mu
 
 	mu       sync.Mutex
 	sessions []*target         // of writers, in the order of their admission

@@ -32,14 +32,15 @@ type lease struct {
 	a   *Agent
 	api *apiclient.Client
 
-	every    time.Duration // between renewals
-	pause    *backoff.ExponentialBackOff
-	asked    bool                     // a registration was sent; it may have succeeded without an answer
-	serving  bool                     // registered once
-	hostless bool                     // the daemon has been registered without the label host, by an older agent, and keeps that
-	silent   bool                     // it has been logged that the control plane doesn't answer
-	reported []openapi.ReplicaSummary // sent last; nil for nothing
-	changed  time.Time                // when the report last differed from the one before
+	every     time.Duration // between renewals
+	pause     *backoff.ExponentialBackOff
+	asked     bool                     // a registration was sent; it may have succeeded without an answer
+	serving   bool                     // registered once
+	hostless  bool                     // the daemon has been registered without the label host, by an older agent, and keeps that
+	silent    bool                     // it has been logged that the control plane doesn't answer
+	reported  []openapi.ReplicaSummary // sent last; nil for nothing
+	connected []int32                  // sent with them
+	changed   time.Time                // when the report last differed from the one before
 }
 
 func newLease(a *Agent) *lease {
@@ -127,7 +128,7 @@ func (l *lease) tryRegister(ctx context.Context) (*openapi.Registration, error) 
 	}
 	l.asked = true
 	r, err := ask(ctx, registerTimeout, func(ctx context.Context) (*openapi.RegisterDaemonResponse, error) {
-		return l.api.API().RegisterDaemonWithResponse(ctx, l.a.id, body)
+		return l.api.API().RegisterDaemonWithResponse(apiclient.Optional(ctx, "connected"), l.a.id, body)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("register: %w", err)
@@ -135,7 +136,7 @@ func (l *lease) tryRegister(ctx context.Context) (*openapi.Registration, error) 
 	if r.JSON200 == nil {
 		return nil, fmt.Errorf("register: %s answered %s without a registration", l.api.URL(), r.Status())
 	}
-	l.reported = body.Replicas
+	l.reported, l.connected = body.Replicas, body.Connected
 	return r.JSON200, nil
 }
 
@@ -245,12 +246,13 @@ func (l *lease) renew(ctx context.Context) error {
 
 func (l *lease) heartbeat(ctx context.Context) error {
 	body := l.a.heartbeat()
-	reported := body.Replicas
-	if !slices.Equal(l.reported, reported) {
+	body.Connected = l.a.connected(body.Replicas)
+	reported, connected := body.Replicas, body.Connected
+	if !slices.Equal(l.reported, reported) || !slices.Equal(l.connected, connected) {
 		l.changed = time.Now()
 	}
 	if time.Since(l.changed) > reportFor {
-		body.Replicas = nil // as before
+		body.Replicas, body.Connected = nil, nil // as before
 	}
 	r, err := l.post(ctx, body, l.every)
 	if err != nil {
@@ -258,7 +260,7 @@ func (l *lease) heartbeat(ctx context.Context) error {
 		return err
 	}
 	l.a.metrics.renewals.Inc()
-	l.reported = reported
+	l.reported, l.connected = reported, connected
 	l.schedule(r.RenewEverySeconds)
 	l.pause.Reset()
 	if l.silent {
@@ -282,7 +284,7 @@ func (l *lease) heartbeat(ctx context.Context) error {
 
 func (l *lease) post(ctx context.Context, body openapi.HeartbeatRequest, timeout time.Duration) (*openapi.HeartbeatAnswer, error) {
 	r, err := ask(ctx, timeout, func(ctx context.Context) (*openapi.HeartbeatDaemonResponse, error) {
-		return l.api.API().HeartbeatDaemonWithResponse(ctx, l.a.id, body)
+		return l.api.API().HeartbeatDaemonWithResponse(apiclient.Optional(ctx, "connected"), l.a.id, body)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("heartbeat: %w", err)

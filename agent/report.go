@@ -38,6 +38,7 @@ func (a *Agent) registration() openapi.RegisterRequest {
 		EtcdMark:        a.watermarks.highest(),
 		LeaseTTLSeconds: openapi.LeaseTTL(a.opts.LeaseTTL.Seconds()),
 	}
+	r.Connected = a.connected(r.Replicas)
 	if a.card.name != "" { // lanes are set up over the TCP connection and need no port
 		r.Transports, r.RNICAddr = append(r.Transports, openapi.TransportVerbs), a.card.at.String()
 	}

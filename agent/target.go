@@ -77,6 +77,8 @@ func (t *target) Fence() (format.Report, error) {
 		return format.Report{}, t.wire(err)
 	}
 	t.fenced.Store(true)
+	t.hosted.writer.Store(t)
+	t.a.writersChanged()
 	t.hosted.fenced(t.term, t.grant, t.key)
 	t.hosted.endOlder(t, refuse(rdmaio.ErrSessionEnded, "epoch %d has fenced the replica", t.term.Epoch))
 	t.a.metrics.fences.Inc()
@@ -202,6 +204,9 @@ func (t *target) Close() {
 	t.closed.Do(func() {
 		t.hosted.leave(t) // first, so that the grace time has begun when the ring becomes spare
 		t.session.Close()
+		if t.hosted.writer.CompareAndSwap(t, nil) {
+			t.a.writersChanged()
+		}
 		t.a.metrics.sessions.Add(-1)
 	})
 }

@@ -3240,6 +3240,11 @@ components:
           description: Every replica in the pool; absent if there is none.
           maxItems: 4096
           items: {$ref: '#/components/schemas/ReportedReplica'}
+        connected: &connectedReplicas
+          type: array
+          description: The indexes in `replicas` of the replicas whose newest writer is connected.
+          maxItems: 4096
+          items: {type: integer, format: int32, minimum: 0, maximum: 4095}
         seals:
           type: array
           description: >-
@@ -3469,6 +3474,7 @@ components:
           description: Every replica in the pool; if absent, the last reported list remains valid.
           maxItems: 4096
           items: {$ref: '#/components/schemas/ReportedReplica'}
+        connected: *connectedReplicas
         results:
           type: array
           description: The results of tasks; the daemon repeats them until a heartbeat is answered.
@@ -4997,6 +5003,11 @@ components:
         socket:
           type: string
           description: The path at which its last gateway has served the volume.
+        tenure:
+          x-go-type-skip-optional-pointer: false
+          description: The last tenure that has begun on the host since it was listed. Before that, the holder is the ID of its first entry.
+          allOf:
+            - $ref: '#/components/schemas/Tenure'
         address: &gatewayAddress
           type: string
           description: IP address and port at which its gateway serves reads to the other host of a live migration.
@@ -5006,6 +5017,21 @@ components:
           description: The key by which the other gateway of a live migration recognizes this one.
           allOf:
             - $ref: '#/components/schemas/ClientKey'
+    Tenure:
+      type: object
+      description: |
+        Names a writer that was allowed to change a volume's disk. A gateway refuses its earlier clients if another writer has come between.
+      properties:
+        holder: {$ref: '#/components/schemas/UUID'}
+        epoch:
+          type: integer
+          format: int64
+          description: The epoch in which the writer opened the volume's log.
+          minimum: 0
+          maximum: 9007199254740991
+        restored:
+          type: boolean
+          description: A restore of etcd has lost the holder; `epoch` is the last epoch that the log's replicas have seen before.
     VolumeHosts:
       type: object
       description: All that the gateways of a volume obey.
@@ -5013,7 +5039,7 @@ components:
       properties:
         version:
           type: string
-          description: Changes whenever another member changes, except for `rewritten` and `socket`.
+          description: Changes whenever another member changes, except for `rewritten`, `socket` and `tenure`.
         generation:
           type: integer
           format: int64
@@ -5025,6 +5051,11 @@ components:
         rewritten:
           type: boolean
           description: A command has changed the disk since a gateway last opened the volume. Gateways refuse the clients that they had before.
+        tenure:
+          x-go-type-skip-optional-pointer: false
+          description: The newest tenure; absent if it is not known.
+          allOf:
+            - $ref: '#/components/schemas/Tenure'
         last_host:
           description: The host whose gateway has opened the volume last.
           allOf:
@@ -5621,6 +5652,18 @@ components:
           type: string
           description: Set with `host_entry` to the path at which the gateway serves the volume.
           maxLength: 107
+        holder:
+          description: Set with `host_entry` to the name that the gateways on this socket share. It becomes the holder of the volume's tenure.
+          allOf:
+            - $ref: '#/components/schemas/UUID'
+        tenure_epoch:
+          type: integer
+          format: int64
+          description: |
+            Set with `holder` to the epoch of the tenure that the gateway has read. The open fails with `other-host` if another holder has
+            begun a tenure since.
+          minimum: 0
+          maximum: 9007199254740991
         rewrites:
           type: boolean
           description: Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts.

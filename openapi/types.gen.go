@@ -1946,6 +1946,9 @@ type HeartbeatAnswer struct {
 
 // HeartbeatRequest Example: {"free_bytes":4026531840,"health":{"state":"ok"},"incarnation":1,"results":[]}
 type HeartbeatRequest struct {
+	// Connected The indexes in `replicas` of the replicas whose newest writer is connected.
+	Connected []int32 `json:"connected,omitempty,omitzero"`
+
 	// EtcdMark An `EtcdMark` in a request, which takes no other members.
 	EtcdMark ReportedEtcdMark `json:"etcd_mark,omitempty,omitzero"`
 
@@ -2754,6 +2757,9 @@ type OpenLogRequest struct {
 	// of an older release would serve an empty disk.
 	Clone bool `json:"clone,omitempty,omitzero"`
 
+	// Holder Set with `host_entry` to the name that the gateways on this socket share. It becomes the holder of the volume's tenure.
+	Holder UUID `json:"holder,omitempty,omitzero"`
+
 	// HostEntry The gateway's entry in the volume's list of hosts. The first host may open the log while a gateway on another one has it; the second
 	// only with `writes`. Without an entry, a gateway is refused if a command has put the volume on another host.
 	HostEntry UUID `json:"host_entry,omitempty,omitzero"`
@@ -2788,6 +2794,10 @@ type OpenLogRequest struct {
 
 	// TakesJobs Set with `volume` by a gateway, to the kinds of jobs that the gateway claims.
 	TakesJobs *[]string `json:"takes_jobs,omitempty"`
+
+	// TenureEpoch Set with `holder` to the epoch of the tenure that the gateway has read. The open fails with `other-host` if another holder has
+	// begun a tenure since.
+	TenureEpoch int64 `json:"tenure_epoch,omitempty,omitzero"`
 
 	// Volume Set by the gateway of a volume; others can't open the volume's log, except to recover it.
 	Volume bool `json:"volume,omitempty,omitzero"`
@@ -3201,6 +3211,9 @@ type RegisterRequest struct {
 	//
 	// Example: 4294967296
 	CapacityBytes Bytes `json:"capacity_bytes"`
+
+	// Connected The indexes in `replicas` of the replicas whose newest writer is connected.
+	Connected []int32 `json:"connected,omitempty,omitzero"`
 
 	// EtcdMark An `EtcdMark` in a request, which takes no other members.
 	EtcdMark   ReportedEtcdMark `json:"etcd_mark,omitempty,omitzero"`
@@ -4021,6 +4034,20 @@ type StoredCopy struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
+// Tenure Names a writer that was allowed to change a volume's disk. A gateway refuses its earlier clients if another writer has come between.
+type Tenure struct {
+	// Epoch The epoch in which the writer opened the volume's log.
+	Epoch int64 `json:"epoch,omitempty,omitzero"`
+
+	// Holder A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	Holder UUID `json:"holder,omitempty,omitzero"`
+
+	// Restored A restore of etcd has lost the holder; `epoch` is the last epoch that the log's replicas have seen before.
+	Restored bool `json:"restored,omitempty,omitzero"`
+}
+
 // TransferAcceptance defines model for TransferAcceptance.
 type TransferAcceptance struct {
 	// Address Where the caller listens, as IP:PORT.
@@ -4322,6 +4349,9 @@ type VolumeHost struct {
 
 	// Socket The path at which its last gateway has served the volume.
 	Socket string `json:"socket,omitempty,omitzero"`
+
+	// Tenure The last tenure that has begun on the host since it was listed. Before that, the holder is the ID of its first entry.
+	Tenure *Tenure `json:"tenure,omitempty"`
 }
 
 // VolumeHosts All that the gateways of a volume obey.
@@ -4341,7 +4371,10 @@ type VolumeHosts struct {
 	// Example: 10737418240
 	SizeBytes VolumeSize `json:"size_bytes"`
 
-	// Version Changes whenever another member changes, except for `rewritten` and `socket`.
+	// Tenure The newest tenure; absent if it is not known.
+	Tenure *Tenure `json:"tenure,omitempty"`
+
+	// Version Changes whenever another member changes, except for `rewritten`, `socket` and `tenure`.
 	Version string `json:"version"`
 
 	// Writer The process that has the lease of the volume's log; absent if none has.

@@ -22,7 +22,7 @@ func storeHealth(h openapi.Health) store.Health {
 	return store.Health{Status: string(h.State), Detail: h.Reason}
 }
 
-func storeSummaries(rs []openapi.ReplicaSummary) []store.ReplicaSummary {
+func storeSummaries(rs []openapi.ReplicaSummary, connected []int32) []store.ReplicaSummary {
 	if rs == nil {
 		return nil
 	}
@@ -33,6 +33,11 @@ func storeSummaries(rs []openapi.ReplicaSummary) []store.ReplicaSummary {
 			TrimLSN: uint64(r.TrimLSN), TailLSN: uint64(r.TailLSN), DurableLSN: uint64(r.DurableLSN),
 			CommitLSN: uint64(r.CommitLSN), Suspect: r.Suspect, Damage: r.Damage, DamageLSN: uint64(r.DamageLSN),
 			Unwritten: r.UnwrittenBytes,
+		}
+	}
+	for _, i := range connected {
+		if int(i) < len(out) {
+			out[i].Connected = true
 		}
 	}
 	return out

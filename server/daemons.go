@@ -79,7 +79,7 @@ func (s *Server) RegisterDaemon(ctx context.Context, r openapi.RegisterDaemonReq
 		Capacity: b.CapacityBytes, Free: b.FreeBytes,
 		Media: string(b.Media), Transports: convert[string](transports), FlushModes: convert[string](b.FlushModes),
 		Labels: b.Labels, Version: b.Version, Health: storeHealth(b.Health),
-		Replicas: storeSummaries(b.Replicas), Seals: storeSeals(b.Seals), LeaseTTL: ttl, KeysVersion: uint64(b.KeysVersion),
+		Replicas: storeSummaries(b.Replicas, b.Connected), Seals: storeSeals(b.Seals), LeaseTTL: ttl, KeysVersion: uint64(b.KeysVersion),
 		Mark: storeMark(b.EtcdMark),
 	})
 	if err != nil {
@@ -107,7 +107,7 @@ func (s *Server) HeartbeatDaemon(ctx context.Context, r openapi.HeartbeatDaemonR
 		Addresses: store.Addresses{
 			TCPAddr: b.TCPAddr, TCPPort: int(b.TCPPort), RNICAddr: b.RNICAddr, RNICPort: int(b.RNICPort),
 		},
-		Replicas: storeSummaries(b.Replicas), Results: storeResults(b.Results), KeysVersion: uint64(b.KeysVersion),
+		Replicas: storeSummaries(b.Replicas, b.Connected), Results: storeResults(b.Results), KeysVersion: uint64(b.KeysVersion),
 		Mark: storeMark(b.EtcdMark),
 	})
 	if err != nil {

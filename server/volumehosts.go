@@ -58,7 +58,7 @@ func (s *Server) AnnounceGateway(ctx context.Context, r openapi.AnnounceGatewayR
 func volumeHosts(h *store.VolumeHosts) openapi.VolumeHosts {
 	return openapi.VolumeHosts{
 		Version: h.Version, Generation: int64(h.Generation), Hosts: hostEntries(h.Entries, h.Gateways), LastHost: h.Last,
-		Writer: writer(h.Writer), SizeBytes: h.SizeBytes, Rewritten: h.Rewritten,
+		Writer: writer(h.Writer), SizeBytes: h.SizeBytes, Rewritten: h.Rewritten, Tenure: tenure(h.Tenure),
 	}
 }
 
@@ -66,7 +66,14 @@ func hostEntries(all []hostlist.Entry, gateways map[string]store.HostGateway) []
 	out := make([]openapi.VolumeHost, len(all))
 	for i, e := range all {
 		g := gateways[e.ID]
-		out[i] = openapi.VolumeHost{EntryID: e.ID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept, Socket: e.Socket, Address: g.Address, Key: g.Key}
+		out[i] = openapi.VolumeHost{EntryID: e.ID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept, Socket: e.Socket, Address: g.Address, Key: g.Key, Tenure: tenure(e.Tenure)}
 	}
 	return out
+}
+
+func tenure(t hostlist.Tenure) *openapi.Tenure {
+	if t.IsZero() {
+		return nil
+	}
+	return &openapi.Tenure{Holder: t.Holder, Epoch: int64(t.Epoch), Restored: t.Restored}
 }

@@ -18,7 +18,7 @@ func (s *Server) OpenLog(ctx context.Context, r openapi.OpenLogRequestObject) (o
 	got, err := s.store.OpenLog(ctx, store.OpenLogRequest{
 		Log: r.Log, Name: b.Writer.Name, Host: b.Writer.Host, PID: int(b.Writer.PID),
 		Takeover: b.Takeover, TakeoverFrom: b.TakeoverFrom, Volume: b.Volume, Clone: b.Clone, KeepsClones: b.KeepsClones, HostEntry: b.HostEntry, Writes: b.Writes,
-		Socket: b.Socket, Rewrites: b.Rewrites, Recovering: b.Recovering, MinEpoch: uint64(b.MinEpoch),
+		Socket: b.Socket, Holder: b.Holder, TenureEpoch: uint64(b.TenureEpoch), Rewrites: b.Rewrites, Recovering: b.Recovering, MinEpoch: uint64(b.MinEpoch),
 		TakesJobs: strings.Join(deref(b.TakesJobs), ","), LeaseTTL: ttl, IdempotencyKey: deref(r.Params.IdempotencyKey), ClientKey: clientKey(ctx, b.ClientKey),
 	})
 	if err != nil {

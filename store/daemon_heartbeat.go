@@ -251,7 +251,7 @@ func sameReplicas(a, b []ReplicaSummary) bool {
 	return slices.EqualFunc(a, b, func(x, y ReplicaSummary) bool {
 		return x.ReplicaID == y.ReplicaID && x.LogID == y.LogID && x.Bytes == y.Bytes &&
 			tenthsUnwritten(&x) == tenthsUnwritten(&y) &&
-			x.Epoch == y.Epoch && x.Suspect == y.Suspect && x.Damage == y.Damage && x.DamageLSN == y.DamageLSN
+			x.Epoch == y.Epoch && x.Connected == y.Connected && x.Suspect == y.Suspect && x.Damage == y.Damage && x.DamageLSN == y.DamageLSN
 	})
 }
 

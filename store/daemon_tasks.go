@@ -79,6 +79,8 @@ func (t *tables) recoverable(l *logRow, after time.Duration) bool {
 	switch {
 	case l.writer != nil:
 		return l.writer.rec.Recovering
+	case t.connectedGateway(l.rec) != nil:
+		return false
 	case l.rec.Epoch == 0 || l.rec.ClosedEpoch == l.rec.Epoch:
 		return true
 	case l.rec.Writer != nil && l.rec.Writer.Recovering:

@@ -185,6 +185,9 @@ func (c *jobCreation) addOrigin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := v.log.checkNotServed(); err != nil {
+		return err
+	}
 	if _, err := c.s.checkNotFlattening(ctx, v); err != nil { // the creation of the volume checks again
 		return err
 	}
@@ -204,6 +207,8 @@ func (c *jobCreation) addVolumes(ctx context.Context) error {
 			return err
 		case !v.rec.DeletingSince.IsZero() && r.Kind != kindDelete:
 			return fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case v.log.unleased != nil: // the job would wait for an operator
+			return v.log.checkNotServed()
 		case c.rec.Volume(v.id) != nil:
 			return invalid("volumes", "must name volume %s only once", v.rec.Name)
 		case i == 0 && r.IfMatch != 0 && r.IfMatch != v.volume.ModRevision:

@@ -73,6 +73,9 @@ func (t *tables) needsOf(id string, rec *schema.JobRecord) (n jobNeeds) {
 // logBlocks returns why no owner can use a volume's log now, or "".
 func (t *tables) logBlocks(l *logRow, volume string, kind jobKind) string {
 	w := l.writer
+	if serving := t.connectedGateway(l.rec); w == nil && serving != nil {
+		return "volume " + volume + ", which is in use by " + unleasedText(serving)
+	}
 	switch {
 	case w == nil && !kind.exclusive && t.awaitsGateway(l):
 		return fmt.Sprintf("the gateway of volume %s on host %s, which has lost its lease and may return", volume, l.rec.Writer.Host)

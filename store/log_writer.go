@@ -15,6 +15,7 @@ import (
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // logEntries holds a log's record and its writer's, as read from etcd.
@@ -24,6 +25,7 @@ type logEntries struct {
 	extra       []etcd.Entry
 	rec         schema.LogRecord
 	writerRec   *schema.WriterRecord // nil if no writer has a valid lease
+	unleased    *Writer              // a gateway that serves without a lease, or nil
 	asOf        readPoint
 }
 
@@ -50,6 +52,8 @@ func (s *Store) readLog(ctx context.Context, idOrName string, more ...string) (*
 			return nil, err
 		}
 		l.writerRec = &w
+	} else {
+		l.unleased = s.view.connectedGateway(&l.rec)
 	}
 	return l, nil
 }
@@ -141,7 +145,8 @@ type opening struct {
 	ttl        time.Duration
 	leaseTaken bool
 	promised   promises
-	host       *hostOpen // nil unless a gateway opens the log
+	host       *hostOpen       // nil unless a gateway opens the log
+	tenure     hostlist.Tenure // before the open
 
 	keepsClones bool           // see protectWaitingClones
 	clonesIf    []clientv3.Cmp // see protectWaitingClones
@@ -192,6 +197,12 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	}
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil {
 		return nil, unlessConflict(err)
+	}
+	if err := s.checkTenure(o, l, owner); err != nil {
+		return nil, err
+	}
+	if err := o.spareUnleased(l); err != nil {
+		return nil, err
 	}
 	o.promised = s.view.promises(&l.rec, o.ident.generation)
 	if o.lease == 0 {
@@ -276,9 +287,10 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 	}
 	rec.ClientKey, rec.LostGateway, rec.Rewritten = o.req.ClientKey, nil, false
 	if rec.TakesJobs = o.req.TakesJobs; o.host == nil {
-		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.req.Volume && o.req.Rewrites && !o.req.Recovering || l.rec.RewrittenIn(o.ident.generation)
+		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.rewrites() || l.rec.RewrittenIn(o.ident.generation)
 	}
 	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
+	o.beginTenure(l, &rec)
 	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
 }
 

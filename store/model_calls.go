@@ -153,6 +153,9 @@ type OpenLogRequest struct {
 	Writes    bool   `json:"writes,omitempty"`
 	// Socket is the path at which that gateway serves the volume.
 	Socket string `json:"socket,omitempty"`
+	// Holder and TenureEpoch are set by that gateway; see hostlist.Tenure.Admits.
+	Holder      string `json:"holder,omitempty"`
+	TenureEpoch uint64 `json:"tenure_epoch,omitempty"`
 	// Rewrites is set by a command that changes the contents of the volume's disk; see
 	// VolumeHosts.Rewritten.
 	Rewrites bool `json:"rewrites,omitempty"`

@@ -78,7 +78,10 @@ func jobCreationRaces() []race {
 			return x.post(jobReq("rollback", x.v), func() error { return renewing(x.Context(), x.s, w) }, ErrLogInUse)
 		}),
 		jobRace("CreateJob", "a gateway starts and crashes", schema.TableLogs, func(x *jobScene) error {
-			gateway := onHost("h1", listHost(x.T, x.s, x.v, HostEnter, "h1"), false)
+			pin := hostReq(HostEnter, "h1")
+			pin.Pin = true
+			check(x.T, handed(x.s.ListHost(x.Context(), x.v.Name, pin)))
+			gateway := onHost("h1", "", false) // only an open without an entry leaves the list as it is
 			check(x.T, x.s.CloseLog(x.Context(), ref(open(x.T, x.s, x.v.Log.LogID, gateway))))
 			return x.post(jobReq("rollback", x.v), func() error { x.lostWriter(gateway); return nil }, ErrOtherHost)
 		}),

@@ -99,6 +99,8 @@ func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) er
 			return err == nil, err
 		case !v.rec.DeletingSince.IsZero():
 			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case l.unleased != nil:
+			return false, l.checkNotServed()
 		case l.writerRec != nil && !l.writerRec.Recovering:
 			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 		}

@@ -51,6 +51,8 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 		return false, err
 	}
 	switch {
+	case l.unleased != nil:
+		return false, l.checkNotServed()
 	case l.writerRec != nil && !l.writerRec.Recovering:
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	case !v.rec.DeletingSince.IsZero():

@@ -53,6 +53,7 @@ type hostEntries struct {
 	hosts      etcd.Entry
 	generation uint64
 	list       hostlist.List
+	tenure     hostlist.Tenure
 	former     hostlist.List // the list of an earlier generation, if the current generation has no list
 	gateways   []etcd.Entry  // of the listed hosts, while there are two
 }
@@ -72,6 +73,7 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 	}
 	rec, err := decodeIf[schema.HostsRecord](l.extra[0])
 	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], generation: ident.generation, list: rec.InGeneration(ident.generation)}
+	h.tenure, _ = s.view.tenure(l, ident.generation) // while it is unknown, the open is refused
 	if rec.Generation < ident.generation {
 		h.former = rec.List
 	}
@@ -111,7 +113,7 @@ func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest
 	}
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	e := hostlist.Entry{ID: r.EntryID, Host: r.Host, Pinned: r.Pin}
+	e := hostlist.Entry{ID: r.EntryID, Host: r.Host, Pinned: r.Pin, Tenure: hostlist.Tenure{Holder: r.EntryID}}
 	return s.changeHosts(ctx, idOrName, func(h *hostEntries) (hostlist.List, error) {
 		switch {
 		case !h.rec.DeletingSince.IsZero():
@@ -119,7 +121,11 @@ func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest
 		case r.Action == HostJoin:
 			return h.list.Join(e, h.now())
 		case r.Action == HostEnter:
-			return h.list.Enter(e, h.now(), r.Wanted, r.Replaces)
+			now := h.now()
+			if w := h.log.unleased; w != nil && w.Host != unknownHost {
+				now.Writer, now.Gateway = w.Host, true
+			}
+			return h.list.Enter(e, now, r.Wanted, r.Replaces)
 		}
 		return h.list.TakeOver(e), nil
 	})

@@ -20,7 +20,7 @@ type HostGateway = schema.HostGateway
 
 // VolumeHosts is the state that determines which of a volume's gateways may serve it.
 type VolumeHosts struct {
-	// Version changes with every other field, except for Rewritten and the sockets.
+	// Version changes with every other field, except for Rewritten, the sockets and the tenures.
 	Version    string
 	Generation uint64
 	hostlist.List
@@ -30,10 +30,12 @@ type VolumeHosts struct {
 	// Rewritten says that a command has changed the disk since a gateway last opened the log.
 	// Clients that connected before the change must not use the disk.
 	Rewritten bool `json:",omitempty"`
+	// Tenure names the last writer that may have changed the disk.
+	Tenure hostlist.Tenure `json:",omitzero"`
 }
 
 func (h *hostEntries) public() *VolumeHosts {
-	out := &VolumeHosts{Generation: h.generation, List: h.list, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.generation), Gateways: map[string]HostGateway{}}
+	out := &VolumeHosts{Generation: h.generation, List: h.list, Tenure: h.tenure, SizeBytes: h.rec.SizeBytes, Rewritten: h.log.rec.RewrittenIn(h.generation), Gateways: map[string]HostGateway{}}
 	for i, e := range h.gateways {
 		if rec, err := decodeIf[schema.GatewayRecord](e); err == nil && rec.Key != "" { // the gateway rewrites a damaged record
 			out.Gateways[h.list.Entries[i].ID] = rec.HostGateway
@@ -50,9 +52,9 @@ func (h *hostEntries) public() *VolumeHosts {
 // version. These fields change only together with the writer.
 func (h *VolumeHosts) digest() string {
 	known := *h
-	known.Entries, known.Rewritten = slices.Clone(h.Entries), false
+	known.Entries, known.Rewritten, known.Tenure = slices.Clone(h.Entries), false, hostlist.Tenure{}
 	for i := range known.Entries {
-		known.Entries[i].Socket = ""
+		known.Entries[i].Socket, known.Entries[i].Tenure = "", hostlist.Tenure{}
 	}
 	sum := sha256.Sum256([]byte(schema.Encode(known)))
 	return hex.EncodeToString(sum[:8])

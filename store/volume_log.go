@@ -62,6 +62,8 @@ func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *s
 		return nil, fmt.Errorf("volume %s has the log %s, not %s: %w", v.rec.Name, l.id, clip(r.logID), ErrPrecondition)
 	case !v.rec.DeletingSince.IsZero():
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+	case l.unleased != nil:
+		return nil, l.checkNotServed()
 	case l.writerRec != nil:
 		return nil, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}

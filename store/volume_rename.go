@@ -40,6 +40,8 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 			return false, fmt.Errorf("volume %s: %w", name, ErrNameTaken)
 		case !v.rec.DeletingSince.IsZero():
 			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case l.unleased != nil:
+			return false, l.checkNotServed()
 		case l.writerRec != nil && !l.writerRec.Recovering:
 			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 		}

@@ -23,6 +23,8 @@ type Record struct {
 	MemoryID uint32 `json:"memory_id,omitempty"` // differs from the ID of any record that was lost
 	// BlockSize is the volume's logical block size; 0 if the gateway, or the API server, is of an older release.
 	BlockSize int32 `json:"block_size_bytes,omitempty"`
+	// ServesOnly says that the gateway's process does not use the disk itself, except as an NBD client.
+	ServesOnly bool `json:"serves_only,omitempty"`
 	serving.Memory
 }
 

@@ -45,7 +45,7 @@ func NoGuest(v *openapi.Volume, see func(hostlist.Entry) hostlist.Sight) error {
 
 func entries(hosts []openapi.VolumeHost) (all []hostlist.Entry) {
 	for _, e := range hosts {
-		all = append(all, hostlist.Entry{ID: e.EntryID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept, Socket: e.Socket})
+		all = append(all, hostlist.Entry{ID: e.EntryID, Host: e.Host, Pinned: e.Pinned, Kept: e.Kept, Socket: e.Socket, Tenure: tenureOf(e.Tenure)})
 	}
 	return all
 }

@@ -43,7 +43,7 @@ func (h Hosts) Hosts(ctx context.Context, known string) (*serving.State, error) 
 		return nil, fmt.Errorf("hosts of volume %s: the server answered %s without a body", h.Name, rsp.Status())
 	}
 	s := &serving.State{Version: now.Version, Generation: uint64(now.Generation), Peers: map[string]serving.Peer{}, Size: uint64(now.SizeBytes)}
-	s.List, s.Rewritten = hostlist.List{Entries: entries(now.Hosts), Last: now.LastHost}, now.Rewritten
+	s.List, s.Rewritten, s.Tenure = hostlist.List{Entries: entries(now.Hosts), Last: now.LastHost}, now.Rewritten, tenureOf(now.Tenure)
 	for _, e := range now.Hosts {
 		s.Peers[e.Host] = serving.Peer{Address: e.Address, Key: e.Key}
 	}
@@ -53,6 +53,13 @@ func (h Hosts) Hosts(ctx context.Context, known string) (*serving.State, error) 
 		}
 	}
 	return s, nil
+}
+
+func tenureOf(t *openapi.Tenure) hostlist.Tenure {
+	if t == nil {
+		return hostlist.Tenure{}
+	}
+	return hostlist.Tenure{Holder: t.Holder, Epoch: uint64(t.Epoch), Restored: t.Restored}
 }
 
 // Enter implements serving.Control.

@@ -15,7 +15,10 @@
 // had clients.
 //
 // A command does not change the disk while a listed host may have clients ([List.User]). Clients
-// that the command could not detect become stale ([Gateway.LeftBehind]).
+// that the command could not detect become stale.
+//
+// A client is served again only if no other writer has come between ([Gateway.Stale]). The gateway
+// judges its clients by the volume's [Tenure], and its open succeeds only under that tenure.
 //
 // # What it assumes
 //

@@ -78,9 +78,8 @@ func (g Gateway) isNewer(writer string) bool {
 	return g.Entry == "" && (writer == "" || writer == g.Host)
 }
 
-// LeftBehind reports whether the gateway's clients are stale: since they were served, another host
-// has served the volume, or a command has changed the disk. Stale clients have cached outdated
-// data, and must never use the disk again, even if the volume returns to this host.
+// LeftBehind estimates [Gateway.Stale] from the last host's name, for gateways and API servers older
+// than 0.9.0, which know no tenures. It misses another host's stay if the volume has returned since.
 func (g Gateway) LeftBehind(l List, writer string) bool {
 	switch {
 	case g.Rewritten && !g.Open:

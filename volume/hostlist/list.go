@@ -17,6 +17,9 @@ type Entry struct {
 	// Socket is the path at which the entry's last gateway has served the volume; "" if that is not
 	// known.
 	Socket string `json:"socket,omitempty"`
+	// Tenure is the last tenure that has begun on the host since the host was listed. Before the
+	// first one, its holder is the ID of the host's first entry.
+	Tenure Tenure `json:"tenure,omitzero"`
 }
 
 // List has the hosts that may serve a volume.
@@ -70,7 +73,15 @@ func (l List) IndexOfID(id string) int {
 // Equal reports whether two lists are equal.
 func (l List) Equal(o List) bool { return l.Last == o.Last && slices.Equal(l.Entries, o.Entries) }
 
-func (l List) with(entries ...Entry) List { return List{entries, l.Last} }
+// with returns a list of these entries. A host that stays listed keeps its socket and its tenure.
+func (l List) with(entries ...Entry) List {
+	for n, e := range entries {
+		if i := l.Index(e.Host); i >= 0 {
+			entries[n].Socket, entries[n].Tenure = l.Entries[i].Socket, l.Entries[i].Tenure
+		}
+	}
+	return List{entries, l.Last}
+}
 
 // Join appends the target of a live migration.
 func (l List) Join(e Entry, now Now) (List, error) {

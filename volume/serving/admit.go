@@ -58,7 +58,10 @@ func refuse(askers []chan error, why error) {
 // write may be what brings the volume here.
 func (g *Gateway) Admit(ctx context.Context, v nbd.Visitor) (leave func(byClient bool), err error) {
 	if v.Snapshot || !g.clients.knows(v.PID) {
-		if err := g.admit(ctx); err != nil {
+		if err = g.admit(ctx); err == nil && v.PID <= 0 && !v.Snapshot {
+			err = g.checkUnseen()
+		}
+		if err != nil {
 			if ctx.Err() == nil {
 				g.warnings.Do(func() { g.o.Logger.Warn("an NBD client was refused", "process", v.PID, "why", err) })
 			}

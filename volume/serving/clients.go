@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/nbd"
 )
 
@@ -32,6 +33,8 @@ type Memory struct {
 	// Departures rises when the volume has left this host or a command has changed its disk, also without clients. A client whose knowledge of the disk outlasts its process, such as
 	// a disk of the kernel, was left behind if the number has changed.
 	Departures uint64 `json:"departures,omitempty"`
+	// Claim says under which tenure the clients were served.
+	Claim hostlist.Claim `json:"claim,omitzero"`
 	// Clients are connected, or were until a gateway ended their connection.
 	Clients []Process `json:"clients,omitempty"`
 }
@@ -92,6 +95,7 @@ type clients struct {
 	mu        sync.Mutex
 	memory    Memory
 	connected map[*nbd.Visitor]bool // without those that were left behind
+	open      map[int]int           // connections by process, with those that were left behind
 	asked     map[*nbd.Visitor]bool // to connect again
 	cut       bool                  // the gateway has ended the last connection, which had outlasted its process
 }
@@ -170,6 +174,7 @@ func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 		v.Linger(toolLinger)
 	}
 	c.change(func(m *Memory) {
+		c.open[v.PID]++
 		i := slices.IndexFunc(m.Clients, same)
 		if i >= 0 && m.Clients[i].Left {
 			v.Refuse()
@@ -191,10 +196,10 @@ func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 			}
 			delete(c.connected, v)
 			delete(c.asked, v)
-			for other := range c.connected {
-				byClient = byClient && other.PID != v.PID
+			if c.open[v.PID]--; c.open[v.PID] > 0 {
+				return
 			}
-			if byClient {
+			if delete(c.open, v.PID); byClient {
 				m.Clients = slices.DeleteFunc(m.Clients, same)
 			}
 		})

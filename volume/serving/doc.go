@@ -12,9 +12,10 @@
 // A read on the second host, and a new client, wait until the log's replicas have said that no other gateway has opened it. A new client on
 // a host that can't have the volume is refused, and told where that is.
 //
-// A client is left behind when another host has opened the volume, and this one has lost its entry, or when a command has changed the disk. The client
-// knows an older disk, so it is refused for as long as its process runs, also if the volume comes back. [Memory] lets the next gateway on the socket keep
-// that rule. Clients whose process can't be seen can't be told apart: after one of them was left behind, only a command brings the volume back.
+// A client is left behind when a gateway on another host or socket has opened the volume, except for the other gateway of its live migration, or when a
+// command has changed the disk. The client knows an older disk, so it is refused for as long as its process runs, also if the volume comes back. [Memory]
+// lets the next gateway on the socket keep that rule. Clients whose process can't be seen can't be told apart: after one of them was left behind, all
+// are refused until a later command lists the host.
 //
 // While the control plane is away, requests go where they went before.
 //

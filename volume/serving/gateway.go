@@ -51,7 +51,7 @@ func New(o Options) *Gateway {
 		o.Logger = slog.Default()
 	}
 	g := &Gateway{o: o, wake: make(chan struct{}, 1), starting: true, probeTime: probeTime}
-	g.clients = clients{remember: o.Remember, memory: o.Memory, connected: map[*nbd.Visitor]bool{}, asked: map[*nbd.Visitor]bool{}}
+	g.clients = clients{remember: o.Remember, memory: o.Memory, open: map[int]int{}, connected: map[*nbd.Visitor]bool{}, asked: map[*nbd.Visitor]bool{}}
 	g.askers.waiting = map[chan error]bool{}
 	g.warnings.Interval = 10 * time.Second
 	g.direct(way{})
@@ -71,6 +71,9 @@ const takeoverAttempts = 20
 
 // Begin returns when the gateway has opened the volume, or knows that it has to wait. After an error, call Close.
 func (g *Gateway) Begin(ctx context.Context) (Place, error) {
+	if g.o.Takeover {
+		g.forgetUnseen()
+	}
 	for range takeoverAttempts {
 		if g.o.Takeover {
 			if err := g.o.Control.TakeOver(ctx); err != nil && !errors.Is(err, ErrNoLists) {

@@ -49,6 +49,9 @@ type Opening struct {
 	Writes   bool   // a write waits
 	Takeover bool
 	From     string // a writer that has the lease, and is this process; "" if there is none
+	// Holder and TenureEpoch are the arguments of [hostlist.Tenure.Admits]. If that refuses them, the open fails with ErrElsewhere.
+	Holder      string
+	TenureEpoch uint64
 }
 
 // Volume is an open volume.
@@ -97,6 +100,7 @@ type State struct {
 	Writer, Own string
 	Size        uint64
 	Rewritten   bool // a command has changed the disk since a gateway last opened the log
+	Tenure      hostlist.Tenure
 }
 
 // Peer is how a gateway is reached and recognized.

@@ -65,10 +65,9 @@ func (g *Gateway) await(ctx context.Context, r *route, waiting *atomic.Int32) er
 	g.wakeUp()
 	select {
 	case <-r.ended.Done():
-		return nil
 	case <-ctx.Done():
-		return context.Cause(ctx)
 	}
+	return context.Cause(ctx) // also with the next route: the client may have been left behind
 }
 
 // write does a change on the volume. If that ends meanwhile, the change is repeated, as its client would do.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -318,13 +319,56 @@ func TestUnknownClientIsLeftBehind(t *testing.T) {
 	a.connect(0)(false)
 	w.takeOver("b")
 	w.start("b").stop()
-	a.until("a has noticed that the volume has left", func() bool { return a.clients.recall().Departures > 0 })
 	w.release("b")
 	a = a.restart()
 	a.refusesNew("under a client here, which may still run")
 	w.takeOver("a")
 	a.connect(0)
 	a.writes(1)
+}
+
+// slowEnter holds requests to enter the list back, once it is armed.
+type slowEnter struct {
+	Control
+	armed     atomic.Bool
+	meanwhile func()
+}
+
+func (c *slowEnter) Enter(ctx context.Context, wanted bool, replaces string) error {
+	if c.armed.Swap(false) {
+		c.meanwhile()
+	}
+	return c.Control.Enter(ctx, wanted, replaces)
+}
+
+// The gateway first sees that the volume has left when its host is listed again.
+func TestEnterIsDelayedAcrossAStay(t *testing.T) {
+	t.Parallel()
+	w, sent, arrives := newWorld(t), make(chan struct{}), make(chan struct{})
+	slow := &slowEnter{Control: control{w, "a"}, meanwhile: func() { close(sent); <-arrives }}
+	a := w.start("a", func(o *Options) { o.Control = slow })
+	a.connect(0)(false)
+	slow.armed.Store(true)
+	w.takeOver("b")
+	<-sent
+	b := w.start("b")
+	b.writes(2)
+	b.stop()
+	w.release("b")
+	close(arrives)
+	w.until("a has opened the log", func() bool { return w.epoch == 3 })
+	a.refusesNew("under a client here, which may still run")
+}
+
+// A command has opened the log while the gateway could reach neither the API nor the replicas.
+func TestGatewayReopensAfterACommand(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	a := w.start("a")
+	a.connect(os.Getpid())
+	w.do(func() { w.writer, w.epoch = nil, w.epoch+1 })
+	a.writes(1)
+	w.has("a", 3)
 }
 
 func TestTargetThatCannotOpen(t *testing.T) {

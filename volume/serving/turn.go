@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 
 	"github.com/gravenio/graven/volume/hostlist"
 )
@@ -30,7 +28,7 @@ func (g *Gateway) turn(ctx context.Context) (again bool, err error) {
 	case err != nil:
 		return false, err
 	}
-	if g.fenced != nil && g.otherHost(s) == "" { // a process on this host has taken this one's place
+	if g.fenced != nil && g.otherHost(s) == "" && !g.hasTenure(s) { // a process on this host has taken this one's place
 		return false, ended{g.fenced}
 	}
 	g.state, g.fenced = s, nil
@@ -90,28 +88,20 @@ func (g *Gateway) facts(s *State, asked bool) hostlist.Gateway {
 		Host: g.o.Host, Entry: m.Entry, Alone: m.Alone, Starting: g.starting, Open: g.own != nil, Used: g.clients.any(), Asked: asked,
 		Released: g.listedIn == generation, Joined: m.Joined != 0 && m.Joined != generation, Rewritten: s.Rewritten,
 	}
-	left := f.LeftBehind(s.List, s.Writer)
-	if left && !g.away {
-		g.clients.change(func(m *Memory) { m.Departures++ })
+	if i >= 0 && s.Entries[i].Pinned && s.Entries[i].ID != m.Entry {
+		g.forgetUnseen()
 	}
-	if g.away = left; left && f.Used {
-		if s.Rewritten {
-			g.o.Logger.Warn("a command has changed the disk under its clients here: they get errors from now on")
-		} else {
-			g.o.Logger.Info("the volume has left this host: its clients here get errors from now on", "other_host", s.Last)
-		}
-		g.clients.leaveBehind()
+	if g.judge(f, s) {
 		f.Used = false
 	}
 	f.Reads, f.Writes = asked || f.Used && g.reads.Load() > 0, f.Used && g.writes.Load() > 0
 	g.clients.change(func(m *Memory) {
 		if i >= 0 {
 			m.Entry, m.Alone, g.listedIn = s.Entries[i].ID, len(s.Entries) == 1, generation
-			m.Clients = slices.DeleteFunc(m.Clients, isUnknownLeft)
 		}
 		switch {
 		case i > 0:
-			m.Joined = generation
+			m.Joined, m.Claim.Target, m.Claim.Source, g.away = generation, s.Entries[i].Tenure, s.Tenure, false
 		case i == 0, !f.Joined, !f.Used:
 			m.Joined = 0
 		}
@@ -191,7 +181,7 @@ func (g *Gateway) open(ctx context.Context, s *State, writes bool) (again bool, 
 	if i == 0 {
 		g.direct(way{})
 	}
-	o := Opening{Entry: s.Entries[i].ID, Writes: writes, Takeover: g.o.Takeover}
+	o := Opening{Entry: s.Entries[i].ID, Writes: writes, Takeover: g.o.Takeover, Holder: g.holder(), TenureEpoch: s.Tenure.Epoch}
 	if !g.starting { // else it may be an earlier process with this ID
 		o.From = s.Own
 	}
@@ -205,7 +195,7 @@ func (g *Gateway) open(ctx context.Context, s *State, writes bool) (again bool, 
 		}
 		return false, err
 	}
-	g.own = own
+	g.own, g.away = own, false
 	g.direct(way{own: own, first: i == 0 || writes})
 	if !g.starting {
 		g.o.Logger.Info("this gateway has opened the volume", "for_a_write", writes)
@@ -221,12 +211,8 @@ func (g *Gateway) enter(ctx context.Context, s *State, askers []chan error) (aga
 		return false, err
 	}
 	used, m := g.clients.any(), g.clients.recall()
-	if slices.ContainsFunc(m.Clients, isUnknownLeft) {
-		what := "has moved to host " + s.Last
-		if s.Rewritten {
-			what = "was changed by a command"
-		}
-		refuse(askers, fmt.Errorf("volume %s %s under a client here, which may still run: stop it, then run `graven volume takeover %[1]s`", g.o.Name, what))
+	if why := g.checkUnseen(); why != nil && g.own == nil {
+		refuse(askers, why)
 		return false, nil
 	}
 	err = g.o.Control.Enter(ctx, used || len(askers) > 0, m.Entry)

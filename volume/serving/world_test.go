@@ -31,6 +31,7 @@ type world struct {
 	version    int
 	generation uint64
 	list       hostlist.List
+	tenure     hostlist.Tenure
 	peers      map[string]Peer // by entry
 	writer     *fakeVolume     // that has the lease
 	epoch      int
@@ -97,7 +98,8 @@ func (w *world) now() hostlist.Now {
 }
 
 func (w *world) entry(host string, pinned bool) hostlist.Entry {
-	return hostlist.Entry{ID: fmt.Sprint(host, w.version), Host: host, Pinned: pinned}
+	id := fmt.Sprint(host, w.version)
+	return hostlist.Entry{ID: id, Host: host, Pinned: pinned, Tenure: hostlist.Tenure{Holder: id}}
 }
 
 // request changes the list, as a server does.
@@ -141,7 +143,7 @@ type control struct {
 func (c control) Hosts(ctx context.Context, known string) (*State, error) {
 	for {
 		c.mu.Lock()
-		s := &State{Version: fmt.Sprint(c.version), Generation: c.generation, List: c.list, Peers: map[string]Peer{}, Writer: c.now().Writer, Size: 4096, Rewritten: c.rewritten}
+		s := &State{Version: fmt.Sprint(c.version), Generation: c.generation, List: c.list, Peers: map[string]Peer{}, Writer: c.now().Writer, Size: 4096, Rewritten: c.rewritten, Tenure: c.tenure}
 		for _, e := range c.list.Entries {
 			s.Peers[e.Host] = c.peers[e.ID]
 		}
@@ -194,8 +196,15 @@ func (c control) open(_ context.Context, o Opening) (Volume, error) {
 		if err == nil && c.writer != nil && !fences && !o.Takeover {
 			err = errors.New("in use")
 		}
+		if err == nil && !c.tenure.Admits(o.Holder, o.TenureEpoch) {
+			err = hostlist.ErrOtherHost
+		}
 		if err == nil && !c.away {
 			c.epoch++
+			if c.tenure = (hostlist.Tenure{}); !c.noLists {
+				c.tenure = hostlist.Tenure{Holder: o.Holder, Epoch: uint64(c.epoch)}
+				next = next.Begin(o.Entry, c.tenure, c.rewritten)
+			}
 			c.rewritten = false
 			c.writer, v.epoch, v.memory = v, c.epoch, c.disk
 		}
@@ -321,15 +330,22 @@ func (w *world) start(name string, edit ...func(*Options)) *host {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	c := control{w, name}
+	c, h := control{w, name}, &host{w: w, ended: make(chan error, 1)}
+	open := func(ctx context.Context, o Opening) (Volume, error) {
+		v, err := c.open(ctx, o)
+		if err == nil {
+			h.Granted(uint64(v.(*fakeVolume).epoch))
+		}
+		return v, err
+	}
 	o := Options{
-		Name: "v1", Host: name, Control: c, Open: c.open, Check: func(context.Context) error { return nil },
+		Name: "v1", Host: name, Control: c, Open: open, Check: func(context.Context) error { return nil },
 		Key: key.Certificate(), Digest: key.Digest(), Remember: func(Memory) {}, Logger: slog.New(slog.DiscardHandler),
 	}
 	for _, f := range edit {
 		f(&o)
 	}
-	h := &host{Gateway: New(o), w: w, ended: make(chan error, 1)}
+	h.Gateway = New(o)
 	if h.place, err = h.Begin(w.t.Context()); err != nil {
 		w.t.Fatal(err)
 	}

@@ -1871,6 +1871,8 @@ export interface components {
             health?: components["schemas"]["Health"];
             /** @description Every replica in the pool; absent if there is none. */
             replicas?: components["schemas"]["ReportedReplica"][];
+            /** @description The indexes in `replicas` of the replicas whose newest writer is connected. */
+            connected?: number[];
             /** @description The newest seal of each replica in `replicas`, if it names a replica set above version 1. After etcd was restored from a backup, the next open, replacement or deletion of a log takes the newer set from these seals. */
             seals?: components["schemas"]["ReplicaSeal"][];
             /**
@@ -2062,6 +2064,8 @@ export interface components {
             rnic_port?: components["schemas"]["RNICPort"];
             /** @description Every replica in the pool; if absent, the last reported list remains valid. */
             replicas?: components["schemas"]["ReportedReplica"][];
+            /** @description The indexes in `replicas` of the replicas whose newest writer is connected. */
+            connected?: number[];
             /** @description The results of tasks; the daemon repeats them until a heartbeat is answered. */
             results?: components["schemas"]["OperatorResult"][];
             keys_version?: components["schemas"]["KeysVersion"];
@@ -3396,6 +3400,8 @@ export interface components {
             kept?: boolean;
             /** @description The path at which its last gateway has served the volume. */
             socket?: string;
+            /** @description The last tenure that has begun on the host since it was listed. Before that, the holder is the ID of its first entry. */
+            tenure?: components["schemas"]["Tenure"];
             /**
              * @description IP address and port at which its gateway serves reads to the other host of a live migration.
              * @example 10.0.0.1:7100
@@ -3404,9 +3410,20 @@ export interface components {
             /** @description The key by which the other gateway of a live migration recognizes this one. */
             key?: components["schemas"]["ClientKey"];
         };
+        /** @description Names a writer that was allowed to change a volume's disk. A gateway refuses its earlier clients if another writer has come between. */
+        Tenure: {
+            holder?: components["schemas"]["UUID"];
+            /**
+             * Format: int64
+             * @description The epoch in which the writer opened the volume's log.
+             */
+            epoch?: number;
+            /** @description A restore of etcd has lost the holder; `epoch` is the last epoch that the log's replicas have seen before. */
+            restored?: boolean;
+        };
         /** @description All that the gateways of a volume obey. */
         VolumeHosts: {
-            /** @description Changes whenever another member changes, except for `rewritten` and `socket`. */
+            /** @description Changes whenever another member changes, except for `rewritten`, `socket` and `tenure`. */
             version: string;
             /**
              * Format: int64
@@ -3416,6 +3433,8 @@ export interface components {
             hosts: components["schemas"]["VolumeHost"][];
             /** @description A command has changed the disk since a gateway last opened the volume. Gateways refuse the clients that they had before. */
             rewritten?: boolean;
+            /** @description The newest tenure; absent if it is not known. */
+            tenure?: components["schemas"]["Tenure"];
             /** @description The host whose gateway has opened the volume last. */
             last_host?: components["schemas"]["HostName"];
             /** @description The process that has the lease of the volume's log; absent if none has. */
@@ -3923,6 +3942,14 @@ export interface components {
             writes?: boolean;
             /** @description Set with `host_entry` to the path at which the gateway serves the volume. */
             socket?: string;
+            /** @description Set with `host_entry` to the name that the gateways on this socket share. It becomes the holder of the volume's tenure. */
+            holder?: components["schemas"]["UUID"];
+            /**
+             * Format: int64
+             * @description Set with `holder` to the epoch of the tenure that the gateway has read. The open fails with `other-host` if another holder has
+             *     begun a tenure since.
+             */
+            tenure_epoch?: number;
             /** @description Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts. */
             rewrites?: boolean;
             /** @description Set with `volume` by a gateway, to the kinds of jobs that the gateway claims. */

@@ -103,6 +103,8 @@ type ReplicaSummary struct {
 	DamageLSN uint64 `json:"damage_lsn,omitempty"`
 	// Unwritten is how many of its bytes are still to be written while it is being created.
 	Unwritten int64 `json:"unwritten,omitempty"`
+	// Connected says that the writer of Epoch has a connection to the replica.
+	Connected bool `json:"connected,omitempty"`
 }
 
 // SealReport is the replica set that the newest seal of a replica names.

@@ -3,6 +3,8 @@ package schema
 import (
 	"slices"
 	"time"
+
+	"github.com/gravenio/graven/volume/hostlist"
 )
 
 // LogRecord describes a log: its replicas, its epoch, its newest writer and its owner.
@@ -34,6 +36,8 @@ type LogRecord struct {
 	// has opened the log since. The flag is in this record so that older servers, which drop
 	// unknown members, clear it with each open.
 	Rewritten bool `json:"rewritten,omitempty"`
+	// Tenure names the last writer that may have changed the volume's disk. Older servers drop it, too.
+	Tenure hostlist.Tenure `json:"tenure,omitzero"`
 	// ReportedEpoch is the last epoch whose writer has reported which replicas are behind.
 	ReportedEpoch uint64    `json:"told_epoch,omitempty"`
 	CreatedAt     time.Time `json:"created_at"`

@@ -49,6 +49,8 @@ func (g *Gateway) inUse(ctx context.Context, err error) error {
 			return InCommand(&v)
 		}
 		err = InUsef("volume %s is served by %s since %s", v.Name, words.Writer(v.Log.Writer), words.Time(v.Log.Writer.Since))
+	} else if p, ok := errors.AsType[*openapi.ProblemError](err); ok && ferr == nil && p.Problem.Writer != nil && p.Problem.Writer.Name == control.GatewayName {
+		return InUsef("%s: %w", v.Name, p) // the gateway has no lease, and the server says what to do
 	}
 	if g.o.Mode != serve {
 		return fault.WithHint(err, "stop that gateway; if it has crashed, wait until its lease expires")

@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"syscall"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -12,6 +13,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/hostlist"
+	"github.com/gravenio/graven/volume/serving"
 )
 
 // NoGuest refuses a command that would change or delete a volume's disk under a guest, or under an attached disk, that has no gateway at the moment.
@@ -41,6 +43,40 @@ func (c *Cluster) MayRewrite(v *openapi.Volume, predecessor string) error {
 	}
 	return c.NoGuest(v, predecessor)
 }
+
+// checkNoGuest keeps a program from opening a volume under a guest. A takeover overrules the guests of other hosts, but not those of this host.
+func (s *Server) checkNoGuest() error {
+	v := &s.record
+	if !s.o.Takeover {
+		return s.c.MayRewrite(v, s.at.lock.Last(v.VolumeID).WriterID)
+	}
+	w := v.Log.Writer
+	unseen := w != nil && w.Name == control.GatewayName && w.Host == s.c.Hostname
+	var sockets []string
+	i := slices.IndexFunc(v.Hosts, func(e openapi.VolumeHost) bool { return e.Host == s.c.Hostname })
+	if i >= 0 && v.Hosts[i].Socket != "" {
+		sockets = []string{v.Hosts[i].Socket}
+	} else if i >= 0 || unseen {
+		sockets = []string{socket.Default(v.Name), socket.OfUnit(v.Name)}
+	}
+	for _, path := range sockets {
+		r, err := socket.ReadRecord(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return InUsef("volume %s may have a guest on this host, and the lock file of %s can't be read (%v): run as the gateway's user, or stop the gateway and release the volume", v.Name, path, err)
+		}
+		r.Clients = slices.DeleteFunc(r.Clients, func(p serving.Process) bool { return p.PID == r.PID && !r.ServesOnly }) // a program ends with its gateway
+		if r.VolumeID == v.VolumeID && r.HasClients() {
+			return localGuest(v)
+		}
+		unseen = unseen && r.VolumeID != v.VolumeID
+	}
+	if unseen {
+		return InUsef("volume %s is served by process %d on this host, whose clients this process can't see: stop that gateway, or wait until its lease has expired", v.Name, w.PID)
+	}
+	return notAttached(v)
+}
+
+func localGuest(v *openapi.Volume) error { return InUsef("volume %s has a guest on this host", v.Name) }
 
 // notAttached refuses a command that changes a volume's contents under a disk of this host, whose cache would then damage them.
 func notAttached(v *openapi.Volume) error {

@@ -118,26 +118,28 @@ func (s *Server) begin(ctx context.Context) (serving.Place, error) {
 	}
 }
 
-// jobTaker is a client that names the kinds of jobs that a gateway takes when it opens a log.
-type jobTaker struct {
+// servingClient is a client that adds to the open of a log what only a serving gateway says: the kinds of jobs that it takes, and its tenure.
+type servingClient struct {
 	openapi.ClientInterface
 	kinds []string
+	as    serving.Opening
 }
 
 // OpenLog implements openapi.ClientInterface.
-func (c jobTaker) OpenLog(ctx context.Context, log openapi.LogRef, params *openapi.OpenLogParams, body openapi.OpenLogJSONRequestBody, edit ...openapi.RequestEditorFn) (*http.Response, error) {
+func (c servingClient) OpenLog(ctx context.Context, log openapi.LogRef, params *openapi.OpenLogParams, body openapi.OpenLogJSONRequestBody, edit ...openapi.RequestEditorFn) (*http.Response, error) {
 	if len(c.kinds) > 0 {
 		body.TakesJobs = &c.kinds
 	}
-	return c.ClientInterface.OpenLog(apiclient.Optional(ctx, "takes_jobs"), log, params, body, edit...)
+	body.Holder, body.TenureEpoch = c.as.Holder, int64(c.as.TenureEpoch)
+	return c.ClientInterface.OpenLog(apiclient.Optional(ctx, "takes_jobs", "holder", "tenure_epoch"), log, params, body, edit...)
 }
 
 // logAPI returns the client with which the gateway opens its log.
 func (g *Gateway) logAPI() *openapi.ClientWithResponses {
-	if g.o.Mode != serve || len(g.o.server.o.JobKinds) == 0 {
+	if g.o.Mode != serve {
 		return g.API
 	}
-	return &openapi.ClientWithResponses{ClientInterface: jobTaker{g.API.ClientInterface, g.o.server.o.JobKinds}}
+	return &openapi.ClientWithResponses{ClientInterface: servingClient{g.API.ClientInterface, g.o.server.o.JobKinds, g.o.opening}}
 }
 
 // WriterID returns the ID under which the gateway has opened the volume's log.

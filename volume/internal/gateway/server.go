@@ -1,10 +1,8 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -91,6 +89,9 @@ func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *S
 	if err == nil && o.Program && s.Place.Joined { // its first write would fence the source
 		err = InUsef("volume %s is being migrated from host %s", v.Name, s.Place.Host)
 	}
+	if err == nil && o.Program && s.at.lock.Last(v.VolumeID).HasClients() { // it would continue on this socket, after the program's writes
+		err = localGuest(v)
+	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close(ctx))
 	}
@@ -107,26 +108,6 @@ func noteGone(err error, named, volume string) error {
 		return nil //nolint:nilerr // then no disk waits at this socket
 	}
 	return socket.NoteGone(path)
-}
-
-// checkNoGuest returns an error if a guest could continue on a disk that this process has changed. A
-// takeover fences the guests of other hosts permanently, but not the guests of this host.
-func (s *Server) checkNoGuest() error {
-	v := &s.record
-	if !s.o.Takeover {
-		return s.c.MayRewrite(v, s.at.lock.Last(v.VolumeID).WriterID)
-	}
-	for _, e := range v.Hosts {
-		if e.Host != s.c.Hostname {
-			continue
-		}
-		r, _ := socket.ReadRecord(cmp.Or(e.Socket, socket.Default(v.Name)))                              // without a record, no client waits
-		r.Clients = slices.DeleteFunc(r.Clients, func(p serving.Process) bool { return p.PID == r.PID }) // a program ends with its gateway
-		if r.VolumeID == v.VolumeID && r.HasClients() {
-			return InUsef("volume %s has a guest on this host", v.Name)
-		}
-	}
-	return notAttached(v)
 }
 
 func (s *Server) takeSocket(ctx context.Context) (*boundSocket, error) {
@@ -160,7 +141,7 @@ func (s *Server) Close(ctx context.Context) error {
 }
 
 func (s *Server) remember(m serving.Memory) {
-	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory = m }); err != nil {
+	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory, r.ServesOnly = m, !s.o.Program }); err != nil {
 		s.c.Logger.Warn("the next gateway on this socket will not know its clients", "err", err)
 	}
 }
