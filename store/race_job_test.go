@@ -80,7 +80,8 @@ func jobCreationRaces() []race {
 		jobRace("CreateJob", "a gateway starts and crashes", schema.TableLogs, func(x *jobScene) error {
 			pin := hostReq(HostEnter, "h1")
 			pin.Pin = true
-			check(x.T, handed(x.s.ListHost(x.Context(), x.v.Name, pin)))
+			_, err := x.s.ListHost(x.Context(), x.v.Name, pin)
+			check(x.T, err)
 			gateway := onHost("h1", "", false) // only an open without an entry leaves the list as it is
 			check(x.T, x.s.CloseLog(x.Context(), ref(open(x.T, x.s, x.v.Log.LogID, gateway))))
 			return x.post(jobReq("rollback", x.v), func() error { x.lostWriter(gateway); return nil }, ErrOtherHost)
