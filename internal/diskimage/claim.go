@@ -23,6 +23,12 @@ func Claim(begin []byte) (size uint64, by string) {
 	return fileSystemEnd(b), "file system"
 }
 
+// NeedsLargeSectors reports whether a raw disk has a partition table that is found only with
+// sectors of 4096 bytes.
+func NeedsLargeSectors(begin []byte) bool {
+	return has(begin, 4096, "EFI PART") && !has(begin, Sector, "EFI PART")
+}
+
 // times saturates.
 func times(a, b uint64) uint64 {
 	if high, low := bits.Mul64(a, b); high == 0 {

@@ -192,6 +192,7 @@ func TestIdentifyWithoutSignature(t *testing.T) {
 
 func FuzzBegin(f *testing.F) {
 	f.Add(gpt(512, 100))
+	f.Add([]byte("Welcome\n" + exportMagic + "s\x00" + exportTrailer))
 	f.Add([]byte("\xff\xfe<\x00h"))
 	for _, s := range signatures {
 		f.Add(append(make([]byte, s.at), s.bytes...))
@@ -201,5 +202,7 @@ func FuzzBegin(f *testing.F) {
 			t.Error("it is nothing")
 		}
 		Claim(file)
+		NeedsLargeSectors(file)
+		IdentifyEnd(file[max(0, len(file)-Sector):], int64(len(file)))
 	})
 }

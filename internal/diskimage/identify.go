@@ -27,6 +27,7 @@ type Kind struct {
 	Format string // as qemu-img calls it; "" if the file is no disk
 	Filter string // the program that decompresses it, or ""
 	Remedy string // how to get a disk from it otherwise, or ""
+	Footer uint64 // bytes at the end of a raw image that are no part of the disk
 }
 
 const (
@@ -140,10 +141,11 @@ func Identify(begin []byte, size int64) Kind {
 	case isBinaryCpio(begin):
 		return Kind{What: "a cpio archive", Remedy: unpack}
 	}
-	for _, s := range signatures {
-		if has(begin, s.at, s.bytes) {
-			return s.Kind
-		}
+	if kind, ok := bySignature(begin); ok {
+		return kind
+	}
+	if kind, ok := garbled(begin, size); ok {
+		return kind
 	}
 	if text, ok := asText(begin, size); ok {
 		return Kind{What: "text that begins with " + strconv.Quote(text), Remedy: fetch}
@@ -154,13 +156,13 @@ func Identify(begin []byte, size int64) Kind {
 	return raw()
 }
 
-// IdentifyEnd tells what a file is that begins as a raw disk.
-func IdentifyEnd(file io.ReaderAt, size int64) Kind {
-	end := make([]byte, Sector)
-	if _, err := file.ReadAt(end, size-Sector); err == nil && has(end, 0, "koly\x00\x00\x00\x04") {
-		return image(0, "", "DMG", "dmg").Kind
+func bySignature(begin []byte) (Kind, bool) {
+	for _, s := range signatures {
+		if has(begin, s.at, s.bytes) {
+			return s.Kind, true
+		}
 	}
-	return raw()
+	return Kind{}, false
 }
 
 func raw() Kind { return Kind{What: "a raw image", Format: Raw} }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"strings"
 )
 
 // ErrDamaged means that an image is damaged, or was cut off. qemu-img would read what is missing as zeroes.
@@ -62,9 +63,17 @@ type probe struct {
 	last         int64 // the end of the last data in the file
 }
 
+// Arguments returns the arguments that name an image for qemu-img.
+func Arguments(path, format string) []string {
+	if format == "vpc" { // for most creators, qemu-img would round the size down to the disk's geometry
+		return []string{"--image-opts", "driver=vpc,force_size_calc=current_size,file.filename=" + strings.ReplaceAll(path, ",", ",,")}
+	}
+	return []string{"-f", format, path}
+}
+
 // ask runs qemu-img, and decodes its answer.
 func (p *probe) ask(ctx context.Context, command string, answer any) error {
-	cmd := exec.CommandContext(ctx, "qemu-img", command, "--output=json", "-f", p.format, p.path)
+	cmd := exec.CommandContext(ctx, "qemu-img", append([]string{command, "--output=json"}, Arguments(p.path, p.format)...)...)
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	out, err := cmd.Output()

@@ -29,7 +29,7 @@ type CreateOptions struct {
 	// Store is a folder, an S3 URL, or cluster:// for the daemons' disks. The API servers have the default.
 	Store string
 	// BlockSize is the logical block size of the attached disk, 512 or 4096. The default is 512, or
-	// the block size of a clone's origin.
+	// the block size of a clone's origin or of a checked export.
 	BlockSize int32
 	// MinCopies is how many copies on the daemons' disks a write needs, 1 (the default) or 2.
 	MinCopies int32

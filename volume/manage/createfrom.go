@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +79,7 @@ func (c *creation) fromImage(ctx context.Context) error {
 	} else if err := im.CheckSize(uint64(size)); err != nil {
 		return err
 	}
-	c.request.ForImport = true
+	c.request.ForImport, c.request.BlockSizeBytes = true, cmp.Or(c.o.BlockSize, im.BlockSize)
 	if err := c.inStore(ctx, size); err != nil {
 		return err
 	}
@@ -91,6 +92,13 @@ func (c *creation) fromImage(ctx context.Context) error {
 		}
 		return fault.DefaultHint(fmt.Errorf("volume %s was not created: %w", name, err), "repeat the command, with the whole image")
 	}
+	if c.request.BlockSizeBytes == 0 && im.BlockSize != 0 { // only the copy has told
+		if err := setBlockSize(ctx, c.Cluster, &c.made, im.BlockSize); err != nil {
+			c.Feedback.Notef("the block size was not set: %v", err)
+		}
+		c.Describe(ctx, &c.made)
+	}
+	warnOfBlockSize(c.Cluster, &c.made, im)
 	return c.reload(ctx)
 }
 

@@ -60,7 +60,7 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 			done := copied.Load()
 			return feedback.Progress{Text: words.Size(done) + " exported", Done: int64(done)}
 		})()
-		t := image.Target{Format: image.FormatDiff, From: e.from, To: e.to}
+		t := image.Target{Format: image.FormatDiff, From: e.from, To: e.to, BlockSize: e.volume.BlockSizeBytes}
 		if o.Raw {
 			t.Format = image.FormatRaw
 		}
@@ -71,6 +71,9 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 	})
 	if err != nil {
 		return nil, err
+	}
+	if !o.Checked && o.From == "" && e.volume.BlockSizeBytes == BlockSize {
+		e.Feedback.Notef("volume %s has blocks of %d bytes, which only a checked export records: restore this file with --block-size %[2]d", e.volume.Name, BlockSize)
 	}
 	return &ExportResult{e.result(), e.to, e.from, int64(copied.Load())}, nil
 }

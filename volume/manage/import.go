@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/image"
 )
@@ -61,11 +62,14 @@ type ImportResult struct {
 	Snapshot string // that an export names; "" for an image
 	Format   string
 	Size     int64 // of the image's disk
-	Changed  bool  // false if the volume had the snapshot already
+	Changed  bool  // false if the volume had the snapshot already, and its disk stays as it was
 }
 
 // Import copies an image to an idle volume, or applies an incremental export. Until the import has
 // ended, the volume is not served: repeat an import that was interrupted, or roll the volume back.
+//
+// With o.Replace or o.Rollback, success means that the disk equals the file. Without both, an export
+// whose snapshot the volume has leaves later writes alone, with a warning.
 func (m *Manager) Import(ctx context.Context, name string, from Image, o ImportOptions) (_ *ImportResult, err error) {
 	defer classify(ctx, &err)
 	c, err := findTarget(ctx, m.begin(), name)
@@ -85,5 +89,14 @@ func (m *Manager) Import(ctx context.Context, name string, from Image, o ImportO
 	if err := i.steps(ctx); err != nil {
 		return nil, i.failed(ctx, err)
 	}
-	return &ImportResult{c.result(), im.Header().To, im.Format, int64(im.DiskSize()), !i.known}, nil
+	warnOfBlockSize(c.Cluster, &c.volume, im)
+	return &ImportResult{c.result(), im.Header().To, im.Format, int64(im.DiskSize()), !i.unchanged}, nil
+}
+
+// warnOfBlockSize warns if a volume has another block size than the disk that was copied to it.
+func warnOfBlockSize(c *gateway.Cluster, v *openapi.Volume, im *image.Image) {
+	if im.BlockSize != 0 && v.BlockSizeBytes != 0 && im.BlockSize != v.BlockSizeBytes {
+		c.Feedback.Warnf("%s is of a disk with blocks of %d bytes, and volume %s has %d. Before you attach it, run `graven volume set %[3]s --block-size %[2]d`.",
+			im.Name, im.BlockSize, v.Name, v.BlockSizeBytes)
+	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/gravenio/graven/internal/imported"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume"
-	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/internal/image"
 	"github.com/gravenio/graven/volume/rbddiff"
@@ -49,7 +48,7 @@ func (i *importer) findBase(ctx context.Context, v *volume.Volume, name string, 
 	defer s.Close()
 	again := i.base.Name != ""
 	i.base = gateway.SnapshotNamed(v, name)
-	if !i.o.OwnBase && !imported.Is(i.base.ID) {
+	if !i.o.OwnBase && !imported.Is(i.base.ID) && !i.namesBase() {
 		return false, fault.WithHint(fmt.Errorf("%s begins with snapshot %s, but that snapshot of volume %s was not imported, so its data may differ", i.image.Name, name, i.volume.Name),
 			"if the export was made from this volume, or from one with the same data at that snapshot, add --own-base")
 	}
@@ -62,6 +61,14 @@ func (i *importer) findBase(ctx context.Context, v *volume.Volume, name string, 
 			"to lose what was written since, add --rollback")
 	}
 	return current, err
+}
+
+// namesBase reports whether the file is known to be an increment of this very base snapshot.
+func (i *importer) namesBase() (same bool) {
+	if c := i.image.Check; c != nil {
+		same, _ = imported.Same(c.From, i.base.ID)
+	}
+	return same
 }
 
 // wantSameBase returns an error if an increment is known to be of another snapshot than its base in this volume.
@@ -127,33 +134,4 @@ func (i *importer) checkRead(before uint64) error {
 		}
 	}
 	return nil
-}
-
-// compare returns nil if the volume's snapshot equals the file, which was then imported before.
-func (i *importer) compare(ctx context.Context, v *volume.Volume, h rbddiff.Header) error {
-	s, err := v.OpenSnapshot(ctx, h.To)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	stop := i.Feedback.Track(feedback.Compare, func() feedback.Progress {
-		done := i.copied.Load()
-		return feedback.Progress{Text: words.Size(done) + " compared", Done: int64(done)}
-	})
-	defer stop()
-	i.known = true
-	if h.From != "" && !slices.Contains(s.Older(), h.From) {
-		err = image.ErrDiffers
-	} else {
-		err = image.CompareDiff(ctx, s, i.image.Diff, &i.copied)
-	}
-	if err == nil { // two volumes can have the same changes, such as none
-		i.base, i.image.Check = gateway.SnapshotNamed(v, h.From), i.image.Diff.Check()
-		err = i.wantSameBase()
-	}
-	if errors.Is(err, image.ErrDiffers) {
-		return fault.WithHint(fault.Mark(fmt.Errorf("volume %s has another snapshot %s already", i.volume.Name, h.To), ErrExists),
-			"delete it with `graven volume snapshot rm %s@%s`, or give snapshots unique names, such as dates", i.volume.Name, h.To)
-	}
-	return err
 }

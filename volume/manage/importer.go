@@ -26,11 +26,11 @@ type importer struct {
 	noRoomCheck bool
 	created     bool // the volume was created for the image, and may be larger
 
-	copied atomic.Uint64
-	known  bool                 // the volume had the snapshot already
-	base   volume.SnapshotInfo  // to which an increment is applied
-	mark   *imported.Unfinished // once the disk may have been changed
-	next   func(context.Context, *gateway.Gateway) error
+	copied    atomic.Uint64
+	unchanged bool                 // the volume had the snapshot already, and its disk stays
+	base      volume.SnapshotInfo  // to which an increment is applied
+	mark      *imported.Unfinished // once the disk may have been changed
+	next      func(context.Context, *gateway.Gateway) error
 }
 
 func (i *importer) steps(ctx context.Context) error {
@@ -67,7 +67,7 @@ func (i *importer) begin(ctx context.Context, g *gateway.Gateway) error {
 		return err
 	}
 	if slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return s.Name == h.To }) {
-		return i.compare(ctx, v, h)
+		return i.restore(ctx, g, left)
 	}
 	current, err := true, i.mayFill(v, h, before)
 	switch {
@@ -112,6 +112,7 @@ func (i *importer) fill(ctx context.Context, g *gateway.Gateway, to *image.Bound
 	if err := i.checkRead(before); err != nil {
 		return err
 	}
+	im.InferBlockSize(ctx, v)
 	size = max(before, im.DiskSize())
 	if im.Diff != nil {
 		size = im.DiskSize()

@@ -27,6 +27,8 @@ type Snapshot struct {
 	base   string // an older snapshot that must stay while this one is read, or ""
 	reader *image.Reopening
 	close  func()
+
+	blockSize int32 // of the volume
 }
 
 // OpenSnapshot opens a snapshot for reading, on any host that reaches the volume's store. It waits
@@ -73,7 +75,7 @@ func (c *target) openSnapshot(ctx context.Context, name string) (*Snapshot, erro
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{name: SnapshotName{c.volume.Name, listed.Name}, older: older}
+	s := &Snapshot{name: SnapshotName{c.volume.Name, listed.Name}, older: older, blockSize: c.volume.BlockSizeBytes}
 	s.h.init(ctx)
 	reopen := func(ctx context.Context) (*image.Reader, error) {
 		r, older, err := openStored(ctx, c.Cluster, c.volume.VolumeID, id)

@@ -1,6 +1,7 @@
 package rbddiff
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
@@ -24,8 +25,23 @@ func (c *checksum) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// blockSizeTag precedes the block size, where a full file has no ID of an older snapshot. Release
+// 0.8.0 ignores these bytes, but would refuse further bytes.
+const blockSizeTag = "block size\x00\x00"
+
+// SetBlockSize sets the logical block size of the disk. Only a checked file without an older
+// snapshot records it.
+func (w *Writer) SetBlockSize(size int32) { w.blockSize = size }
+
+// BlockSize returns the logical block size of the disk. It is 0 while [Reader.Check] returns nil,
+// and if the file does not record it.
+func (r *Reader) BlockSize() int32 { return r.blockSize }
+
 // EndChecked is End for a checked file.
 func (w *Writer) EndChecked(c Check) error {
+	if w.full && w.blockSize != 0 {
+		c.From = [16]byte(binary.LittleEndian.AppendUint32([]byte(blockSizeTag), uint32(w.blockSize)))
+	}
 	if _, err := w.out.Write(slices.Concat([]byte{tagEnd}, []byte(checkMagic), c.From[:], c.To[:])); err != nil {
 		return err
 	}
@@ -63,6 +79,10 @@ func (r *Reader) readCheck() error {
 	}
 	if binary.LittleEndian.Uint32(sum[:]) != uint32(want) {
 		return &Error{r.at - 4, "the checksum there is not that of the bytes before it"}
+	}
+	if size, ok := bytes.CutPrefix(c.From[:], []byte(blockSizeTag)); ok && r.h.From == "" {
+		r.blockSize = int32(binary.LittleEndian.Uint32(size))
+		clear(c.From[:])
 	}
 	r.check = &c
 	return r.wantNothing()

@@ -31,7 +31,7 @@
 // A checked file goes on behind the end mark, where rbd stops reading:
 //
 //	"graven check v1\n"
-//	16 bytes  ID of the older snapshot, or zeroes
+//	16 bytes  ID of the older snapshot; without one, zeroes, or "block size\0\0" and that size as u32
 //	16 bytes  ID of the snapshot
 //	u32       CRC32C of all bytes before it
 //

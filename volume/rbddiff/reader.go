@@ -17,8 +17,9 @@ type Reader struct {
 	end  uint64 // of the last part
 	left uint64 // bytes of its data that were not read
 
-	sum   checksum // of what was read
-	check *Check
+	sum       checksum // of what was read
+	check     *Check
+	blockSize int32
 }
 
 // NewReader reads the beginning of a file.

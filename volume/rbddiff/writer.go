@@ -10,6 +10,9 @@ import (
 type Writer struct {
 	out *bufio.Writer
 	sum checksum // of what out has passed on
+
+	full      bool // the file has no older snapshot
+	blockSize int32
 }
 
 // NewWriter begins a file.
@@ -25,7 +28,7 @@ func NewWriter(out io.Writer, h Header) (*Writer, error) {
 		}
 	}
 	b = binary.LittleEndian.AppendUint64(append(b, tagSize), h.Size)
-	w := &Writer{}
+	w := &Writer{full: h.From == ""}
 	w.out = bufio.NewWriterSize(io.MultiWriter(out, &w.sum), 256<<10)
 	_, err := w.out.Write(b)
 	return w, err

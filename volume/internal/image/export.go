@@ -14,9 +14,10 @@ import (
 
 // Target says what [Export] writes.
 type Target struct {
-	Format   string
-	From, To string         // the names of the snapshots; From is "" for a full export
-	Check    *rbddiff.Check // the IDs of the snapshots, for a checked export; else nil
+	Format    string
+	From, To  string         // the names of the snapshots; From is "" for a full export
+	Check     *rbddiff.Check // the IDs of the snapshots, for a checked export; else nil
+	BlockSize int32          // of the volume, for a checked export
 }
 
 // Export writes a snapshot, or its changes since an older snapshot. It counts the bytes of data.
@@ -32,6 +33,7 @@ func Export(ctx context.Context, s Snapshot, t Target, out io.Writer, copied *at
 		return err
 	}
 	if t.Check != nil {
+		w.SetBlockSize(t.BlockSize)
 		return copyParts(ctx, s, t.From, checkedWriter{w, *t.Check}, copied)
 	}
 	return copyParts(ctx, s, t.From, w, copied)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync/atomic"
 
+	"github.com/gravenio/graven/internal/diskimage"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/nbd"
@@ -45,15 +46,37 @@ func (im *Image) CopyTo(ctx context.Context, to Disk, copied *atomic.Uint64) err
 	switch im.Format {
 	case FormatDiff:
 		err := applyDiff(ctx, to, im.Diff, copied)
-		im.Check = im.Diff.Check()
+		im.Check, im.BlockSize = im.Diff.Check(), im.Diff.BlockSize()
 		return err
 	case FormatRaw:
 		n, err := copyRaw(ctx, to, im.in, copied)
 		if err == nil && n < im.Size {
 			return fmt.Errorf("it has become shorter while it was read: %w", io.ErrUnexpectedEOF)
 		}
-		im.Size = n
-		return err
+		if im.Size = n; err != nil {
+			return err
+		}
+		return im.dropFooter(ctx, to)
 	}
 	return im.convert(ctx, to)
+}
+
+// dropFooter removes what was copied with a raw image, and is no part of its disk.
+func (im *Image) dropFooter(ctx context.Context, to Disk) error {
+	if im.stream != nil && im.begin != nil {
+		im.end = diskimage.IdentifyEnd(im.stream.last, int64(im.Size))
+	}
+	if im.end.Footer == 0 {
+		return nil
+	}
+	im.Size -= im.end.Footer
+	return to.Zero(ctx, im.Size, im.end.Footer)
+}
+
+// InferBlockSize sets an unknown BlockSize by the partition table of the filled disk.
+func (im *Image) InferBlockSize(ctx context.Context, filled Disk) {
+	begin := make([]byte, 2*BlockSize)
+	if im.BlockSize == 0 && im.Header().From == "" && filled.Size() > BlockSize && filled.Read(ctx, begin, 0) == nil && diskimage.NeedsLargeSectors(begin) {
+		im.BlockSize = BlockSize
+	}
 }

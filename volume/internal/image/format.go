@@ -24,14 +24,22 @@ const orRaw = "if it really is a whole raw disk, add --format raw"
 func (im *Image) recognize(ctx context.Context, begin []byte, named string) error {
 	kind := diskimage.Identify(begin, int64(im.Size))
 	if kind.Format == FormatRaw && im.file != nil {
-		kind = diskimage.IdentifyEnd(im.file, int64(im.Size))
+		last := make([]byte, diskimage.Sector)
+		if _, err := im.file.ReadAt(last, int64(im.Size)-diskimage.Sector); err != nil {
+			return fmt.Errorf("read %s: %w", im.Name, err)
+		}
+		im.end = diskimage.IdentifyEnd(last, int64(im.Size))
+		kind = im.end
 	}
 	_, missing := exec.LookPath("qemu-img")
 	switch im.Format = cmp.Or(named, kind.Format); {
 	case kind.Format == "":
 		return im.noDisk(kind)
 	case im.Format == FormatRaw:
-		im.begin = slices.Clone(begin)
+		im.begin, im.Size = slices.Clone(begin), im.Size-kind.Footer
+		if im.stream != nil && im.Size%BlockSize == diskimage.Sector { // a footer would decide the disk's size
+			im.Size = 0
+		}
 		return im.WantWhole()
 	case im.Format != kind.Format && im.Format != "vpc": // which may be a raw disk with a footer
 		return fmt.Errorf("--format is %s, and %s is %s", named, im.Name, kind.What)
@@ -51,13 +59,16 @@ func (im *Image) noDisk(kind diskimage.Kind) error {
 	return fault.WithHint(fmt.Errorf("%s is %s, and no disk image", im.Name, kind.What), "%s", strings.TrimPrefix(kind.Remedy+"; "+orRaw, "; "))
 }
 
-// WantWhole returns an error if a raw image, now that its size is known, is a text, or shorter than it says itself.
+// WantWhole returns an error if a raw image, now that its size is known, is something else, or shorter than it says itself.
 func (im *Image) WantWhole() error {
 	if im.begin == nil || im.Size == 0 {
 		return nil
 	}
 	if kind := diskimage.Identify(im.begin, int64(im.Size)); kind.Format == "" {
 		return im.noDisk(kind)
+	}
+	if im.end.What != "" && im.end.Format != FormatRaw {
+		return im.noDisk(im.end)
 	}
 	if claim, by := diskimage.Claim(im.begin); claim > im.Size {
 		return fault.WithHint(fmt.Errorf("%s was cut off, or is the first of several parts: it has %s, and its %s needs %s", im.Name, words.Size(im.Size), by, words.Size(claim)),

@@ -54,12 +54,18 @@ type Image struct {
 	Diff   *rbddiff.Reader // of an export, or nil
 	Check  *rbddiff.Check  // of a checked export, once the export was read to its end
 
+	// BlockSize is the logical block size that the disk had, or 0. It may be unknown before CopyTo.
+	BlockSize int32
+
 	path  string // absolute; "" without a path
 	in    io.Reader
 	file  *os.File // in, if its holes and its end are known; else nil
 	close func() error
 	pipe  string
 	begin []byte // of an image that was detected as raw, until it is known to be whole
+
+	stream *stream        // nil with a file
+	end    diskimage.Kind // what the last sector of a raw image says, once that is known
 }
 
 // Open opens an image, detects its format, and checks all that can be checked before it is copied.
@@ -104,6 +110,8 @@ func (im *Image) found() string {
 	what := "a " + im.Format + " image"
 	if im.Diff != nil {
 		what = "an export"
+	} else if im.end.Footer > 0 {
+		what = im.end.What
 	}
 	if im.Size == 0 {
 		return what
@@ -116,6 +124,10 @@ func (im *Image) inspect(ctx context.Context, named string) error {
 		if err := im.inspectFile(ctx, f); err != nil {
 			return err
 		}
+	}
+	if im.file == nil {
+		im.stream = &stream{in: im.in}
+		im.in = im.stream
 	}
 	in := bufio.NewReaderSize(im.in, chunk)
 	begin, err := in.Peek(len(rbddiff.Magic))
@@ -204,7 +216,7 @@ func (im *Image) openDiff(ctx context.Context, in io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", im.Name, err)
 	}
-	im.Data, im.Check = uint64(length), d.Check()
+	im.Data, im.Check, im.BlockSize = uint64(length), d.Check(), d.BlockSize()
 	return nil
 }
 

@@ -77,8 +77,8 @@ func (im *Image) convert(ctx context.Context, to nbd.Disk) error {
 	go func() {
 		ended <- nbd.Serve(serving, ln, to, nbd.Options{Name: e.Volume, Code: gateway.NBDCode, Logger: slog.New(slog.DiscardHandler)})
 	}()
-	out, err := exec.CommandContext(ctx, "qemu-img", "convert", "-n", "--target-is-zero", "-W", "-m", "16",
-		"-f", im.Format, "-O", "raw", im.path, e.URI()).CombinedOutput()
+	args := append([]string{"convert", "-n", "--target-is-zero", "-W", "-m", "16", "-O", "raw"}, diskimage.Arguments(im.path, im.Format)...)
+	out, err := exec.CommandContext(ctx, "qemu-img", append(args, e.URI())...).CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("qemu-img convert: %w: %s", err, bytes.TrimSpace(out))
 	}

@@ -52,7 +52,7 @@ func copyRaw(ctx context.Context, to newDisk, from io.Reader, copied *atomic.Uin
 			g.Go(func() error { return writeData(gctx, to, p, at) })
 		}
 	}
-	if errors.Is(err, io.EOF) {
+	if err == io.EOF { //nolint:errorlint // an error of the disk may wrap io.EOF
 		err = nil
 	}
 	if werr := g.Wait(); werr != nil {

@@ -72,7 +72,7 @@ volume is deleted; if the command is killed, repeat it.`,
 	f.StringVar(&from, "from", "", "begin the disk as `VOLUME@SNAPSHOT`, or as an image file; - for the standard input")
 	source.register(f)
 	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
-	f.Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096 (default 512, or that of a clone's origin)")
+	f.Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096 (default 512, or that of a clone's origin or a checked export)")
 	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: the minimum number of copies of a write; with 2, writes wait while no host has room for a second copy")
 	f.Int32Var(&replicas, "replicas", replicas, "number of the log's replicas, 1 to 7, each on another daemon")
 	f.Int32Var(&ack, "ack", 0, "ack quorum: how many replicas must persist a write before it is acknowledged, from a majority (the default) to all")
