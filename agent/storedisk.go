@@ -218,6 +218,7 @@ func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
 	d.status = s
 	d.disk, d.stop = disk, func() { cancel(); <-done }
 	d.mu.Unlock()
+	disk.OnDescriptionRead(func() { signal(d.news) }) // the answer to a report has the changed descriptions
 	h := copies.Guarded(disk, d.a.storeTrust)
 	d.serving.Store(&h)
 	signal(d.removes) // those that were cut off

@@ -1306,6 +1306,40 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/reconcile:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: reconcileVolume
+      x-internal: true
+      x-ignores-unknown: true
+      x-roles: [client, daemon]
+      tags: [volumes]
+      summary: Report what a volume's store has, after a restore of etcd
+      description: |
+        The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+        server also records the other `differences`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReconcileVolumeRequest'}
+      responses:
+        '200':
+          description: The volume, with its differences.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Volume'}
+              examples:
+                volume: {$ref: '#/components/examples/Volume'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The volume was changed concurrently; repeat the request.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/resize:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
@@ -4280,6 +4314,9 @@ components:
         audits:
           type: boolean
           description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
+        few_inodes:
+          type: boolean
+          description: The file system has so few free inodes that they limit `free_bytes`.
         slow_bytes_per_second:
           type: integer
           format: int64
@@ -4905,6 +4942,15 @@ components:
           type: array
           description: For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads.
           items: {$ref: '#/components/schemas/OriginCopies'}
+        unreconciled:
+          type: boolean
+          description: |
+            etcd was restored, and the volume has not been compared with its store since. Its name, size, snapshots and clones may be out of
+            date, and it can't be deleted or moved. Any open of the volume ends this state, as does `graven volume reconcile`.
+        differences:
+          type: array
+          description: What that comparison has found, until a user settles it.
+          items: {$ref: '#/components/schemas/Difference'}
         adopting:
           type: boolean
           description: Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it.
@@ -5383,6 +5429,54 @@ components:
         emptied:
           type: boolean
           description: The store has nothing of the volume any more.
+    ReconcileVolumeRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        moved:
+          type: boolean
+          description: The volume's log names another store than its record. The other members are ignored, and the volume stays `unreconciled`.
+        name:
+          description: The name in the volume's description. Without it, the block size, the owners, `is_clone` and `deleted` are ignored.
+          allOf:
+            - $ref: '#/components/schemas/ID'
+        block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
+        owner: {type: string, maxLength: 128}
+        groups:
+          type: array
+          maxItems: 32
+          items: {type: string, minLength: 1, maxLength: 128}
+        is_clone: {type: boolean, description: The description names an origin.}
+        deleted: {type: boolean, description: The description says that the volume was deleted before its clones.}
+        holds:
+          type: array
+          description: The clones for which the volume's newest checkpoint keeps snapshots.
+          items: {$ref: '#/components/schemas/CloneHold'}
+        checkpoint:
+          type: string
+          pattern: '^[0-9a-f]{16}-[0-9a-f]{16}-[0-9a-f]{16}$'
+          description: The newest checkpoint in the store, from a client that has not opened the volume.
+      example: {name: db, block_size_bytes: 512}
+    CloneHold:
+      type: object
+      required: [clone_id, snapshot_id, snapshot]
+      additionalProperties: false
+      properties:
+        clone_id: {$ref: '#/components/schemas/UUID'}
+        snapshot_id: {$ref: '#/components/schemas/UUID'}
+        snapshot: {type: string, maxLength: 63, description: The snapshot's name.}
+    DifferenceKind:
+      type: string
+      enum: [name, deleted, store, block-size, owner, flattened, clone]
+      x-enum-varnames: [DifferenceName, DifferenceDeleted, DifferenceStore, DifferenceBlockSize, DifferenceOwner, DifferenceFlattened, DifferenceClone]
+    Difference:
+      type: object
+      description: A fact in which a volume's store contradicts the records of a restored etcd.
+      required: [kind, detail]
+      properties:
+        kind: {x-go-type: DifferenceKind, anyOf: [{$ref: '#/components/schemas/DifferenceKind'}, {type: string}]}
+        stored: {type: string, description: "The store's name, block size or owners of the volume, or the ID of the unknown clone."}
+        detail: {type: string, description: "The difference and its remedy, for users."}
     VolumeFlattenedRequest:
       type: object
       required: [writer_id, epoch, nonce, checkpoint]
@@ -5585,6 +5679,9 @@ components:
     NextSnapshotTask:
       type: object
       properties:
+        reconcile:
+          type: boolean
+          description: etcd was restored. The gateway reports everything again, and then calls `reconcileVolume`.
         task:
           x-go-type-skip-optional-pointer: false
           description: Absent if no client wants anything.
@@ -5774,6 +5871,13 @@ components:
             With `copies`: this writer has committed no records of its own. Replicas that `copies` does not list remain complete
             if they were complete when the previous writer closed the log.
         activity: {$ref: '#/components/schemas/WriterActivity'}
+        opened_as:
+          x-go-type-skip-optional-pointer: false
+          description: |
+            In a renewal after a conflict: the request with which this writer has opened the log. If a restored etcd has forgotten that open,
+            and the daemons report the writer's epoch as the highest, the server registers the writer again.
+          allOf:
+            - $ref: '#/components/schemas/OpenLogRequest'
     WriterActivity:
       type: object
       description: What the writer has committed since its last request of this kind, for `getHistory`. Absent if that is nothing.
@@ -6308,8 +6412,8 @@ components:
           minimum: 0
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -9,33 +9,35 @@ import (
 
 // Defines values for AlarmKind.
 const (
-	AlarmCertificate       AlarmKind = "certificate"
-	AlarmDaemonDown        AlarmKind = "daemon-down"
-	AlarmDaemonFlapping    AlarmKind = "daemon-flapping"
-	AlarmDaemonUnhealthy   AlarmKind = "daemon-unhealthy"
-	AlarmDaemonUnreachable AlarmKind = "daemon-unreachable"
-	AlarmEtcdCorrupt       AlarmKind = "etcd-corrupt"
-	AlarmEtcdNearlyFull    AlarmKind = "etcd-nearly-full"
-	AlarmEtcdNoSpace       AlarmKind = "etcd-no-space"
-	AlarmGatewayLost       AlarmKind = "gateway-lost"
-	AlarmLogDegraded       AlarmKind = "log-degraded"
-	AlarmLogUnavailable    AlarmKind = "log-unavailable"
-	AlarmNotReady          AlarmKind = "not-ready"
-	AlarmOperatorsBraked   AlarmKind = "operators-braked"
-	AlarmOperatorsPaused   AlarmKind = "operators-paused"
-	AlarmQuarantine        AlarmKind = "quarantine"
-	AlarmReplacement       AlarmKind = "replacement"
-	AlarmReplicaMissing    AlarmKind = "replica-missing"
-	AlarmReplicaSuspect    AlarmKind = "replica-suspect"
-	AlarmStoreDisk         AlarmKind = "store-disk"
-	AlarmVolatileMedia     AlarmKind = "volatile-media"
-	AlarmVolumeCopies      AlarmKind = "volume-copies"
-	AlarmVolumeDamaged     AlarmKind = "volume-damaged"
-	AlarmVolumeStore       AlarmKind = "volume-store"
-	AlarmVolumeUnavailable AlarmKind = "volume-unavailable"
-	AlarmVolumeUnstored    AlarmKind = "volume-unstored"
-	AlarmVolumeWritesFail  AlarmKind = "volume-writes-fail"
-	AlarmVolumeWritesWait  AlarmKind = "volume-writes-wait"
+	AlarmCertificate        AlarmKind = "certificate"
+	AlarmDaemonDown         AlarmKind = "daemon-down"
+	AlarmDaemonFlapping     AlarmKind = "daemon-flapping"
+	AlarmDaemonUnhealthy    AlarmKind = "daemon-unhealthy"
+	AlarmDaemonUnreachable  AlarmKind = "daemon-unreachable"
+	AlarmEtcdCorrupt        AlarmKind = "etcd-corrupt"
+	AlarmEtcdNearlyFull     AlarmKind = "etcd-nearly-full"
+	AlarmEtcdNoSpace        AlarmKind = "etcd-no-space"
+	AlarmGatewayLost        AlarmKind = "gateway-lost"
+	AlarmLogDegraded        AlarmKind = "log-degraded"
+	AlarmLogUnavailable     AlarmKind = "log-unavailable"
+	AlarmNotReady           AlarmKind = "not-ready"
+	AlarmOperatorsBraked    AlarmKind = "operators-braked"
+	AlarmOperatorsPaused    AlarmKind = "operators-paused"
+	AlarmQuarantine         AlarmKind = "quarantine"
+	AlarmRecordOutdated     AlarmKind = "record-outdated"
+	AlarmReplacement        AlarmKind = "replacement"
+	AlarmReplicaMissing     AlarmKind = "replica-missing"
+	AlarmReplicaSuspect     AlarmKind = "replica-suspect"
+	AlarmStoreDisk          AlarmKind = "store-disk"
+	AlarmVolatileMedia      AlarmKind = "volatile-media"
+	AlarmVolumeCopies       AlarmKind = "volume-copies"
+	AlarmVolumeDamaged      AlarmKind = "volume-damaged"
+	AlarmVolumeStore        AlarmKind = "volume-store"
+	AlarmVolumeUnavailable  AlarmKind = "volume-unavailable"
+	AlarmVolumeUnreconciled AlarmKind = "volume-unreconciled"
+	AlarmVolumeUnstored     AlarmKind = "volume-unstored"
+	AlarmVolumeWritesFail   AlarmKind = "volume-writes-fail"
+	AlarmVolumeWritesWait   AlarmKind = "volume-writes-wait"
 )
 
 // Valid indicates whether the value is a known member of the AlarmKind enum.
@@ -71,6 +73,8 @@ func (e AlarmKind) Valid() bool {
 		return true
 	case AlarmQuarantine:
 		return true
+	case AlarmRecordOutdated:
+		return true
 	case AlarmReplacement:
 		return true
 	case AlarmReplicaMissing:
@@ -88,6 +92,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmVolumeStore:
 		return true
 	case AlarmVolumeUnavailable:
+		return true
+	case AlarmVolumeUnreconciled:
 		return true
 	case AlarmVolumeUnstored:
 		return true
@@ -151,6 +157,39 @@ func (e DaemonState) Valid() bool {
 	case DaemonDraining:
 		return true
 	case DaemonUp:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for DifferenceKind.
+const (
+	DifferenceBlockSize DifferenceKind = "block-size"
+	DifferenceClone     DifferenceKind = "clone"
+	DifferenceDeleted   DifferenceKind = "deleted"
+	DifferenceFlattened DifferenceKind = "flattened"
+	DifferenceName      DifferenceKind = "name"
+	DifferenceOwner     DifferenceKind = "owner"
+	DifferenceStore     DifferenceKind = "store"
+)
+
+// Valid indicates whether the value is a known member of the DifferenceKind enum.
+func (e DifferenceKind) Valid() bool {
+	switch e {
+	case DifferenceBlockSize:
+		return true
+	case DifferenceClone:
+		return true
+	case DifferenceDeleted:
+		return true
+	case DifferenceFlattened:
+		return true
+	case DifferenceName:
+		return true
+	case DifferenceOwner:
+		return true
+	case DifferenceStore:
 		return true
 	default:
 		return false
@@ -1381,6 +1420,22 @@ type Clone struct {
 	VolumeID UUID `json:"volume_id"`
 }
 
+// CloneHold defines model for CloneHold.
+type CloneHold struct {
+	// CloneID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	CloneID UUID `json:"clone_id"`
+
+	// Snapshot The snapshot's name.
+	Snapshot string `json:"snapshot"`
+
+	// SnapshotID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	SnapshotID UUID `json:"snapshot_id"`
+}
+
 // ClonedFrom The snapshot as which a clone began.
 type ClonedFrom struct {
 	// Error Why the gateway can't hold the snapshot. A clone that no gateway has opened has to be deleted then.
@@ -1698,6 +1753,19 @@ type DaemonStore struct {
 	// VolumeCount How many volumes have a registered copy on the disk. Before the daemon can be removed, they get other copies.
 	VolumeCount int32 `json:"volume_count,omitempty,omitzero"`
 }
+
+// Difference A fact in which a volume's store contradicts the records of a restored etcd.
+type Difference struct {
+	// Detail The difference and its remedy, for users.
+	Detail string         `json:"detail"`
+	Kind   DifferenceKind `json:"kind"`
+
+	// Stored The store's name, block size or owners of the volume, or the ID of the unknown clone.
+	Stored string `json:"stored,omitempty,omitzero"`
+}
+
+// DifferenceKind defines model for DifferenceKind.
+type DifferenceKind string
 
 // Endpoint A replica and where to reach it.
 type Endpoint struct {
@@ -2692,6 +2760,9 @@ type NewVolumeStore = VolumeStore
 
 // NextSnapshotTask defines model for NextSnapshotTask.
 type NextSnapshotTask struct {
+	// Reconcile etcd was restored. The gateway reports everything again, and then calls `reconcileVolume`.
+	Reconcile bool `json:"reconcile,omitempty,omitzero"`
+
 	// Task Absent if no client wants anything.
 	Task *SnapshotTask `json:"task,omitempty"`
 }
@@ -3166,6 +3237,34 @@ type ReadGrantRequest struct {
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 }
 
+// ReconcileVolumeRequest Example: {"block_size_bytes":512,"name":"db"}
+type ReconcileVolumeRequest struct {
+	// BlockSizeBytes The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
+	//
+	// Example: 512
+	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
+
+	// Checkpoint The newest checkpoint in the store, from a client that has not opened the volume.
+	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
+
+	// Deleted The description says that the volume was deleted before its clones.
+	Deleted bool     `json:"deleted,omitempty,omitzero"`
+	Groups  []string `json:"groups,omitempty,omitzero"`
+
+	// Holds The clones for which the volume's newest checkpoint keeps snapshots.
+	Holds []CloneHold `json:"holds,omitempty,omitzero"`
+
+	// IsClone The description names an origin.
+	IsClone bool `json:"is_clone,omitempty,omitzero"`
+
+	// Moved The volume's log names another store than its record. The other members are ignored, and the volume stays `unreconciled`.
+	Moved bool `json:"moved,omitempty,omitzero"`
+
+	// Name The name in the volume's description. Without it, the block size, the owners, `is_clone` and `deleted` are ignored.
+	Name  ID     `json:"name,omitempty,omitzero"`
+	Owner string `json:"owner,omitempty,omitzero"`
+}
+
 // RecordLogEventRequest Example: {"detail":"opened at LSN 1048576 with 1 of 3 replicas","epoch":3,"given_up":[{"detail":"d2: no answer","replica_id":"5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11"}],"kind":"data-loss-accepted","nonce":"9f86d081884c7d65","writer_id":"0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10"}
 type RecordLogEventRequest struct {
 	// Detail What happened, as text.
@@ -3533,6 +3632,9 @@ type ReportStoreRequest struct {
 
 	// Error Why nothing can be stored there at present; absent if it can.
 	Error string `json:"error,omitempty,omitzero"`
+
+	// FewInodes The file system has so few free inodes that they limit `free_bytes`.
+	FewInodes bool `json:"few_inodes,omitempty,omitzero"`
 
 	// FreeBytes What can still be stored.
 	FreeBytes int64 `json:"free_bytes"`
@@ -4159,6 +4261,9 @@ type Volume struct {
 	Copies    []VolumeCopy `json:"copies,omitempty,omitzero"`
 	CreatedAt time.Time    `json:"created_at"`
 
+	// Differences What that comparison has found, until a user settles it.
+	Differences []Difference `json:"differences,omitempty,omitzero"`
+
 	// FormerStores Folders and buckets that the volume has left, or to which a move was cancelled. It can't be moved to them again, because a gateway that
 	// was
 	// stopped while it removed the volume's objects there may resume that later.
@@ -4203,6 +4308,10 @@ type Volume struct {
 
 	// UnfinishedImport An import that runs, or was cut off. The disk has only a part of it, and no gateway serves the volume.
 	UnfinishedImport *UnfinishedImport `json:"unfinished_import,omitempty"`
+
+	// Unreconciled etcd was restored, and the volume has not been compared with its store since. Its name, size, snapshots and clones may be out of
+	// date, and it can't be deleted or moved. Any open of the volume ends this state, as does `graven volume reconcile`.
+	Unreconciled bool `json:"unreconciled,omitempty,omitzero"`
 
 	// VolumeID A UUID in lower-case hexadecimal with dashes.
 	//
@@ -4552,6 +4661,10 @@ type WriterRequest struct {
 	//
 	// Example: 9f86d081884c7d65
 	Nonce Nonce `json:"nonce"`
+
+	// OpenedAs In a renewal after a conflict: the request with which this writer has opened the log. If a restored etcd has forgotten that open,
+	// and the daemons report the writer's epoch as the highest, the server registers the writer again.
+	OpenedAs *OpenLogRequest `json:"opened_as,omitempty"`
 
 	// Untouched With `copies`: this writer has committed no records of its own. Replicas that `copies` does not list remain complete
 	// if they were complete when the previous writer closed the log.
@@ -5156,6 +5269,9 @@ type MoveVolumeJSONRequestBody = NewVolumeStore
 
 // RenameVolumeJSONRequestBody defines body for RenameVolume for application/json ContentType.
 type RenameVolumeJSONRequestBody = RenameVolumeRequest
+
+// ReconcileVolumeJSONRequestBody defines body for ReconcileVolume for application/json ContentType.
+type ReconcileVolumeJSONRequestBody = ReconcileVolumeRequest
 
 // ReportVolumeJSONRequestBody defines body for ReportVolume for application/json ContentType.
 type ReportVolumeJSONRequestBody = ReportVolumeRequest

@@ -108,6 +108,15 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven volume show {volume}", "shows its copies, and how long it takes to fill one")},
 	},
 	{
+		kind: openapi.AlarmRecordOutdated, severity: warning, many: "the restored etcd differs from the stores and daemons in {n} places",
+		steps: steps{do("graven volume reconcile", "lists the differences of all volumes, each with its remedy")},
+	},
+	{
+		kind: openapi.AlarmVolumeUnreconciled, severity: warning,
+		one: "etcd was restored, and volume {volume} has not been compared with its store", many: "etcd was restored, and {n} volumes have not been compared with their stores",
+		steps: steps{do("graven volume reconcile", "on a host that reaches the stores; until then, lists may be out of date")},
+	},
+	{
 		kind: openapi.AlarmVolumeUnstored, severity: warning,
 		one: "volume {volume} has had no gateway to store its newest writes", many: "{n} volumes have had no gateway to store their newest writes",
 		steps: steps{do("graven volume serve {volume}", "moves the log's writes to the store; stop the gateway afterwards if no guest needs the volume")},

@@ -25,7 +25,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 		Disk: store.Disk{
 			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested, Audits: b.Audits,
 			SizeBytes: b.SizeBytes, UsedBytes: b.UsedBytes, FreeBytes: b.FreeBytes, Error: b.Error,
-			SlowRate: b.SlowBytesPerSecond,
+			SlowRate: b.SlowBytesPerSecond, FewInodes: b.FewInodes,
 		},
 	})
 	if err != nil {

@@ -115,6 +115,8 @@ func diskAlarms(d *store.Daemon) []alarm {
 	case d.Disk.Error != "":
 		add("can't be used: %s; volumes get other copies if that lasts and other disks have room", d.Disk.Error)
 		out[0].place, out[0].reason = failedDisk, d.Disk.Error
+	case d.Disk.FewInodes:
+		add("is full, because its file system has almost no free inodes (see `df -i`): remove other files there, or enlarge the file system")
 	case d.Disk.NearlyFull || free < d.Disk.SizeBytes/crowded:
 		remedy := "raise --store-size if its file system has room, start agents with other disks, or delete snapshots and volumes"
 		if d.Disk.Leaving > 0 {

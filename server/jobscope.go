@@ -21,7 +21,7 @@ const jobHeader = "Graven-Job"
 func forOwners(operation string) (kinds []string, ok bool) {
 	needs, ok := map[string]string{
 		"openLog": "", "renewLog": "", "closeLog": "", "changeReplicas": "", "startReplacement": "", "recordLogEvent": "",
-		"reportVolume": "", "changeCopies": "", "volumeArrived": "", "volumeFlattened": "", "nextSnapshotTask": "", "claimTransfer": "",
+		"reportVolume": "", "changeCopies": "", "volumeArrived": "", "volumeFlattened": "", "reconcileVolume": "", "nextSnapshotTask": "", "claimTransfer": "",
 		"createVolume":     "",                           // see enterJob
 		"deleteVolume":     "delete create clone import", // a creation that fails removes its volume
 		"retireVolume":     "delete",

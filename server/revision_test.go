@@ -56,6 +56,7 @@ func TestRevisionsOfBeforeARestoreMatchNothing(t *testing.T) {
 	if a := c.do(http.MethodGet, "/v1/events?since="+since, ""); a.status != http.StatusGone || a.problem(t).Type != openapi.ProblemEventsGap {
 		t.Errorf("events since %s: %d %s", since, a.status, a.body)
 	}
+	c.three() // a deletion waits until the daemons have registered again
 	if a := c.do(http.MethodDelete, "/v1/logs/l1", "", "If-Match", now.header.Get("ETag")); a.status != http.StatusNoContent {
 		t.Errorf("the new ETag: %d %s", a.status, a.body)
 	}

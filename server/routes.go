@@ -56,6 +56,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes/{volume}/move", api.MoveVolume)
 	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)
 	r.Post("/v1/volumes/{volume}/flattened", api09.VolumeFlattened)
+	r.Post("/v1/volumes/{volume}/reconcile", api09.ReconcileVolume)
 	r.Post("/v1/volumes/{volume}/resize", api.ResizeVolume)
 	r.Put("/v1/volumes/{volume}/name", api.RenameVolume)
 	r.Get(hostsPath, api.GetVolumeHosts)

@@ -94,7 +94,7 @@ func (s *Server) survey(now time.Time) *survey {
 		flapping = append(flapping, flappingAlarm(d, now)...)
 	}
 	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificateAlarm(), all.alarms,
-		unavailable, volumeAlarms(view, all.volumes.Notable), weak, flapping, taskAlarms(view))
+		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, flapping, taskAlarms(view))
 	for i := range all.found {
 		if a := &all.found[i]; a.Kind == openapi.AlarmLogUnavailable {
 			a.since = view.UnavailableSince(a.LogID)

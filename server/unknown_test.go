@@ -30,6 +30,7 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"volumeFlattened":  strings.TrimSuffix(writerRef(w), "}") + `,"checkpoint":"0000000000000001-0000000000000001-0000000000000001"}`,
 		"volumeArrived":    strings.TrimSuffix(writerRef(w), "}") + `,"store_id":"00000000-0000-4000-8000-000000000001"}`,
 		"reportVolume":     strings.TrimSuffix(writerRef(w), "}") + `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0}`,
+		"reconcileVolume":  `{}`,
 		"claimTransfer":    `{}`,
 		"uploadVolume":     `an image`,
 		"createJob":        `{"kind":"check","volume":"v1"}`,

@@ -19,7 +19,11 @@ func (s *Server) toDescribe(report *openapi.ReportStoreRequest) (all []openapi.C
 		if !ok {
 			continue
 		}
-		d := description.Of(new(volume(&v)))
+		record := volume(&v)
+		if description.IsNewerThan(&record) {
+			continue
+		}
+		d := description.Of(&record)
 		d.MinCopies = int32(minCopies)
 		if text := d.Encode(); int64(description.Sum(text)) != c.Described {
 			all = append(all, openapi.CopyDescription{CopyID: c.CopyID, Text: string(text)})

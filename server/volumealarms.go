@@ -17,6 +17,7 @@ func volumeAlarms(view *store.View, volumes []store.Volume) []alarm {
 	for i := range volumes {
 		v := &volumes[i]
 		out = append(out, gatewayAlarm(v)...)
+		out = append(out, restoreAlarms(v)...)
 		if v.Report != nil {
 			out = append(out, reportAlarms(v, view.StoreFailingSince(v.VolumeID))...)
 		}

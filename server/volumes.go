@@ -41,17 +41,22 @@ func (s *Server) GetVolume(_ context.Context, r openapi.GetVolumeRequestObject) 
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
-	body := volume(&v)
+	body := volumeWithClones(view, &v)
+	return openapi.GetVolume200JSONResponse{
+		Body:    body,
+		Headers: openapi.GetVolume200ResponseHeaders{ETag: s.etag(v.ModRevision), GravenRevision: s.generation().encode(rev)},
+	}, nil
+}
+
+func volumeWithClones(view *store.View, v *store.Volume) openapi.Volume {
+	body := volume(v)
 	if v.Clones > 0 {
 		clones, _ := view.Clones(v.VolumeID)
 		for _, c := range clones {
 			body.Clones = append(body.Clones, openapi.Clone{VolumeID: c.VolumeID, Name: c.Name, SnapshotID: c.SnapshotID, Held: c.Held})
 		}
 	}
-	return openapi.GetVolume200JSONResponse{
-		Body:    body,
-		Headers: openapi.GetVolume200ResponseHeaders{ETag: s.etag(v.ModRevision), GravenRevision: s.generation().encode(rev)},
-	}, nil
+	return body
 }
 
 // CreateVolume implements openapi.StrictServerInterface.
@@ -211,6 +216,7 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.Copies, out.Hosts = volumeCopies(v.Copies), hostEntries(v.Hosts, nil)
+	out.Unreconciled, out.Differences = v.Unreconciled, differences(v.Differences)
 	out.Adopting, out.Origins = v.Adopting, originCopies(v.Origins)
 	for i, st := range v.Stores {
 		out.Stores[i] = openapi.VolumeStore{StoreID: st.StoreID, URL: st.URL}

@@ -116,6 +116,8 @@ func (s *Server) NextSnapshotTask(ctx context.Context, r openapi.NextSnapshotTas
 	if t := view.NextSnapshotTask(ctx, v.VolumeID, !b.NoReleases); t != nil {
 		answer.Task = &openapi.SnapshotTask{TaskID: t.TaskID, Kind: openapi.SnapshotTaskKind(t.Kind), SnapshotID: t.SnapshotID, Name: t.Name, SizeBytes: t.SizeBytes, Reconnect: t.Reconnect, Epoch: t.Epoch}
 	}
+	v, _ = view.Volume(v.VolumeID)
+	answer.Reconcile = v.Unreconciled
 	return answer, nil
 }
 

@@ -10,17 +10,12 @@ import (
 
 // OpenLog implements openapi.StrictServerInterface.
 func (s *Server) OpenLog(ctx context.Context, r openapi.OpenLogRequestObject) (openapi.OpenLogResponseObject, error) {
-	b := r.Body
-	ttl, err := leaseTTL(b.LeaseTTLSeconds)
+	request, err := openRequest(ctx, r.Log, r.Body)
 	if err != nil {
 		return nil, err
 	}
-	got, err := s.store.OpenLog(ctx, store.OpenLogRequest{
-		Log: r.Log, Name: b.Writer.Name, Host: b.Writer.Host, PID: int(b.Writer.PID),
-		Takeover: b.Takeover, TakeoverFrom: b.TakeoverFrom, Volume: b.Volume, Clone: b.Clone, KeepsClones: b.KeepsClones, HostEntry: b.HostEntry, Writes: b.Writes,
-		Socket: b.Socket, Holder: b.Holder, TenureEpoch: uint64(b.TenureEpoch), Rewrites: b.Rewrites, Recovering: b.Recovering, MinEpoch: uint64(b.MinEpoch),
-		TakesJobs: strings.Join(deref(b.TakesJobs), ","), LeaseTTL: ttl, IdempotencyKey: deref(r.Params.IdempotencyKey), ClientKey: clientKey(ctx, b.ClientKey),
-	})
+	request.IdempotencyKey = deref(r.Params.IdempotencyKey)
+	got, err := s.store.OpenLog(ctx, request)
 	if err != nil {
 		return nil, err
 	}
@@ -33,8 +28,27 @@ func (s *Server) OpenLog(ctx context.Context, r openapi.OpenLogRequestObject) (o
 	}, nil
 }
 
+func openRequest(ctx context.Context, log string, b *openapi.OpenLogRequest) (store.OpenLogRequest, error) {
+	ttl, err := leaseTTL(b.LeaseTTLSeconds)
+	return store.OpenLogRequest{
+		Log: log, Name: b.Writer.Name, Host: b.Writer.Host, PID: int(b.Writer.PID),
+		Takeover: b.Takeover, TakeoverFrom: b.TakeoverFrom, Volume: b.Volume, Clone: b.Clone, KeepsClones: b.KeepsClones, HostEntry: b.HostEntry, Writes: b.Writes,
+		Socket: b.Socket, Holder: b.Holder, TenureEpoch: uint64(b.TenureEpoch), Rewrites: b.Rewrites, Recovering: b.Recovering, MinEpoch: uint64(b.MinEpoch),
+		TakesJobs: strings.Join(deref(b.TakesJobs), ","), LeaseTTL: ttl, ClientKey: clientKey(ctx, b.ClientKey),
+	}, err
+}
+
 // RenewLog implements openapi.StrictServerInterface.
 func (s *Server) RenewLog(ctx context.Context, r openapi.RenewLogRequestObject) (openapi.RenewLogResponseObject, error) {
+	if r.Body.OpenedAs != nil {
+		opened, err := openRequest(ctx, r.Log, r.Body.OpenedAs)
+		if err == nil {
+			err = s.store.RegisterWriter(ctx, writerRef(r.Log, r.Body), opened)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 	got, err := s.store.Renew(ctx, writerRef(r.Log, r.Body))
 	if err != nil {
 		return nil, err

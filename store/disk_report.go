@@ -83,7 +83,7 @@ func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, 
 	gone, unsure := s.view.removedCopies(r, es[0].ModRevision)
 	next := r.record(&before)
 	next.Leaving = s.view.copiesToEvict(r, before.Leaving)
-	if next.SameReport(&before) && !unsure && len(gone) == 0 {
+	if next.SameReport(&before) && !unsure && len(gone) == 0 && !s.view.predatesRestore(es[0].ModRevision) {
 		return true, nil
 	}
 	ops := []clientv3.Op{put(es[0].Key, next)}

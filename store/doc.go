@@ -355,6 +355,19 @@
 // or from an ack quorum of the new members. If some members can't be found, the call returns
 // ErrSetBehind, because it is not safe to continue with the old set.
 //
+// # Restored records
+//
+// The transaction that starts a generation also writes a key whose revision tells restored volumes
+// from later ones. A restored volume is unreconciled until a client has sent what its object store
+// says (restore_volumes.go), and can't be deleted or moved until then. Servers never read a store.
+// ReconcileVolume compares that the volume and its earlier result are unchanged. Only a user ends a
+// difference, by setting the value; the same transaction rewrites the result. Unknown clones get
+// ordinary clone records (restore_clones.go).
+//
+// A writer that etcd has forgotten repeats its open request with a renewal. RegisterWriter records
+// that writer if the daemons confirm its epoch, and compares that the log is unchanged. Until then,
+// the daemons' reports of connected writers refuse deletions, commands and adoptions (restore_writers.go).
+//
 // # Leases
 //
 // Only its holder renews a lease, and a renewal causes no raft write. If a writer has lost its

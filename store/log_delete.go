@@ -76,6 +76,9 @@ func (s *Store) tryDeleteLog(ctx context.Context, id string, ifMatch int64, v *v
 // deleteLogChange returns the change that deletes a log's record and condemns its replicas, or nil
 // if the log has to be read again.
 func (s *Store) deleteLogChange(ctx context.Context, l *logEntries) (*setChange, error) {
+	if err := s.checkNoUnknownWriter(ctx, l); err != nil {
+		return nil, err
+	}
 	// All replicas are condemned, including those of a newer set. Replicas that can't be found stay
 	// in their pools, where an operator can remove them.
 	if adopted, err := s.adopt(ctx, l); adopted || err != nil && !errors.Is(err, ErrSetBehind) {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	caller "github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -71,6 +69,15 @@ func (s *Store) SetLogOwner(ctx context.Context, idOrName string, to Ownership, 
 }
 
 func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership) (bool, error) {
+	v, err := s.ownerVolume(ctx, l)
+	if err != nil {
+		return false, err
+	}
+	stored, err := s.readReconciliation(ctx, v)
+	if err != nil {
+		return false, err
+	}
+	settled := stored.settle(func(r *schema.ReconciledRecord) { r.Owners = "" })
 	next := l.rec
 	if to.Owner != "" {
 		next.Owner = to.Owner
@@ -79,7 +86,7 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 		next.Groups = slices.Compact(slices.Sorted(slices.Values(to.Groups)))
 	}
 	if next.Owner == l.rec.Owner && slices.Equal(next.Groups, l.rec.Groups) {
-		return true, nil
+		return s.commitIfAny(ctx, settled)
 	}
 	if l.writerRec != nil && !next.KeepsRightsOf(&l.rec) { // the writer would continue, but could not renew its lease
 		return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
@@ -88,7 +95,7 @@ func (s *Store) trySetLogOwner(ctx context.Context, l *logEntries, to Ownership)
 	if err != nil {
 		return false, err
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.writer.Unchanged()}, []clientv3.Op{put(l.log.Key, next), journalOp})
+	_, ok, err := s.commit(ctx, append(settled.cmps, l.log.Unchanged(), l.writer.Unchanged()), append(settled.ops, put(l.log.Key, next), journalOp))
 	return ok, err
 }
 

@@ -183,6 +183,9 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if w := l.writerRec; w != nil && !o.mayFence(w) {
 		return nil, &InUseError{LogID: l.id, Writer: w.Writer}
 	}
+	if err := s.spareUnknownWriter(ctx, o, l); err != nil {
+		return nil, err
+	}
 	if err := s.protectWaitingClones(ctx, o, l, owner); err != nil {
 		return nil, err
 	}

@@ -18,6 +18,9 @@ import (
 func (s *Store) establish(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
 		id, err := s.loadIdentity(ctx, newGeneration{})
+		if err == nil && id.generation > 0 { // else the view could show restored records without the restore
+			err = s.view.WaitRevision(ctx, id.mod)
+		}
 		if err == nil {
 			s.setIdentity(id)
 			return nil
@@ -92,7 +95,7 @@ func (s *Store) loadCluster(ctx context.Context, due newGeneration) (rec schema.
 			if err != nil {
 				return false, err
 			}
-			ops = append(ops, journalOp, put(schema.KeyRestored, schema.NewHeader(), clientv3.WithLease(lease)))
+			ops = append(ops, journalOp, put(schema.KeyRestored, schema.NewHeader(), clientv3.WithLease(lease)), put(schema.KeyLastRestore, schema.NewHeader()))
 		}
 		rec.EtcdID = etcdName(id.etcdID)
 		_, made, err := s.etcd.WriteOnce(ctx, []clientv3.Cmp{e.Unchanged()}, append(ops, put(schema.KeyCluster, rec)))

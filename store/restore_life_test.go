@@ -143,6 +143,9 @@ func TestAllocatedIsNotBelievedOfAnEarlierLife(t *testing.T) {
 	// there all the same: its bytes are free only when its daemon says so.
 	unopened := makeLog(t, s)
 	setBack(t, "another", s)
+	for _, r := range unopened.Replicas { // else the deletion waits for their reports
+		expire(t, s, schema.PrefixLive+r.DaemonID)
+	}
 	if err := s.DeleteLog(t.Context(), unopened.Name, 0); err != nil {
 		t.Fatal(err)
 	}

@@ -51,8 +51,13 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableVolumes:
 		return loadGuarded(t, e, func(rec *schema.VolumeRecord) {
 			t.setVolume(id, rec, e.ModRevision)
+			t.volumes[id].created = e.CreateRevision
 			t.logChanged(rec.LogID)
 		})
+	case schema.TableLastRestore:
+		t.restoredAt = e.ModRevision
+	case schema.TableReconciled:
+		return load(e, func(rec *schema.ReconciledRecord) { t.volumeRow(id).reconciled = rec })
 	case schema.TableBlockSizes:
 		return load(e, func(rec *schema.BlockSizeRecord) { t.volumeRow(id).blockSize = rec.Bytes })
 	case schema.TableVolumeReports:

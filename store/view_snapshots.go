@@ -85,7 +85,7 @@ func (v *View) checkOrSubscribe(volumeID string, look func(*tables, *volumeRow) 
 func (v *View) NextSnapshotTask(ctx context.Context, volumeID string, releases bool) *SnapshotTask {
 	var next *snapshotTaskRow
 	var clone *SnapshotTask
-	v.awaitSnapshots(ctx, volumeID, func(_ *tables, row *volumeRow) bool {
+	v.awaitSnapshots(ctx, volumeID, func(t *tables, row *volumeRow) bool {
 		if row == nil {
 			return true
 		}
@@ -98,7 +98,7 @@ func (v *View) NextSnapshotTask(ctx context.Context, volumeID string, releases b
 			}
 		}
 		clone = row.cloneTask(releases)
-		return next != nil || clone != nil
+		return next != nil || clone != nil || t.reconciliation(row).due // the answer tells the gateway
 	})
 	if next == nil {
 		return clone

@@ -49,6 +49,7 @@ type tables struct {
 	changes    []*Changes
 	made       time.Time // leases that expired earlier are not known
 	generation uint64    // the cluster generation
+	restoredAt int64     // the revision at which the last restore of etcd was detected, or 0
 
 	tasks map[string]*taskRow
 	// taskIDs has the IDs of all tasks, including removals of condemned replicas, sorted.

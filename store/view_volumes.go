@@ -19,6 +19,9 @@ type volumeRow struct {
 	hosts     *schema.HostsRecord
 	tasks     map[string]*snapshotTaskRow    // by ID
 	clones    map[string]*schema.CloneRecord // by ID
+
+	created    int64 // the revision
+	reconciled *schema.ReconciledRecord
 }
 
 func (t *tables) setVolume(id string, rec *schema.VolumeRecord, mod int64) {
@@ -86,6 +89,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out.LostGateway = t.lostGateway(id, v)
 	out.Origins = t.origins(id)
 	out.Adopting = v.rec.Adopted && v.report == nil
+	out.Unreconciled, out.Differences = t.reconciliation(v).due, t.differences(v)
 	out.Import = v.unfinishedImport()
 	if v.report != nil {
 		r := *v.report

@@ -68,6 +68,11 @@ type Volume struct {
 	Hosts []hostlist.Entry
 	// LostGateway is nil unless the volume should have a gateway, and has none.
 	LostGateway *LostGateway
+	// Unreconciled says that the volume's records are from a backup of etcd, and have not been compared
+	// with its object store since.
+	Unreconciled bool
+	// Differences has what that comparison has found, and no user has settled yet.
+	Differences []Difference
 	// Adopting says that the volume was adopted, and no gateway has opened its disk since.
 	Adopting  bool
 	CreatedAt time.Time

@@ -94,21 +94,29 @@ func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) er
 		if err := l.mayOwn(ctx); err != nil {
 			return false, err
 		}
+		stored, err := s.readReconciliation(ctx, v)
+		if err != nil {
+			return false, err
+		}
+		settled := stored.settle(func(r *schema.ReconciledRecord) { r.BlockSize = 0 })
 		switch now, err := s.readBlockSize(ctx, v.id); {
-		case err != nil || now == bytes:
-			return err == nil, err
+		case err != nil:
+			return false, err
+		case now == bytes:
+			return s.commitIfAny(ctx, settled)
 		case !v.rec.DeletingSince.IsZero():
 			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case bytes == stored.BlockSize: // a gateway has that size already
 		case l.unleased != nil:
 			return false, l.checkNotServed()
 		case l.writerRec != nil && !l.writerRec.Recovering:
 			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 		}
-		return s.trySetBlockSize(ctx, v, l, bytes)
+		return s.trySetBlockSize(ctx, v, l, bytes, settled)
 	})
 }
 
-func (s *Store) trySetBlockSize(ctx context.Context, v *volumeEntries, l *logEntries, bytes int) (bool, error) {
+func (s *Store) trySetBlockSize(ctx context.Context, v *volumeEntries, l *logEntries, bytes int, settled setChange) (bool, error) {
 	if err := s.checkNoMigration(ctx, v); err != nil {
 		return false, err
 	}
@@ -117,7 +125,7 @@ func (s *Store) trySetBlockSize(ctx context.Context, v *volumeEntries, l *logEnt
 		return false, err
 	}
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{v.volume.Unchanged(), l.writer.Unchanged()},
-		[]clientv3.Op{put(v.volume.Key, v.rec), putBlockSize(v.id, bytes), journalOp})
+		append(settled.cmps, v.volume.Unchanged(), l.writer.Unchanged()),
+		append(settled.ops, put(v.volume.Key, v.rec), putBlockSize(v.id, bytes), journalOp))
 	return ok, err
 }

@@ -39,7 +39,7 @@ func TestRetiredCopiesAfterARestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	setBack(t, "other", s)
-	r := ChangeCopiesRequest{Writer: ref(open(t, s, clone.Log.LogID, asGateway))}
+	r := ChangeCopiesRequest{Writer: ref(open(t, s, clone.Log.LogID, asGateway, takeover))}
 	if set := changed(t, s, clone, r); !changed(t, s, clone, ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Complete: idsOfCopies(set.Copies)}).Copies[0].Complete {
 		t.Fatal("the clone's own copies are not complete")
 	}

@@ -61,6 +61,9 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err
 		}
+		if err := s.checkNoUnknownLogInUse(ctx, r.Name); err != nil {
+			return nil, err
+		}
 	}
 	r.Log.Name = volumeLogPrefix + v.id
 	log, err := s.createLog(ctx, creation{req: r.Log, volume: &v})

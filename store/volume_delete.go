@@ -58,6 +58,12 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 	case !v.rec.DeletingSince.IsZero():
 		return true, nil
 	}
+	if err := s.checkNoUnknownWriter(ctx, l); err != nil {
+		return false, err
+	}
+	if err := s.checkReconciled(ctx, v); err != nil {
+		return false, err
+	}
 	if err := s.checkNoMigration(ctx, v); err != nil {
 		return false, err
 	}
@@ -111,7 +117,7 @@ func (v *volumeEntries) records() []clientv3.Op {
 		clientv3.OpDelete(schema.PrefixSnapshots + v.id), clientv3.OpDelete(schema.SnapshotTaskKey(v.id, ""), clientv3.WithPrefix()),
 		clientv3.OpDelete(schema.CloneKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixHosts + v.id),
 		clientv3.OpDelete(schema.GatewayKey(v.id, ""), clientv3.WithPrefix()), clientv3.OpDelete(schema.PrefixSnapshotChanges + v.id),
-		clientv3.OpDelete(schema.PrefixBlockSizes + v.id),
+		clientv3.OpDelete(schema.PrefixBlockSizes + v.id), clientv3.OpDelete(schema.PrefixReconciled + v.id),
 	}
 }
 

@@ -67,6 +67,13 @@ func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *s
 	case l.writerRec != nil:
 		return nil, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 	}
+	restored, err := s.readReconciliation(ctx, v)
+	if restored.due && err == nil { // the volume may have got a new log after the backup
+		err = s.checkNoUnknownLogInUse(ctx, v.rec.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
 	r.volume, r.old = v, l
 	rec.Owner, rec.Groups, rec.EpochsFrom = l.rec.Owner, l.rec.Groups, l.rec.LastEpoch()
 	change, err := s.deleteLogChange(ctx, l)

@@ -171,6 +171,9 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 		return nil, fmt.Errorf("volume %s was in that store before, and a gateway that was stopped then could still remove objects there: name another folder or prefix: %w",
 			v.rec.Name, ErrConflict)
 	}
+	if err := s.checkReconciled(ctx, v); err != nil {
+		return nil, err
+	}
 	change := &storeChange{stores: append(slices.Clone(stores), to), former: v.rec.Former}
 	noClones, err := s.checkNoClones(ctx, v, l)
 	if errors.Is(err, ErrConflict) {

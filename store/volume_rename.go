@@ -33,24 +33,30 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 		if err := l.mayOwn(ctx); err != nil {
 			return false, err
 		}
+		stored, err := s.readReconciliation(ctx, v)
+		if err != nil {
+			return false, err
+		}
+		settled := stored.settle(func(r *schema.ReconciledRecord) { r.Name = "" })
 		switch {
 		case v.rec.Name == name:
-			return true, nil
+			return s.commitIfAny(ctx, settled)
 		case l.extra[0].Exists():
 			return false, fmt.Errorf("volume %s: %w", name, ErrNameTaken)
 		case !v.rec.DeletingSince.IsZero():
 			return false, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
+		case name == stored.Name: // a gateway has that name already
 		case l.unleased != nil:
 			return false, l.checkNotServed()
 		case l.writerRec != nil && !l.writerRec.Recovering:
 			return false, &InUseError{LogID: l.id, Writer: l.writerRec.Writer}
 		}
-		return s.tryRename(ctx, v, l, name)
+		return s.tryRename(ctx, v, l, name, settled)
 	})
 }
 
 // tryRename commits the rename. l.extra has the entry of the new name.
-func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, name string) (bool, error) {
+func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, name string, settled setChange) (bool, error) {
 	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeRenamed, Volume: name, Detail: fmt.Sprintf("from %s to %s", v.rec.Name, name)})
 	if err != nil {
 		return false, err
@@ -58,11 +64,11 @@ func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, 
 	next, free := v.rec, l.extra[0]
 	next.Name = name
 	_, ok, err := s.commit(ctx,
-		[]clientv3.Cmp{v.volume.Unchanged(), free.Unchanged(), l.writer.Unchanged()},
-		[]clientv3.Op{
+		append(settled.cmps, v.volume.Unchanged(), free.Unchanged(), l.writer.Unchanged()),
+		append(settled.ops,
 			put(v.volume.Key, next), put(free.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id}),
-			clientv3.OpDelete(schema.PrefixVolumeNames + v.rec.Name), journalOp,
-		})
+			clientv3.OpDelete(schema.PrefixVolumeNames+v.rec.Name), journalOp,
+		))
 	return ok, err
 }
 

@@ -81,6 +81,9 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 	if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil { // otherwise the view may show deleted clones
 		return nil, err
 	}
+	if err := s.checkReconciled(ctx, v); err != nil {
+		return nil, err
+	}
 	if err := s.checkNoMigration(ctx, v); err != nil {
 		return nil, err
 	}

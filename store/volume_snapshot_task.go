@@ -88,9 +88,15 @@ type snapshotVolume struct {
 
 func (s *Store) readForSnapshot(ctx context.Context, idOrName string) (*snapshotVolume, error) {
 	v, err := s.readOwnVolume(ctx, idOrName)
-	if err == nil && !v.rec.DeletingSince.IsZero() {
+	if err != nil {
+		return nil, err
+	}
+	if !v.rec.DeletingSince.IsZero() {
 		return nil, fmt.Errorf("volume %s is being deleted: %w", v.rec.Name, ErrConflict)
 	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	_, err = s.checkName(ctx, v.volumeEntries)
 	return v, err
 }
 

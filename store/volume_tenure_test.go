@@ -100,7 +100,7 @@ func TestTenureAfterARestore(t *testing.T) {
 	c := serveOnH1(t)
 	c.restore()
 	c.entry = listHost(t, c.s, c.v, HostEnter, "h1")
-	c.must(c.hasTenure(hostlist.Tenure{}), answered(c.open(c.asHolder(c.holder, 1)), ErrSetBehind), answered(c.openForASnapshot(), ErrSetBehind))
+	c.must(c.hasTenure(hostlist.Tenure{}), answered(c.open(c.asHolder(c.holder, 1)), ErrSetBehind), answered(c.openForASnapshot(), ErrLogInUse))
 	c.report(1, false)
 	c.must(c.hasTenure(hostlist.Tenure{Holder: c.holder, Epoch: 1}))
 	c.report(4, true)

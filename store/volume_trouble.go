@@ -47,7 +47,7 @@ type VolumeSummary struct {
 	States               map[VolumeState]int
 	SizeBytes, UsedBytes int64
 	// Notable has, in no order, the volumes that have lost their gateway, whose last report names a
-	// problem, or that are idle while their object store lacks data.
+	// problem, that are idle while their object store lacks data, or whose records may be outdated.
 	Notable []Volume
 }
 
@@ -70,7 +70,8 @@ func (v *View) SumVolumes() VolumeSummary {
 		if r != nil {
 			out.UsedBytes += r.UsedBytes
 		}
-		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil {
+		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil ||
+			v.t.reconciliation(row).due || len(v.t.differences(row)) > 0 {
 			vol, _ := v.t.volume(id)
 			out.Notable = append(out.Notable, vol)
 		}

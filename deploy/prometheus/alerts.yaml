@@ -151,6 +151,20 @@ groups:
           summary: Volumes without a gateway have writes that are only in their logs
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-unstored
+      - alert: GravenVolumeUnreconciled
+        expr: max by (job, kind, severity) (graven_alarms{kind="volume-unreconciled"}) > 0
+        for: 5m
+        annotations:
+          summary: Volumes have not been compared with their stores since etcd was restored
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-unreconciled
+      - alert: GravenRecordOutdated
+        expr: max by (job, kind, severity) (graven_alarms{kind="record-outdated"}) > 0
+        for: 5m
+        annotations:
+          summary: The restored etcd differs from what stores and daemons have
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#record-outdated
       - alert: GravenStoreDisk
         expr: max by (job, kind, severity) (graven_alarms{kind="store-disk"}) > 0
         for: 10m

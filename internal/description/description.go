@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/gravenio/graven/openapi"
 )
@@ -54,6 +55,16 @@ func Of(v *openapi.Volume) *Description {
 		}
 	}
 	return d
+}
+
+// Matches reports whether the description has those values of a volume that its objects don't have.
+func (d *Description) Matches(v *openapi.Volume) bool {
+	return d.Name == v.Name && d.BlockSize == v.BlockSizeBytes && d.Owner == v.Log.Owner && slices.Equal(d.Groups, v.Log.Groups) && (d.Origin == nil) == (v.ClonedFrom == nil)
+}
+
+// IsNewerThan reports whether the stored description may be newer than a volume's record, because etcd was restored. Then it must not be replaced.
+func IsNewerThan(v *openapi.Volume) bool {
+	return v.Unreconciled || slices.ContainsFunc(v.Differences, func(d openapi.Difference) bool { return d.Kind != openapi.DifferenceClone })
 }
 
 // Object returns the name of a volume's description in a folder or a bucket.

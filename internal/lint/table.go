@@ -83,7 +83,7 @@ func Table() []Package {
 			"rdmaio/verbs", "replog", "volume/manage",
 		}, Tests: []string{"pmemlog/format"}},
 		{Path: "internal/testcluster", Imports: []string{
-			".", "agent", "internal/wait", "server", "store", "volume/copies", "volume/manage",
+			".", "agent", "internal/testport", "internal/wait", "server", "store", "volume/copies", "volume/manage",
 		}, Harness: true},
 		{Path: ".", Imports: []string{
 			"apiclient", "identity", "internal/fault", "internal/settings", "internal/textfile", "internal/words", "openapi",
@@ -112,7 +112,7 @@ func Table() []Package {
 			"apiclient", "internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/hostname",
 			"internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/socket", "internal/transfer", "internal/wait", "internal/words",
 			"openapi", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback",
-			"volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
+			"volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
 		}, Tests: []string{".", "pmemlog/format"}},
 		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},
 		{Path: "volume/internal/image", Imports: []string{
@@ -122,7 +122,7 @@ func Table() []Package {
 		{Path: "volume/internal/gateway", Imports: []string{
 			"apiclient", "internal/apicall", "internal/description", "internal/fault", "internal/imported", "internal/logopen", "internal/ports",
 			"internal/release", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio", "rdmaio/tcp", "replog",
-			"replog/core", "volume", "volume/control", "volume/format", "volume/hostlist", "volume/internal/feedback", "volume/internal/readcache", "volume/mirror",
+			"replog/core", "volume", "volume/control", "volume/copies", "volume/format", "volume/hostlist", "volume/internal/feedback", "volume/internal/readcache", "volume/mirror",
 			"volume/move", "volume/nbd", "volume/objects", "volume/serving",
 		}},
 		{Path: "volume/internal/owner", Imports: []string{"apiclient", "internal/apicall", "internal/fault", "internal/transfer", "internal/wait", "openapi", "volume/internal/feedback"}},

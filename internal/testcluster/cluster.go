@@ -36,6 +36,10 @@ type Cluster struct {
 
 	etcd *store.Embedded
 	ends []func() error // in the order of the starts
+
+	control *Cluster            // runs etcd and the agents' API server
+	listen  func() net.Listener // for that server; nil for any port
+	repairs bool                // the agents repair idle volumes, and have the default lease
 }
 
 // Main runs the tests of a package beside one cluster, and returns the exit status. It calls
@@ -67,6 +71,7 @@ func (c *Cluster) stop() (all error) {
 	for _, end := range slices.Backward(c.ends) {
 		all = errors.Join(all, end())
 	}
+	c.ends = nil
 	return all
 }
 
@@ -81,16 +86,12 @@ func (c *Cluster) start(dir string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTime)
 	defer cancel()
 	quiet := slog.New(slog.DiscardHandler)
-	etcd, err := store.StartEmbedded(context.Background(), filepath.Join(dir, "etcd"), store.EmbeddedOptions{Logger: quiet})
+	c.ends = append(c.ends, func() error { return c.control.stop() })
+	st, err := c.startControl(ctx, filepath.Join(dir, "etcd"))
 	if err != nil {
 		return err
 	}
-	c.ends = append(c.ends, etcd.Close)
-	c.etcd = etcd
-	st, err := c.startServer(ctx, quiet)
-	if err != nil {
-		return err
-	}
+	c.URL = c.control.URL
 	for i := range agents {
 		if err := c.startAgent(dir, fmt.Sprintf("d%d", i+1), quiet); err != nil {
 			return err
@@ -107,6 +108,17 @@ func (c *Cluster) start(dir string) error {
 	}
 }
 
+// startControl starts etcd in a folder, and the agents' API server.
+func (c *Cluster) startControl(ctx context.Context, dir string) (_ *store.Store, err error) {
+	quiet := slog.New(slog.DiscardHandler)
+	c.control = &Cluster{listen: c.listen}
+	if c.etcd, err = store.StartEmbedded(context.WithoutCancel(ctx), dir, store.EmbeddedOptions{Logger: quiet}); err != nil {
+		return nil, err
+	}
+	c.control.etcd, c.control.ends = c.etcd, []func() error{c.etcd.Close}
+	return c.control.startServer(ctx, quiet)
+}
+
 func (c *Cluster) startServer(ctx context.Context, log *slog.Logger) (*store.Store, error) {
 	st, err := store.New(c.etcd.Client, store.Options{Logger: log, Lease: c.etcd.Lease})
 	if err != nil {
@@ -116,8 +128,10 @@ func (c *Cluster) startServer(ctx context.Context, log *slog.Logger) (*store.Sto
 	if err != nil {
 		return nil, err
 	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
+	var ln net.Listener
+	if c.listen != nil {
+		ln = c.listen()
+	} else if ln, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		return nil, err
 	}
 	c.URL = "http://" + ln.Addr().String()
@@ -150,10 +164,16 @@ func (c *Cluster) startAgent(dir, id string, log *slog.Logger) error {
 	if _, err := copies.Format(disk); err != nil {
 		return err
 	}
-	a, err := agent.New(agent.Options{
+	o := agent.Options{
 		ID: id, Dir: filepath.Join(dir, id), Media: agent.MediaVolatile, PoolSize: poolSize, Endpoints: []string{c.URL},
 		StoreDir: disk, Labels: map[string]string{"host": id}, LeaseTTL: time.Minute, Logger: log, TakeJobs: c.takeJobs,
-	})
+	}
+	if c.repairs {
+		o.LeaseTTL, o.Tend = 0, func(ctx context.Context, volumeID string) error {
+			return c.asAgent(id, func(m *manage.Manager) error { return m.RepairCopies(ctx, volumeID, "agent "+id) })
+		}
+	}
+	a, err := agent.New(o)
 	if err != nil {
 		return err
 	}
@@ -163,6 +183,12 @@ func (c *Cluster) startAgent(dir, id string, log *slog.Logger) error {
 }
 
 func (c *Cluster) takeJobs(ctx context.Context, daemonID string) error {
+	return c.asAgent(daemonID, func(m *manage.Manager) error {
+		return m.TakeJobs(ctx, manage.AgentOptions{DaemonID: daemonID, TransferListen: "127.0.0.1:0"})
+	})
+}
+
+func (c *Cluster) asAgent(daemonID string, f func(*manage.Manager) error) error {
 	client, err := graven.Connect(graven.Config{API: c.URL, Via: "tcp", NoEnvironment: true})
 	if err != nil {
 		return err
@@ -172,5 +198,5 @@ func (c *Cluster) takeJobs(ctx context.Context, daemonID string) error {
 	if err != nil {
 		return err
 	}
-	return m.TakeJobs(ctx, manage.AgentOptions{DaemonID: daemonID, TransferListen: "127.0.0.1:0"})
+	return f(m)
 }

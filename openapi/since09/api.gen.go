@@ -22,11 +22,20 @@ import (
 type BlockSize = openapi.BlockSize
 type ClaimJobRequest = openapi.ClaimJobRequest
 type ClaimTransferRequest = openapi.ClaimTransferRequest
+type ClientKey = openapi.ClientKey
+type Clone = openapi.Clone
+type CloneHold = openapi.CloneHold
+type ClonedFrom = openapi.ClonedFrom
+type DaemonState = openapi.DaemonState
+type Difference = openapi.Difference
+type DifferenceKind = openapi.DifferenceKind
 type Epoch = openapi.Epoch
 type Extent = openapi.Extent
 type ExtentList = openapi.ExtentList
 type FailureDomain = openapi.FailureDomain
 type FieldProblem = openapi.FieldProblem
+type FormerStore = openapi.FormerStore
+type HostName = openapi.HostName
 type ID = openapi.ID
 type Job = openapi.Job
 type JobClaim = openapi.JobClaim
@@ -42,25 +51,46 @@ type JobState = openapi.JobState
 type JobUpload = openapi.JobUpload
 type JobVolume = openapi.JobVolume
 type KeyID = openapi.KeyID
+type LSN = openapi.LSN
 type Labels = openapi.Labels
+type Log = openapi.Log
+type LogCapacity = openapi.LogCapacity
+type LogState = openapi.LogState
+type LostGateway = openapi.LostGateway
 type Media = openapi.Media
 type Nonce = openapi.Nonce
 type OperatorID = openapi.OperatorID
+type OriginCopies = openapi.OriginCopies
 type PlacementProblem = openapi.PlacementProblem
 type PlacementRules = openapi.PlacementRules
 type Problem = openapi.Problem
 type ProblemType = openapi.ProblemType
+type ReconcileVolumeRequest = openapi.ReconcileVolumeRequest
 type RecordedJobRequest = openapi.RecordedJobRequest
+type Replica = openapi.Replica
+type ReplicaLacks = openapi.ReplicaLacks
+type ReplicaState = openapi.ReplicaState
+type ReplicaSummary = openapi.ReplicaSummary
+type RetiredVolume = openapi.RetiredVolume
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type SnapshotOf = openapi.SnapshotOf
+type Tenure = openapi.Tenure
 type TransferAcceptance = openapi.TransferAcceptance
 type TransferClaim = openapi.TransferClaim
 type Transport = openapi.Transport
 type UUID = openapi.UUID
+type UnfinishedImport = openapi.UnfinishedImport
+type Volume = openapi.Volume
+type VolumeCopy = openapi.VolumeCopy
+type VolumeCopyState = openapi.VolumeCopyState
 type VolumeFlattenedAnswer = openapi.VolumeFlattenedAnswer
 type VolumeFlattenedRequest = openapi.VolumeFlattenedRequest
+type VolumeHost = openapi.VolumeHost
+type VolumeReport = openapi.VolumeReport
 type VolumeSize = openapi.VolumeSize
+type VolumeState = openapi.VolumeState
+type VolumeStore = openapi.VolumeStore
 type Writer = openapi.Writer
 type WriterID = openapi.WriterID
 type Continue = openapi.Continue
@@ -94,6 +124,7 @@ type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
 type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
 type ClaimTransferJSONRequestBody = openapi.ClaimTransferJSONRequestBody
 type VolumeFlattenedJSONRequestBody = openapi.VolumeFlattenedJSONRequestBody
+type ReconcileVolumeJSONRequestBody = openapi.ReconcileVolumeJSONRequestBody
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
 type RequestEditorFn func(ctx context.Context, req *http.Request) error
@@ -311,6 +342,26 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
 	VolumeFlattened(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReconcileVolumeWithBody Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReconcileVolume Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolume(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListSnapshotChanges List the extents of a snapshot that hold data, or that have changed since an older snapshot
 	//
@@ -583,6 +634,46 @@ func (c *Client) VolumeFlattenedWithBody(ctx context.Context, volume VolumeRef, 
 // Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
 func (c *Client) VolumeFlattened(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewVolumeFlattenedRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReconcileVolumeWithBody Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *Client) ReconcileVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReconcileVolumeRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReconcileVolume Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *Client) ReconcileVolume(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReconcileVolumeRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1049,6 +1140,53 @@ func NewVolumeFlattenedRequestWithBody(server string, volume VolumeRef, contentT
 	return req, nil
 }
 
+// NewReconcileVolumeRequest calls the generic ReconcileVolume builder with application/json body
+func NewReconcileVolumeRequest(server string, volume VolumeRef, body ReconcileVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReconcileVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewReconcileVolumeRequestWithBody constructs an http.Request for the ReconcileVolume method, with any body, and a specified content type
+func NewReconcileVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/reconcile", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewListSnapshotChangesRequest constructs an http.Request for the ListSnapshotChanges method
 func NewListSnapshotChangesRequest(server string, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams) (*http.Request, error) {
 	var err error
@@ -1333,6 +1471,26 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
 	VolumeFlattenedWithResponse(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*VolumeFlattenedResponse, error)
+
+	// ReconcileVolumeWithBodyWithResponse Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error)
+
+	// ReconcileVolumeWithResponse Report what a volume's store has, after a restore of etcd
+	//
+	// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+	// server also records the other `differences`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+	ReconcileVolumeWithResponse(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error)
 
 	// ListSnapshotChangesWithResponse List the extents of a snapshot that hold data, or that have changed since an older snapshot
 	//
@@ -1994,6 +2152,89 @@ func (r VolumeFlattenedResponse) ContentType() string {
 	return ""
 }
 
+// ReconcileVolumeResponse503Headers the declared response headers of an HTTP 503 response for ReconcileVolume
+type ReconcileVolumeResponse503Headers struct {
+	RetryAfter int
+}
+
+type ReconcileVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Volume
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ReconcileVolumeResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ReconcileVolumeResponse) GetJSON200() *Volume {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ReconcileVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ReconcileVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ReconcileVolumeResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ReconcileVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ReconcileVolumeResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ReconcileVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReconcileVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReconcileVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReconcileVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ListSnapshotChangesResponse503Headers the declared response headers of an HTTP 503 response for ListSnapshotChanges
 type ListSnapshotChangesResponse503Headers struct {
 	RetryAfter int
@@ -2302,6 +2543,38 @@ func (c *ClientWithResponses) VolumeFlattenedWithResponse(ctx context.Context, v
 		return nil, err
 	}
 	return ParseVolumeFlattenedResponse(rsp)
+}
+
+// ReconcileVolumeWithBodyWithResponse Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *ClientWithResponses) ReconcileVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error) {
+	rsp, err := c.ReconcileVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReconcileVolumeResponse(rsp)
+}
+
+// ReconcileVolumeWithResponse Report what a volume's store has, after a restore of etcd
+//
+// The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+// server also records the other `differences`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/reconcile (the `ReconcileVolume` operationId).
+func (c *ClientWithResponses) ReconcileVolumeWithResponse(ctx context.Context, volume VolumeRef, body ReconcileVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*ReconcileVolumeResponse, error) {
+	rsp, err := c.ReconcileVolume(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReconcileVolumeResponse(rsp)
 }
 
 // ListSnapshotChangesWithResponse List the extents of a snapshot that hold data, or that have changed since an older snapshot
@@ -2900,6 +3173,80 @@ func ParseVolumeFlattenedResponse(rsp *http.Response) (*VolumeFlattenedResponse,
 	return response, nil
 }
 
+// ParseReconcileVolumeResponse parses an HTTP response from a ReconcileVolumeWithResponse call
+func ParseReconcileVolumeResponse(rsp *http.Response) (*ReconcileVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReconcileVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Volume
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ReconcileVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseListSnapshotChangesResponse parses an HTTP response from a ListSnapshotChangesWithResponse call
 func ParseListSnapshotChangesResponse(rsp *http.Response) (*ListSnapshotChangesResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -3000,6 +3347,9 @@ type ServerInterface interface {
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// ReconcileVolume Report what a volume's store has, after a restore of etcd
+	// (POST /v1/volumes/{volume}/reconcile)
+	ReconcileVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// ListSnapshotChanges List the extents of a snapshot that hold data, or that have changed since an older snapshot
 	// (GET /v1/volumes/{volume}/snapshots/{snapshot}/changes)
 	ListSnapshotChanges(w http.ResponseWriter, r *http.Request, volume VolumeRef, snapshot SnapshotRef, params ListSnapshotChangesParams)
@@ -3054,6 +3404,12 @@ func (_ Unimplemented) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 // VolumeFlattened Report that a clone no longer shares objects, and release its origins
 // (POST /v1/volumes/{volume}/flattened)
 func (_ Unimplemented) VolumeFlattened(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ReconcileVolume Report what a volume's store has, after a restore of etcd
+// (POST /v1/volumes/{volume}/reconcile)
+func (_ Unimplemented) ReconcileVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -3395,6 +3751,32 @@ func (siw *ServerInterfaceWrapper) VolumeFlattened(w http.ResponseWriter, r *htt
 	handler.ServeHTTP(w, r)
 }
 
+// ReconcileVolume operation middleware
+func (siw *ServerInterfaceWrapper) ReconcileVolume(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ReconcileVolume(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 // ListSnapshotChanges operation middleware
 func (siw *ServerInterfaceWrapper) ListSnapshotChanges(w http.ResponseWriter, r *http.Request) {
 
@@ -3587,6 +3969,9 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/flattened", wrapper.VolumeFlattened)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/reconcile", wrapper.ReconcileVolume)
 	})
 	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}/changes", wrapper.ListSnapshotChanges)
@@ -4427,6 +4812,109 @@ func (response VolumeFlatteneddefaultApplicationProblemPlusJSONResponse) VisitVo
 	return err
 }
 
+type ReconcileVolumeRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *ReconcileVolumeJSONRequestBody
+}
+
+type ReconcileVolumeResponseObject interface {
+	VisitReconcileVolumeResponse(w http.ResponseWriter) error
+}
+
+type ReconcileVolume200JSONResponse Volume
+
+func (response ReconcileVolume200JSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReconcileVolume400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response ReconcileVolume400ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReconcileVolume404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response ReconcileVolume404ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReconcileVolume409ApplicationProblemPlusJSONResponse Problem
+
+func (response ReconcileVolume409ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReconcileVolume503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response ReconcileVolume503ApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReconcileVolumedefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response ReconcileVolumedefaultApplicationProblemPlusJSONResponse) VisitReconcileVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type ListSnapshotChangesRequestObject struct {
 	Volume   VolumeRef   `json:"volume"`
 	Snapshot SnapshotRef `json:"snapshot"`
@@ -4559,6 +5047,9 @@ type StrictServerInterface interface {
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(ctx context.Context, request VolumeFlattenedRequestObject) (VolumeFlattenedResponseObject, error)
+	// ReconcileVolume Report what a volume's store has, after a restore of etcd
+	// (POST /v1/volumes/{volume}/reconcile)
+	ReconcileVolume(ctx context.Context, request ReconcileVolumeRequestObject) (ReconcileVolumeResponseObject, error)
 	// ListSnapshotChanges List the extents of a snapshot that hold data, or that have changed since an older snapshot
 	// (GET /v1/volumes/{volume}/snapshots/{snapshot}/changes)
 	ListSnapshotChanges(ctx context.Context, request ListSnapshotChangesRequestObject) (ListSnapshotChangesResponseObject, error)
@@ -4837,6 +5328,39 @@ func (sh *strictHandler) VolumeFlattened(w http.ResponseWriter, r *http.Request,
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(VolumeFlattenedResponseObject); ok {
 		if err := validResponse.VisitVolumeFlattenedResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// ReconcileVolume operation middleware
+func (sh *strictHandler) ReconcileVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request ReconcileVolumeRequestObject
+
+	request.Volume = volume
+
+	var body ReconcileVolumeJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ReconcileVolume(ctx, request.(ReconcileVolumeRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ReconcileVolume")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ReconcileVolumeResponseObject); ok {
+		if err := validResponse.VisitReconcileVolumeResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

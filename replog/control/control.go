@@ -10,6 +10,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -37,6 +38,13 @@ type Client struct {
 	name string
 	ttl  time.Duration
 	key  string
+	last *atomic.Pointer[opened]
+}
+
+// opened is a successful open.
+type opened struct {
+	writerID string
+	request  openapi.OpenLogRequest
 }
 
 var _ replog.Control = (*Client)(nil)
@@ -45,7 +53,7 @@ var _ replog.Control = (*Client)(nil)
 // command that runs the writer. ttl is how long the writer's lease is valid, in whole seconds; 0
 // means the server's default.
 func New(api API, name string, ttl time.Duration) *Client {
-	return &Client{api: api, name: name, ttl: ttl}
+	return &Client{api: api, name: name, ttl: ttl, last: new(atomic.Pointer[opened])}
 }
 
 // Proving returns a client whose grants are bound to a TLS key, given by its digest (tcp.Key's
@@ -54,7 +62,7 @@ func New(api API, name string, ttl time.Duration) *Client {
 // that serve without TLS accept them.
 func (c *Client) Proving(key string) *Client {
 	out := *c
-	out.key = key
+	out.key, out.last = key, new(atomic.Pointer[opened])
 	return &out
 }
 
@@ -66,7 +74,7 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		host = "unknown"
 	}
 	key := uuid.NewString()
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, openapi.OpenLogRequest{
+	body := openapi.OpenLogRequest{
 		LeaseTTLSeconds: openapi.LeaseTTL(c.ttl / time.Second),
 		MinEpoch:        int64(r.MinEpoch),
 		Takeover:        r.Takeover,
@@ -81,7 +89,8 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		Recovering:      r.Recovering || r.Reading,
 		ClientKey:       c.key,
 		Writer:          openapi.WriterInfo{Host: cmp.Or(r.Host, host), PID: int32(os.Getpid()), Name: c.name},
-	})
+	}
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
 	if err != nil {
 		return replog.Grant{}, err
 	}
@@ -91,6 +100,7 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 	if res.JSON200 == nil {
 		return replog.Grant{}, fmt.Errorf("the server answered %s without a body", res.Status())
 	}
+	c.last.Store(&opened{res.JSON200.WriterID, body})
 	return grantOf(res.JSON200)
 }
 
@@ -99,6 +109,10 @@ func (c *Client) Renew(ctx context.Context, g replog.Grant) (replog.Renewed, err
 	body := statusOf(g)
 	body.ClientKey = c.key
 	res, err := c.api.RenewLogWithResponse(asWriter(ctx), g.Log.String(), body)
+	if last := c.last.Load(); err == nil && openapi.IsProblem(openapi.Check(res), openapi.ProblemConflict) && last != nil && last.writerID == g.Writer {
+		body.OpenedAs = &last.request // a restored etcd may have forgotten the open
+		res, err = c.api.RenewLogWithResponse(asWriter(ctx), g.Log.String(), body)
+	}
 	if err != nil {
 		return replog.Renewed{}, err
 	}

@@ -65,6 +65,10 @@ type Snapshots struct {
 	changed  bool        // that has changed since the last list was sent
 
 	releases time.Time // from when on clones' snapshots are released
+
+	reconcile    func(context.Context) error // nil without Reconciling
+	restored     bool                        // the last answer has asked for it
+	unreconciled bool                        // its last call has failed
 }
 
 // NewSnapshots returns a Snapshots that has not reported anything yet. report reports the volume's newest checkpoint, such as a [Reporter]'s Now.
@@ -82,6 +86,7 @@ func (s *Snapshots) Reconnecting(disconnect func()) { s.grown = disconnect }
 // reported at once.
 func (s *Snapshots) Run(ctx context.Context) {
 	for ctx.Err() == nil {
+		s.reconcileIfAsked(ctx)
 		begun := time.Now()
 		task, err := s.next(ctx, taskWait, "")
 		switch {
@@ -97,7 +102,7 @@ func (s *Snapshots) Run(ctx context.Context) {
 			if r != nil && (r.Error == "" || ctx.Err() == nil) { // else the client learns that the gateway has ended
 				s.result = r
 			}
-		case time.Since(begun) < emptyPause:
+		case time.Since(begun) < emptyPause && (!s.restored || s.reconcile == nil):
 			pause(ctx, emptyPause)
 		}
 	}
@@ -119,9 +124,9 @@ func (s *Snapshots) Report(ctx context.Context, rolledBackTo string) error {
 }
 
 // retryAfter returns when to ask again. A server that refuses the request does so for long: it is of a release that does not have it, or
-// another gateway has the volume.
+// another gateway has the volume. A conflict ends soon, such as with a restored etcd that does not know this gateway yet.
 func retryAfter(err error) time.Duration {
-	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Status < http.StatusInternalServerError {
+	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Status < http.StatusInternalServerError && p.Problem.Type != openapi.ProblemConflict {
 		return NumbersEvery
 	}
 	return troubleEvery
@@ -164,6 +169,7 @@ func (s *Snapshots) next(ctx context.Context, wait time.Duration, rolledBackTo s
 	if rsp.JSON200 == nil {
 		return nil, nil
 	}
+	s.restored = rsp.JSON200.Reconcile && wait > 0
 	return rsp.JSON200.Task, nil
 }
 

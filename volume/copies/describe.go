@@ -47,6 +47,9 @@ func (d *Disk) Describe(id, text string) error {
 	return nil
 }
 
+// OnDescriptionRead has f called whenever a client reads a description, which the client may expect to change. f must not wait.
+func (d *Disk) OnDescriptionRead(f func()) { d.descriptionRead.Store(&f) }
+
 // readDescription returns the description in a copy's folder. It is empty if there is none, or it is damaged.
 func readDescription(root *os.Root, dir string) (about Description) {
 	if load(root, path.Join(dir, descriptionName), &about) != nil {
@@ -58,6 +61,9 @@ func readDescription(root *os.Root, dir string) (about Description) {
 func (h *handler) description(x *exchange) error {
 	if x.snapshot != "" {
 		return fmt.Errorf("%w: a clone may not read the description of its origin", ErrRights)
+	}
+	if read := h.disk.descriptionRead.Load(); read != nil {
+		(*read)()
 	}
 	return x.answer(readDescription(h.disk.root, x.copy.dir()))
 }

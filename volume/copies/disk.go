@@ -58,6 +58,8 @@ type Options struct {
 
 // Disk is a folder with copies.
 type Disk struct {
+	descriptionRead atomic.Pointer[func()]
+
 	dir    string
 	root   *os.Root // stays open, so all calls reach the same file system
 	lock   *os.File // the same folder
@@ -90,6 +92,7 @@ type Status struct {
 	Place            objects.Place // what kind of file system it is on; see Volatile
 	Size, Used, Free uint64        // bytes
 	FromLog          uint64        // bytes of objects that were built from replicas of logs since the disk was opened
+	FewInodes        bool          // the free inodes limit Free
 	// SlowRate is how many bytes a second the disk moves while that is too slow; else 0. See [Disk.WatchSpeed].
 	SlowRate uint64
 	// Err says why nothing can be stored on the disk now, and what to do about it.
@@ -219,6 +222,9 @@ func (d *Disk) Probe() error {
 func (d *Disk) Status() Status {
 	free, all, err := d.statfs()
 	s := Status{Incarnation: d.marker.Incarnation, Place: d.place, Size: d.sizeIn(all), FromLog: d.built.Load(), Err: cmp.Or(d.isThere(), err)}
+	if system, err := d.fileSystem(); err == nil {
+		s.FewInodes = hasFewInodes(&system)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s.SlowRate = d.speed.slow.Load()

@@ -78,7 +78,7 @@ func TestDiskWithoutInodesIsFull(t *testing.T) {
 	} {
 		all.Store(c.all)
 		left.Store(c.left)
-		if s := d.Status(); (s.Free == s.Size) != c.segment || s.Err != nil {
+		if s := d.Status(); (s.Free == s.Size) != c.segment || s.FewInodes == c.segment || s.Err != nil {
 			t.Errorf("%+v: the status is %+v", c, s)
 		}
 		for kind, fits := range map[format.Kind]bool{format.KindSegment: c.segment, format.KindCheckpoint: c.checkpoint} {

@@ -49,7 +49,7 @@ func (m *Manager) Changes(ctx context.Context, name SnapshotName, older string, 
 }
 
 func compareStored(ctx context.Context, c *gateway.Cluster, name SnapshotName, older string, from uint64, f func(off, n uint64) error) error {
-	v, err := c.Find(ctx, name.Volume)
+	v, err := findCurrent(ctx, c, name.Volume)
 	if err != nil {
 		return err
 	}

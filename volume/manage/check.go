@@ -64,7 +64,7 @@ func (r *CheckResult) Err() error {
 func (m *Manager) Check(ctx context.Context, name string) (_ *CheckResult, err error) {
 	defer classify(ctx, &err)
 	c := m.begin()
-	v, err := c.Find(ctx, name)
+	v, err := findCurrent(ctx, c, name)
 	if err != nil {
 		return nil, err
 	}

@@ -31,6 +31,9 @@ func (m *Manager) Delete(ctx context.Context, name string, o DeleteOptions) (_ *
 	defer classify(ctx, &err)
 	c := m.begin()
 	v, err := findAfterKilled(ctx, c, name)
+	if err == nil {
+		err = reconcileForDeletion(ctx, c, &v, &o)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -125,6 +128,9 @@ func (d *deletion) openFormer(ctx context.Context, f *openapi.FormerStore) (obje
 
 // describeDeleted marks the objects of a volume that was deleted before its clones.
 func (d *deletion) describeDeleted(ctx context.Context) {
+	if apicall.InCluster(d.v) {
+		d.AwaitDescribed(ctx, d.v.VolumeID, func(about *description.Description) bool { return about.Deleted })
+	}
 	if d.store == nil {
 		return
 	}

@@ -28,7 +28,8 @@ var (
 	ErrExists = errors.New("the name is taken")
 	// ErrInUse: a gateway, an operation, a guest or another host has the volume.
 	ErrInUse = replog.ErrInUse
-	// ErrLosesData: the operation would lose data, and the options don't allow that.
+	// ErrLosesData: the operation would lose data, and the options don't allow that. Or etcd was
+	// restored, and the volume's store contradicts its record; see [Manager.Reconcile].
 	ErrLosesData = errors.New("the operation would lose data")
 	// ErrUnfinished: the disk has only a part of an import.
 	ErrUnfinished = gateway.ErrUnfinished
@@ -70,6 +71,7 @@ func classify(ctx context.Context, failed *error) {
 	mark(ErrExists, problem(openapi.ProblemNameTaken) || is(volume.ErrSnapshotExists))
 	mark(ErrInUse, problem(openapi.ProblemLogInUse, openapi.ProblemOtherHost) || is(gateway.ErrInUse, socket.ErrInUse, serving.ErrElsewhere))
 	mark(ErrUnavailable, gateway.IsUnreachable(err) || logopen.LacksReplicas(err) || is(replog.ErrNoQuorum))
+	mark(ErrLosesData, is(gateway.ErrOutdated))
 	mark(ErrFull, is(volume.ErrFull, image.ErrNoRoom))
 	mark(ErrFenced, is(serving.ErrFenced, replog.ErrSuperseded))
 	mark(context.Cause(ctx), ctx.Err() != nil)

@@ -50,7 +50,7 @@ func (m *Manager) Flatten(ctx context.Context, name string, o FlattenOptions) (_
 		return nil, err
 	}
 	c := m.begin()
-	v, err := c.Find(ctx, name)
+	v, err := findCurrent(ctx, c, name)
 	if err != nil {
 		return nil, err
 	}

@@ -39,6 +39,9 @@ func (m *Manager) Move(ctx context.Context, name, store string) (_ *StoreResult,
 	}
 	c := m.begin()
 	v, err := c.Find(ctx, name)
+	if err == nil {
+		err = reconcileForMove(ctx, c, &v, store)
+	}
 	if err != nil {
 		return nil, err
 	}

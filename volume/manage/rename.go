@@ -15,12 +15,15 @@ type RenameResult struct {
 }
 
 // Rename gives a volume another name. No gateway may serve the volume, because its socket and its
-// export carry the name.
+// export carry the name, unless the rename repeats one that a restored etcd has forgotten.
 func (m *Manager) Rename(ctx context.Context, name, to string) (_ *RenameResult, err error) {
 	defer classify(ctx, &err)
 	c := m.begin()
 	v, err := findAfterKilled(ctx, c, name)
-	if err == nil && to != v.Name {
+	if err == nil {
+		reconcileIfPossible(ctx, c, &v)
+	}
+	if err == nil && to != v.Name && !isStored(&v, openapi.DifferenceName, to) {
 		err = c.NoGuest(&v, "")
 	}
 	if err != nil {
@@ -38,6 +41,7 @@ func (m *Manager) Rename(ctx context.Context, name, to string) (_ *RenameResult,
 		socket.RemoveLockFile(&v, true)
 	}
 	v.Name = to
+	settled(&v, openapi.DifferenceName)
 	c.Describe(ctx, &v)
 	return &RenameResult{resultOf(c, &v), former}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
@@ -34,14 +35,19 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	defer classify(ctx, &err)
 	c := m.begin()
 	v, err := c.Find(ctx, name)
+	if err == nil && o.Store == "" {
+		reconcileIfPossible(ctx, c, &v)
+	}
 	if err == nil && o.BlockSize != 0 {
 		err = setBlockSize(ctx, c, &v, o.BlockSize)
+		settled(&v, openapi.DifferenceBlockSize)
 	}
 	if err == nil && o.Store != "" {
 		err = setStore(ctx, c, &v, o.Store)
 	}
 	if err == nil && o.Owner != nil {
 		v.Log, err = apicall.SetOwner(ctx, c.API, v.Log.LogID, o.Owner)
+		settled(&v, openapi.DifferenceOwner)
 	}
 	if err != nil {
 		return nil, err
@@ -54,10 +60,10 @@ func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to
 	if v.BlockSizeBytes == 0 {
 		return fault.WithHint(errors.New("the API server is too old for --block-size"), "upgrade all API servers")
 	}
-	if v.BlockSizeBytes == to {
+	if v.BlockSizeBytes == to && gateway.RefuseDifferences(v, openapi.DifferenceBlockSize) == nil {
 		return nil
 	}
-	if err := c.MayRewrite(v, ""); err != nil {
+	if err := c.MayRewrite(v, ""); err != nil && v.BlockSizeBytes != to && !isStored(v, openapi.DifferenceBlockSize, strconv.Itoa(int(to))) {
 		return err
 	}
 	if _, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, v.VolumeID, openapi.ResizeVolumeRequest{BlockSizeBytes: to})); err != nil {
@@ -87,7 +93,7 @@ func setStore(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, store 
 	} else if err != nil {
 		return apicall.VolumeHint(err)
 	}
-	if v.State == openapi.VolumeServed {
+	if v.State == openapi.VolumeServed && gateway.RefuseDifferences(v, openapi.DifferenceStore) == nil {
 		c.Feedback.Infof("The volume's gateway uses %s until you restart it. If the store was copied, stop the gateway, copy what is new, and start it again.", v.Stores[0].URL)
 	}
 	v.Stores = []openapi.VolumeStore{moved}

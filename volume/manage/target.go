@@ -33,7 +33,7 @@ type target struct {
 }
 
 func findTarget(ctx context.Context, c *gateway.Cluster, name string) (*target, error) {
-	v, err := c.Find(ctx, name)
+	v, err := findCurrent(ctx, c, name)
 	if gateway.WasKilledHere(&v) { // an open takes the volume over
 		v.State, v.Log.Writer = openapi.VolumeIdle, nil
 	}

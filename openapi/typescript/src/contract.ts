@@ -763,6 +763,33 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/volumes/{volume}/reconcile": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report what a volume's store has, after a restore of etcd
+         * @description The server registers the clones that it does not know, so that nothing removes their objects. If the volume is `unreconciled`, the
+         *     server also records the other `differences`.
+         */
+        post: operations["reconcileVolume"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/volumes/{volume}/resize": {
         parameters: {
             query?: never;
@@ -2868,6 +2895,8 @@ export interface components {
             untested?: boolean;
             /** @description The daemon audits copies when an answer asks for it. Daemons of older releases don't. */
             audits?: boolean;
+            /** @description The file system has so few free inodes that they limit `free_bytes`. */
+            few_inodes?: boolean;
             /**
              * Format: int64
              * @description How fast the disk was in the daemon's last test, while that is too slow; else absent.
@@ -3325,6 +3354,13 @@ export interface components {
             stores: components["schemas"]["VolumeStore"][];
             /** @description For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads. */
             origins?: components["schemas"]["OriginCopies"][];
+            /**
+             * @description etcd was restored, and the volume has not been compared with its store since. Its name, size, snapshots and clones may be out of
+             *     date, and it can't be deleted or moved. Any open of the volume ends this state, as does `graven volume reconcile`.
+             */
+            unreconciled?: boolean;
+            /** @description What that comparison has found, until a user settles it. */
+            differences?: components["schemas"]["Difference"][];
             /** @description Its adoption is not finished, so no gateway can serve it. `graven volume adopt` finishes it. */
             adopting?: boolean;
             /**
@@ -3740,6 +3776,45 @@ export interface components {
             /** @description The store has nothing of the volume any more. */
             emptied?: boolean;
         };
+        /**
+         * @example {
+         *       "name": "db",
+         *       "block_size_bytes": 512
+         *     }
+         */
+        ReconcileVolumeRequest: {
+            /** @description The volume's log names another store than its record. The other members are ignored, and the volume stays `unreconciled`. */
+            moved?: boolean;
+            /** @description The name in the volume's description. Without it, the block size, the owners, `is_clone` and `deleted` are ignored. */
+            name?: components["schemas"]["ID"];
+            block_size_bytes?: components["schemas"]["BlockSize"];
+            owner?: string;
+            groups?: string[];
+            /** @description The description names an origin. */
+            is_clone?: boolean;
+            /** @description The description says that the volume was deleted before its clones. */
+            deleted?: boolean;
+            /** @description The clones for which the volume's newest checkpoint keeps snapshots. */
+            holds?: components["schemas"]["CloneHold"][];
+            /** @description The newest checkpoint in the store, from a client that has not opened the volume. */
+            checkpoint?: string;
+        };
+        CloneHold: {
+            clone_id: components["schemas"]["UUID"];
+            snapshot_id: components["schemas"]["UUID"];
+            /** @description The snapshot's name. */
+            snapshot: string;
+        };
+        /** @enum {string} */
+        DifferenceKind: "name" | "deleted" | "store" | "block-size" | "owner" | "flattened" | "clone";
+        /** @description A fact in which a volume's store contradicts the records of a restored etcd. */
+        Difference: {
+            kind: components["schemas"]["DifferenceKind"] | string;
+            /** @description The store's name, block size or owners of the volume, or the ID of the unknown clone. */
+            stored?: string;
+            /** @description The difference and its remedy, for users. */
+            detail: string;
+        };
         VolumeFlattenedRequest: {
             writer_id: components["schemas"]["WriterID"];
             epoch: components["schemas"]["Epoch"];
@@ -3888,6 +3963,8 @@ export interface components {
             epoch?: number;
         };
         NextSnapshotTask: {
+            /** @description etcd was restored. The gateway reports everything again, and then calls `reconcileVolume`. */
+            reconcile?: boolean;
             /** @description Absent if no client wants anything. */
             task?: components["schemas"]["SnapshotTask"];
         };
@@ -4040,6 +4117,11 @@ export interface components {
              */
             untouched?: boolean;
             activity?: components["schemas"]["WriterActivity"];
+            /**
+             * @description In a renewal after a conflict: the request with which this writer has opened the log. If a restored etcd has forgotten that open,
+             *     and the daemons report the writer's epoch as the highest, the server registers the writer again.
+             */
+            opened_as?: components["schemas"]["OpenLogRequest"];
         };
         /** @description What the writer has committed since its last request of this kind, for `getHistory`. Absent if that is nothing. */
         WriterActivity: {
@@ -4445,7 +4527,7 @@ export interface components {
             store_lag_seconds?: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -6437,6 +6519,49 @@ export interface operations {
                 };
             };
             /** @description Another writer has opened the volume since (superseded). The checkpoint is not registered, the volume has clones, or other clones need the emptied origin (conflict). */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    reconcileVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ReconcileVolumeRequest"];
+            };
+        };
+        responses: {
+            /** @description The volume, with its differences. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Volume"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The volume was changed concurrently; repeat the request. */
             409: {
                 headers: {
                     [name: string]: unknown;

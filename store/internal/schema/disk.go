@@ -61,6 +61,8 @@ type Disk struct {
 	SizeBytes int64 `json:"size_bytes"`
 	UsedBytes int64 `json:"used_bytes"`
 	FreeBytes int64 `json:"free_bytes"`
+	// FewInodes says that the free inodes of its file system limit FreeBytes.
+	FewInodes bool `json:"few_inodes,omitempty"`
 	// SlowRate is the disk's throughput in bytes per second while it is too slow; otherwise 0.
 	SlowRate int64 `json:"slow_bytes_per_second,omitempty"`
 	// Error says why the disk currently accepts no writes; "" if it does.

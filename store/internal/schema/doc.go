@@ -73,6 +73,8 @@
 //	jobqueues/new/<name>           JobQueueRecord         while a job creates a volume of that name
 //	jobagents/<daemon>             JobAgentRecord         the daemon's lease
 //	restored                       Header                 one minute from the start of a cluster generation
+//	lastrestore                    Header                 permanent; keys of lower revisions are from a backup
+//	reconciled/<volume>            ReconciledRecord       the volume's
 //
 //	operators/<task>               TaskRecord             at least OperatorTTL after the task ends
 //	planner                        PlannerRecord          permanent

@@ -60,6 +60,8 @@ func TestStoredBytes(t *testing.T) {
 		sample[JobQueueRecord](t, PrefixJobQueues),
 		sample[JobAgentRecord](t, PrefixJobAgents),
 		sample[Header](t, KeyRestored),
+		sample[Header](t, KeyLastRestore),
+		sample[ReconciledRecord](t, PrefixReconciled),
 	}, "\n"))
 }
 

@@ -46,6 +46,8 @@ const (
 	TableJobDeadlines    = "jobdeadlines"
 	TableJobAgents       = "jobagents"
 	TableRestored        = "restored"
+	TableLastRestore     = "lastrestore"
+	TableReconciled      = "reconciled"
 )
 
 // The keys, and the prefixes to which an ID is appended.
@@ -95,6 +97,8 @@ const (
 	PrefixJobDeadlines    = Prefix + TableJobDeadlines + "/"
 	PrefixJobAgents       = Prefix + TableJobAgents + "/"
 	KeyRestored           = Prefix + TableRestored
+	KeyLastRestore        = Prefix + TableLastRestore
+	PrefixReconciled      = Prefix + TableReconciled + "/"
 )
 
 // CondemnedKey returns the key of a CondemnedRecord.

@@ -58,13 +58,14 @@ func (g *Gateway) Flatten(ctx context.Context, o volume.FlattenOptions, say *fee
 	return nil
 }
 
-// describeFlat removes the origin from the volume's description in a folder or a bucket.
+// describeFlat removes the origin from the volume's description.
 func (g *Gateway) describeFlat(ctx context.Context, v openapi.Volume) {
 	place := g.store.Current()
-	if place.Kept {
+	v.ClonedFrom, v.SizeBytes = nil, int64(g.Volume.Size())
+	if place.Kept || description.IsNewerThan(&v) {
+		g.Describe(ctx, &v)
 		return
 	}
-	v.ClonedFrom, v.SizeBytes = nil, int64(g.Volume.Size())
 	if err := PutDescription(ctx, place.Store, description.Of(&v)); err != nil {
 		g.Logger.Info("the volume's description in its store still names its origin; the next gateway updates it", "err", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/mirror"
+	"github.com/gravenio/graven/volume/move"
 )
 
 // Monitor measures a volume while a [Server] has it open.
@@ -62,6 +63,9 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 		o.Observe = g.monitor.Observe
 	}
 	vol, err := g.openOrRecover(ctx, o)
+	if errors.Is(err, move.ErrElsewhere) {
+		g.noteMoved(ctx, &g.Record)
+	}
 	if err != nil {
 		return g.explainOpen(ctx, err)
 	}
@@ -71,12 +75,16 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 	g.Reporter.Copying(g.Copying)
 	g.Snapshots = control.NewSnapshots(g.API, g.who, vol, g.Reporter.Now, g.Logger)
 	g.Snapshots.Moving(g.follow)
+	g.Snapshots.Reconciling(func(ctx context.Context) error {
+		_, err := g.reconcile(ctx)
+		return err
+	})
 	g.emptyFormer(ctx)
 	g.Reporter.Recorded(func(ctx context.Context) (*openapi.Volume, error) {
 		v, err := g.Find(ctx, g.Record.VolumeID)
 		return &v, err
 	}, vol.Reported)
-	return nil
+	return g.checkRestored(ctx)
 }
 
 // openOrRecover opens the volume's disk, after a recovery if the options allow a recovery and the disk needs it.

@@ -15,6 +15,9 @@ import (
 
 // openStores opens the stores that the volume's record names: two while the volume is being moved.
 func (g *Gateway) openStores(ctx context.Context) error {
+	if err := g.mayOpenRestored(); err != nil {
+		return err
+	}
 	id, _ := format.ParseID(g.Record.VolumeID) // it is checked when the volume is opened
 	var places []move.Place
 	for i := range g.Record.Stores {

@@ -40,6 +40,7 @@ func newLs(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			noteOutdated(a, list.Items...)
 			return a.Show(body, func(t *ui.Table) { volumeRows(t, list.Items, now) })
 		},
 	}

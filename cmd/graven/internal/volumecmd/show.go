@@ -33,6 +33,7 @@ func newShow(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			noteOutdated(a, v)
 			return a.Show(rsp.Body, func(t *ui.Table) { volumeDetails(t, &v) })
 		},
 	}
@@ -44,6 +45,9 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	t.Row("state", v.State)
 	if v.Adopting {
 		t.Row("adoption", fmt.Sprintf("not finished: repeat `graven volume adopt %s`", v.Name))
+	}
+	for _, d := range v.Differences {
+		t.Row("outdated", d.Detail)
 	}
 	t.Row("size", words.Size(v.SizeBytes))
 	if v.BlockSizeBytes != 0 {

@@ -100,6 +100,7 @@ FREES is a lower bound for a snapshot that precedes a snapshot with clones.`,
 			if err != nil {
 				return err
 			}
+			noteOutdated(a, v)
 			rsp, err := apicall.Checked(api.ListSnapshotsWithResponse(cmd.Context(), v.VolumeID))
 			if err != nil {
 				return apicall.OlderServer(err)

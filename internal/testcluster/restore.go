@@ -1,0 +1,63 @@
+package testcluster
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"go.uber.org/zap"
+
+	"github.com/gravenio/graven/internal/testport"
+)
+
+// Restorable runs a cluster for one test, which may back up and restore its etcd.
+func Restorable(t *testing.T) *Cluster {
+	t.Helper()
+	address, dir := testport.Reserve(t), t.TempDir()
+	c := &Cluster{repairs: true, listen: func() net.Listener { return testport.Listen(t, address) }}
+	t.Cleanup(func() {
+		if err := c.stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := c.start(dir); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// Backup saves a snapshot of etcd, and returns its path.
+func (c *Cluster) Backup(t *testing.T) string {
+	t.Helper()
+	r, err := c.etcd.Client.SnapshotWithVersion(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "snapshot")
+	b, err := io.ReadAll(r.Snapshot)
+	if err = errors.Join(err, r.Snapshot.Close(), os.WriteFile(path, b, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// Restore replaces etcd as the manual says, and restarts the API server. Agents and gateways keep
+// running. Restore does not wait until they have noticed.
+func (c *Cluster) Restore(t *testing.T, backup string) {
+	t.Helper()
+	const peer = "http://127.0.0.1:0"
+	dir := t.TempDir()
+	err := errors.Join(c.control.stop(), snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
+		SnapshotPath: backup, OutputDataDir: filepath.Join(dir, "data"), Name: "graven", PeerURLs: []string{peer}, InitialCluster: "graven=" + peer, InitialClusterToken: dir,
+	}))
+	if err == nil {
+		_, err = c.startControl(t.Context(), dir)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}

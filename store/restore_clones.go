@@ -1,0 +1,98 @@
+package store
+
+import (
+	"context"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// A clone that etcd has forgotten gets a clone record under its origin, but no volume record. So
+// every rule that protects clones protects it, on older servers too, until it is adopted.
+
+// Hold says that a volume's checkpoint keeps a snapshot for a clone.
+type Hold struct{ CloneID, SnapshotID, Snapshot string }
+
+// registerHolds makes the records of a volume's unknown clones match its holds.
+func (s *Store) registerHolds(ctx context.Context, v *volumeEntries, l *logEntries, holds []Hold) (bool, error) {
+	for rev := l.asOf.revision; ; {
+		if err := s.view.WaitRevision(ctx, rev); err != nil {
+			return false, err
+		}
+		ops, seen := s.view.holdChanges(v.id, holds)
+		if len(ops) == 0 {
+			return true, nil
+		}
+		made, ok, err := s.commit(ctx, []clientv3.Cmp{v.volume.Unchanged(), noNewerClone(v.id, seen)}, ops[:min(len(ops), resultsPerTxn)])
+		if !ok {
+			return false, err
+		}
+		rev = made
+	}
+}
+
+func (v *View) holdChanges(volumeID string, holds []Hold) (ops []clientv3.Op, seen int64) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	row := v.t.volumes[volumeID]
+	if row == nil || row.rec == nil {
+		return nil, v.revision
+	}
+	mayExist, held := v.t.mayBeStored(row.rec), map[string]bool{}
+	for _, h := range holds {
+		known := v.t.knowsVolume(h.CloneID)
+		if held[h.CloneID] || !known && !mayExist(h.CloneID) {
+			continue
+		}
+		held[h.CloneID] = true
+		if c := row.clones[h.CloneID]; c == nil && !known || c != nil && c.AwaitsHold() {
+			o := &VolumeOrigin{SnapshotID: h.SnapshotID, Snapshot: h.Snapshot}
+			ops = append(ops, put(schema.CloneKey(volumeID, h.CloneID), newCloneRecord(o, v.t.volumeName(h.CloneID, "volume-"+h.CloneID[:8]), schema.CloneHeld)))
+		}
+	}
+	for _, id := range v.t.unknownClones(row) {
+		if !held[id] {
+			ops = append(ops, clientv3.OpDelete(schema.CloneKey(volumeID, id)))
+		}
+	}
+	return ops, v.revision
+}
+
+// mayBeStored returns a test of whether an unknown clone of a volume may have objects. A hold
+// outlasts its clone until the origin has a gateway. In a folder or a bucket, the client has looked.
+func (t *tables) mayBeStored(origin *schema.VolumeRecord) func(cloneID string) bool {
+	unsure, stored := origin.Stores[0].URL != ClusterStore, map[string]bool{}
+	for _, daemonID := range t.diskOwners {
+		disk := t.disks[daemonID]
+		unsure = unsure || disk.mod < t.restoredAt || disk.rec.Error != ""
+		for _, c := range t.unlisted(daemonID) {
+			stored[c.VolumeID] = true
+		}
+	}
+	return func(cloneID string) bool { return unsure || stored[cloneID] }
+}
+
+// predatesRestore reports whether a record of this revision has come from a backup.
+func (v *View) predatesRestore(rev int64) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return rev < v.t.restoredAt
+}
+
+func (t *tables) knowsVolume(id string) bool {
+	v := t.volumes[id]
+	return v != nil && v.rec != nil || t.retired[id] != nil
+}
+
+// unknownClones returns the sorted IDs of a volume's clones that have yet to be adopted.
+func (t *tables) unknownClones(v *volumeRow) (ids []string) {
+	for id, c := range v.clones {
+		if c.State == schema.CloneHeld && !t.knowsVolume(id) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}

@@ -1,0 +1,207 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// StoredVolume is what a client has found about a volume in the volume's object store.
+type StoredVolume struct {
+	// Moved says that the volume's log names another store than its record. The other fields are ignored then.
+	Moved bool
+	// Name is "" if the store has no description. Then the next four fields are ignored.
+	Name      string
+	BlockSize int
+	Ownership
+	IsClone bool
+	// Deleted says that only its clones need the volume's objects.
+	Deleted bool
+	// Holds has the clones for which the volume keeps snapshots.
+	Holds []Hold
+	// Checkpoint names the newest checkpoint of a volume that can't be opened; otherwise it is "".
+	Checkpoint string
+}
+
+func (f *StoredVolume) check() error {
+	var errs []error
+	if f.Name != "" {
+		errs = append(errs, checkLogName(f.Name), f.checkIfSet())
+	}
+	if len(f.Checkpoint) > maxCheckpoint {
+		return invalid("checkpoint", "must have at most %d bytes, not %d", maxCheckpoint, len(f.Checkpoint))
+	}
+	for _, h := range f.Holds {
+		errs = append(errs, checkUUID("holds.clone_id", h.CloneID), checkUUID("holds.snapshot_id", h.SnapshotID), checkSnapshotName("holds.snapshot", h.Snapshot))
+	}
+	return cmp.Or(errs...)
+}
+
+// reconciliation says how far a volume's records can be trusted.
+type reconciliation struct {
+	schema.ReconciledRecord      // zero unless it is of this cluster generation
+	due                     bool // the records are from a backup, and have not been compared with the store
+	entry                   etcd.Entry
+}
+
+// reconciliationOf returns the state of a volume whose record is older than the last restore.
+func reconciliationOf(v *schema.VolumeRecord, rec *schema.ReconciledRecord, generation uint64) reconciliation {
+	switch {
+	case !v.DeletingSince.IsZero():
+		return reconciliation{}
+	case rec == nil || rec.Generation < generation:
+		return reconciliation{due: true}
+	}
+	return reconciliation{ReconciledRecord: *rec, due: rec.MovedFrom != ""}
+}
+
+func (t *tables) reconciliation(v *volumeRow) reconciliation {
+	if v.rec == nil || v.created >= t.restoredAt {
+		return reconciliation{}
+	}
+	return reconciliationOf(v.rec, v.reconciled, t.generation)
+}
+
+// readReconciliation reads the state of a volume, which may be nil, from etcd.
+func (s *Store) readReconciliation(ctx context.Context, v *volumeEntries) (reconciliation, error) {
+	id := s.knownIdentity()
+	if v == nil || id == nil || id.generation == 0 {
+		return reconciliation{}, nil
+	}
+	es, _, err := s.read(ctx, schema.KeyLastRestore, schema.PrefixReconciled+v.id)
+	if err != nil || v.volume.CreateRevision >= es[0].ModRevision {
+		return reconciliation{}, err
+	}
+	rec, err := decodeIf[schema.ReconciledRecord](es[1])
+	r := reconciliationOf(&v.rec, &rec, id.generation)
+	r.entry = es[1]
+	return r, err
+}
+
+// settle returns the change that ends a difference, because a user has set the value. The change is
+// empty if forget removes nothing.
+func (r *reconciliation) settle(forget func(*schema.ReconciledRecord)) setChange {
+	next := r.ReconciledRecord
+	if forget(&next); next == r.ReconciledRecord {
+		return setChange{}
+	}
+	return setChange{[]clientv3.Cmp{r.entry.Unchanged()}, []clientv3.Op{put(r.entry.Key, next)}}
+}
+
+// commitIfAny commits a change unless it is empty.
+func (s *Store) commitIfAny(ctx context.Context, c setChange) (bool, error) {
+	if len(c.ops) == 0 {
+		return true, nil
+	}
+	_, ok, err := s.commit(ctx, c.cmps, c.ops)
+	return ok, err
+}
+
+// checkName returns ErrConflict if the store has another name for the volume: the client may mean
+// another volume.
+func (s *Store) checkName(ctx context.Context, v *volumeEntries) (reconciliation, error) {
+	r, err := s.readReconciliation(ctx, v)
+	if err == nil && r.Name != "" {
+		err = &messageError{ErrConflict, renamed(v.rec.Name, r.Name).Detail}
+	}
+	return r, err
+}
+
+// checkReconciled must pass before a volume's objects are removed from their store.
+func (s *Store) checkReconciled(ctx context.Context, v *volumeEntries) error {
+	r, err := s.checkName(ctx, v)
+	if err == nil && r.due {
+		return &messageError{ErrConflict, fmt.Sprintf("etcd was restored, so volume %s may have clones, snapshots or a name that the cluster does not know: run `graven volume reconcile %[1]s` first", v.rec.Name)}
+	}
+	return err
+}
+
+// ReconcileVolume compares a volume's records with what a client has found in its object store. It
+// registers the clones that etcd does not know. The first successful call after a restore of etcd
+// also records the other differences; see [Volume.Differences].
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrConflict (retry); ErrUnavailable.
+func (s *Store) ReconcileVolume(ctx context.Context, idOrName string, found StoredVolume) error {
+	if err := found.check(); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return etcd.Retry(ctx, fmt.Errorf("reconcile volume %s: %w", clip(idOrName), ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixVolumeReports+v.id)
+		if err != nil {
+			return false, err
+		}
+		if err := s.mayWrite(ctx, l, true); err != nil {
+			return false, err
+		}
+		if !found.Moved {
+			if ok, err := s.registerHolds(ctx, v, l, found.Holds); !ok {
+				return false, err
+			}
+		}
+		return s.tryReconcile(ctx, v, l, &found)
+	})
+}
+
+// tryReconcile records the differences. l has the volume's report as its extra entry.
+func (s *Store) tryReconcile(ctx context.Context, v *volumeEntries, l *logEntries, found *StoredVolume) (bool, error) {
+	r, err := s.readReconciliation(ctx, v)
+	if err != nil || !r.due {
+		return err == nil, err
+	}
+	id, err := s.identityIn(ctx, l.asOf)
+	if err != nil {
+		return false, err
+	}
+	blockSize, err := s.readBlockSize(ctx, v.id)
+	if err != nil {
+		return false, err
+	}
+	rec := found.compare(&v.rec, &l.rec, blockSize)
+	rec.Generation = id.generation
+	c := setChange{[]clientv3.Cmp{v.volume.Unchanged(), r.entry.Unchanged()}, []clientv3.Op{put(r.entry.Key, rec)}}
+	if found.Checkpoint != "" && !found.Moved && l.writerRec == nil {
+		report, err := decodeIf[schema.VolumeReportRecord](l.extra[0])
+		if err != nil {
+			return false, err
+		}
+		report.Header, report.Checkpoint, report.LastSegment = schema.NewHeader(), found.Checkpoint, ""
+		c.cmps, c.ops = append(c.cmps, l.log.Unchanged()), append(c.ops, put(l.extra[0].Key, report))
+	}
+	return s.commitIfAny(ctx, c)
+}
+
+func (f *StoredVolume) compare(v *schema.VolumeRecord, l *schema.LogRecord, blockSize int) schema.ReconciledRecord {
+	rec := schema.ReconciledRecord{Header: schema.NewHeader()}
+	if f.Moved {
+		rec.MovedFrom = v.Stores[0].StoreID
+	}
+	if f.Name == "" || f.Moved {
+		return rec
+	}
+	if f.Name != v.Name {
+		rec.Name = f.Name
+	}
+	if rec.Deleted = f.Deleted; f.Deleted {
+		return rec
+	}
+	if f.BlockSize != blockSize {
+		rec.BlockSize = f.BlockSize
+	}
+	if f.Owner != l.Owner || !slices.Equal(f.Groups, l.Groups) {
+		rec.Owners = describeOwnership(&schema.LogRecord{Owner: f.Owner, Groups: f.Groups})
+	}
+	rec.Flattened = v.Origin != nil && !f.IsClone
+	return rec
+}
