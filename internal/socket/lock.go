@@ -98,7 +98,7 @@ func (l *Lock) Last(volumeID string) Record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.last.VolumeID != volumeID {
-		return Record{}
+		return Record{Memory: l.last.ForAnotherVolume()}
 	}
 	return l.last
 }
@@ -108,7 +108,7 @@ func (l *Lock) Update(volumeID string, change func(*Record)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.last.VolumeID != volumeID {
-		l.last = Record{VolumeID: volumeID, MemoryID: rand.Uint32()}
+		l.last = Record{VolumeID: volumeID, MemoryID: rand.Uint32(), Memory: l.last.ForAnotherVolume()}
 	}
 	l.last.PID, l.last.Gone = os.Getpid(), false
 	change(&l.last)

@@ -85,7 +85,7 @@ func RemoveLockFile(v *openapi.Volume, renamed bool) {
 		l, err := Acquire(socket, true)
 		switch {
 		case err != nil: // a gateway runs there
-		case l.last.VolumeID == v.VolumeID && !l.last.HasClients() && (!renamed || l.last.WriterID == ""):
+		case l.last.VolumeID == v.VolumeID && len(l.last.ForAnotherVolume().Clients) == 0 && (!renamed || l.last.WriterID == ""):
 			_ = l.remove()
 		default:
 			_ = l.Release()

@@ -69,6 +69,12 @@ func TestStaleGuestNeverWrites(t *testing.T) {
 			a.startGateway(socketIn(a.t))()
 		}, false},
 		"another host, then a program": {func(a, b *disk, _ manage.GatewayOptions) { b.writeElsewhere(); a.want(2, 0, 4096) }, false},
+		"another volume of its name": {func(a, _ *disk, _ manage.GatewayOptions) {
+			ctx := a.t.Context()
+			get(a.RemoveHost(ctx, a.name, "", ""))(a.t)
+			get(a.Delete(ctx, a.name, manage.DeleteOptions{}))(a.t)
+			get(a.Create(ctx, a.name, small(16<<20)))(a.t)
+		}, false},
 		"a failed migration, then another host": {func(a, b *disk, at manage.GatewayOptions) {
 			stop := a.startGateway(at)
 			b.list(openapi.HostJoin)

@@ -44,6 +44,17 @@ func (m Memory) HasClients() bool {
 	return slices.ContainsFunc(m.Clients, func(p Process) bool { return !p.Left && !p.Tool && !p.hasEnded() })
 }
 
+// ForAnotherVolume returns what the gateway of another volume on the socket has to know: the guests that may still connect there are stale.
+func (m Memory) ForAnotherVolume() (next Memory) {
+	for _, p := range m.Clients {
+		if !p.Tool && !p.hasEnded() {
+			p.Left = true
+			next.Clients = append(next.Clients, p)
+		}
+	}
+	return next
+}
+
 // Process is a client's process.
 type Process struct {
 	PID   int    `json:"pid"`             // 0 for all that can't be seen from here, as from a container
