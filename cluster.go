@@ -140,7 +140,7 @@ func Connect(cfg Config) (*Cluster, error) {
 		if t, err = identity.LoadClient(files, cfg.Logger); err != nil {
 			return nil, fmt.Errorf("graven: %w", err)
 		}
-		o.DialTLS, o.TLS = t.DialContext, t.Client("") // a transport dials itself behind a proxy, and sets the host
+		o.DialTLS, o.CurrentTLS = t.DialContext, t.CurrentClient // a transport dials itself behind a proxy, and sets the host
 	}
 	if cfg.hasToken() {
 		if _, err := cfg.token(); err != nil {

@@ -17,7 +17,7 @@ import (
 type Client struct {
 	o       Options
 	http    *http.Client
-	own     *http.Transport // nil if Options.Transport is set
+	own     *renewing // nil if Options.Transport is set
 	servers *servers
 	api     *openapi.ClientWithResponses
 }
@@ -41,7 +41,7 @@ func New(addresses []string, o Options) (*Client, error) {
 	c := &Client{o: o, servers: newServers(urls)}
 	rt := o.Transport
 	if rt == nil {
-		c.own = o.transport()
+		c.own = newRenewing(o)
 		rt = c.own
 	}
 	c.http = &http.Client{Transport: rt, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}

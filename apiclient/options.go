@@ -31,6 +31,10 @@ type Options struct {
 	// replacing authorities and certificates without a restart.
 	DialTLS func(ctx context.Context, network, address string) (net.Conn, error)
 
+	// CurrentTLS, if set, replaces TLS, and is called for each request. When it returns another
+	// pointer than before, the client gives up its connections, so that it follows a renewal at once.
+	CurrentTLS func() *tls.Config
+
 	// Token returns the bearer token for a request, or "" for none. It is called for each
 	// attempt, so that the token can change. If nil, requests have no token.
 	Token func() (string, error)
@@ -47,7 +51,7 @@ type Options struct {
 	StreamIdle time.Duration
 
 	// Transport, if set, replaces the client's own transport. The client then ignores TLS,
-	// DialTLS and DialTimeout, and Close does not close its connections.
+	// CurrentTLS, DialTLS and DialTimeout, and Close does not close its connections.
 	Transport http.RoundTripper
 
 	// Logger gets a message at level debug when a server fails; default none.

@@ -36,6 +36,9 @@ func (t *TLS) Expiry() Expiry {
 	return expiryOf(m.cert.Leaf, t.now())
 }
 
+// ExpiryOf returns the expiry of a certificate.
+func ExpiryOf(c *x509.Certificate) Expiry { return expiryOf(c, time.Now()) }
+
 func expiryOf(c *x509.Certificate, now time.Time) Expiry {
 	validity := c.NotAfter.Sub(c.NotBefore)
 	if validity > backdated { // an Authority may have issued it, which backdates certificates

@@ -169,12 +169,14 @@ func parsePool(text []byte) (*x509.CertPool, error) {
 	return pool, nil
 }
 
+var errEarly = errors.New("the certificate is not valid")
+
 func checkTime(cert *x509.Certificate, now time.Time) error {
 	if now.After(cert.NotAfter) {
 		return fmt.Errorf("the certificate expired on %s: issue a new one", cert.NotAfter.UTC().Format(time.RFC3339))
 	}
 	if now.Before(cert.NotBefore) {
-		return fmt.Errorf("the certificate is not valid before %s: check this machine's clock", cert.NotBefore.UTC().Format(time.RFC3339))
+		return fmt.Errorf("%w before %s: check this machine's clock", errEarly, cert.NotBefore.UTC().Format(time.RFC3339))
 	}
 	return nil
 }

@@ -28,6 +28,8 @@ type TLS struct {
 	mu      sync.Mutex
 	seen    [sha256.Size]byte // hash of the contents that were read last, valid or not
 	readErr string            // last error of reading the files; "" if they could be read
+	early   bool              // the certificate in those contents was not valid yet
+	client  *tls.Config       // for is; nil until CurrentClient is called
 	is      *material         // the last valid contents
 	// servers are the server configurations for is, by type of client authentication. They
 	// are reused, because crypto/tls caches data in them.
@@ -107,16 +109,19 @@ func (t *TLS) refresh() {
 	}
 	t.readErr = ""
 	sum := c.sum()
-	if sum == t.seen {
+	changed := sum != t.seen
+	if !changed && !t.early {
 		return
 	}
-	t.seen = sum
 	m, err := t.files.parse(c, t.now())
+	t.seen, t.early = sum, errors.Is(err, errEarly)
 	if err != nil {
-		t.log.Error("certificate files have changed and are invalid; their last valid contents stay in use", "error", err)
+		if changed {
+			t.log.Error("certificate files have changed and are invalid; their last valid contents stay in use", "error", err)
+		}
 		return
 	}
-	t.is, t.servers = m, nil
+	t.is, t.servers, t.client = m, nil, nil
 	if m.cert != nil {
 		t.log.Info("certificate files read again", "certificate", t.files.Cert, "valid_until", m.cert.Leaf.NotAfter)
 	} else {
@@ -177,11 +182,24 @@ func (t *TLS) server(clients tls.ClientAuthType) *tls.Config {
 // Client returns a configuration for a connection to a host, whose certificate must be for
 // that name or address. Get a new configuration for each connection, because it keeps the
 // present authorities.
-func (t *TLS) Client(host string) *tls.Config {
+func (t *TLS) Client(host string) *tls.Config { return t.clientWith(t.current(), host) }
+
+// CurrentClient is Client without a host, for apiclient.Options.CurrentTLS. It returns the same
+// configuration until the files change.
+func (t *TLS) CurrentClient() *tls.Config {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.refresh(); t.client == nil {
+		t.client = t.clientWith(t.is, "")
+	}
+	return t.client
+}
+
+func (t *TLS) clientWith(m *material, host string) *tls.Config {
 	return &tls.Config{
 		MinVersion:           tls.VersionTLS13,
 		ServerName:           host,
-		RootCAs:              t.current().pool,
+		RootCAs:              m.pool,
 		GetClientCertificate: t.clientCertificate,
 	}
 }

@@ -127,6 +127,7 @@ func (s *Server) admitted(w http.ResponseWriter, r *http.Request) (context.Conte
 	address := "the address " + addressOf(r)
 	ctx, p, err := s.authorize(r)
 	info.principal = p
+	s.followCertificate(w, r, err)
 	if err != nil {
 		if !errors.Is(err, store.ErrJobLost) && !errors.Is(err, store.ErrUnavailable) && exceeds(s.limits.refusals, w, r, address) {
 			err = &rateError{address}

@@ -134,7 +134,10 @@ var alarmKinds = []alarmRules{
 		steps: steps{do("graven operator limits", "shows --max-down: raise it if these daemons are permanently lost")},
 	},
 	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{do("etcdctl endpoint status -w table", "then compact and defragment")}},
-	{kind: openapi.AlarmCertificate, severity: warning, steps: steps{do("graven doctor server", "on its host: names the files")}},
+	{
+		kind: openapi.AlarmCertificate, severity: warning, many: "{n} certificates expire soon or have expired",
+		steps: steps{do("graven ca issue --help", "shows how to renew a certificate; copy the new files over the old ones")},
+	},
 	{
 		kind: openapi.AlarmQuarantine, severity: warning, many: "{n} daemons have quarantined replicas, which match no log's record",
 		steps: steps{do("graven daemon show {daemon}", "lists them")},

@@ -188,24 +188,6 @@ func since(t time.Time) string {
 	return " since " + t.UTC().Format(time.RFC3339)
 }
 
-// certificateAlarm returns an alarm if this server's certificate expires soon. Once it has
-// expired, only clients with an open connection, or clients that don't verify the
-// certificate, can still read this alarm.
-func (s *Server) certificateAlarm() []alarm {
-	if s.o.Identities == nil || s.o.Identities.TLS == nil {
-		return nil
-	}
-	e := s.o.Identities.TLS.Expiry()
-	if !e.Soon {
-		return nil
-	}
-	state := "expires soon"
-	if e.Past {
-		state = "has expired"
-	}
-	return []alarm{newAlarm(openapi.AlarmCertificate, fmt.Sprintf("this server's certificate %s (%s): replace its files; no restart is needed", state, e.At.UTC().Format(time.RFC3339)))}
-}
-
 // volatileAlarm returns one alarm for all daemons whose pools do not survive a restart, by ID.
 func volatileAlarm(ids []string) []alarm {
 	if len(ids) == 0 {

@@ -67,7 +67,7 @@ func TestCertificateThatExpiresIsAnAlarm(t *testing.T) {
 		}
 		return found
 	}
-	want := "this server's certificate expires soon (" + p.who.TLS.Expiry().At.UTC().Format(time.RFC3339) + "): replace its files; no restart is needed"
+	want := "the certificate of API server " + c.store.ServerName() + " expires soon (" + p.who.TLS.Expiry().At.UTC().Format(time.RFC3339) + "): replace its files; no restart is needed"
 	if got := alarms(); len(got) != 1 || got[0].Detail != want {
 		t.Errorf("%+v, want %q", got, want)
 	}

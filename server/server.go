@@ -45,6 +45,10 @@ type Options struct {
 	// offers HTTP/2 and HTTP/1.1 unless TLS names other protocols. To authenticate clients
 	// by certificates, it must request them (tls.RequestClientCert).
 	TLS *tls.Config
+	// EtcdTLS and EtcdEndpoints say how the store reaches etcd, if it uses TLS. The server raises an
+	// alarm before its certificate for etcd, or the certificate of a member, expires.
+	EtcdTLS       *identity.TLS
+	EtcdEndpoints []string
 	// Hosts are the names and IP addresses under which browsers reach the server, without
 	// ports. The server refuses requests with another Host, except loopback names. If
 	// empty, it accepts every Host.
@@ -127,15 +131,16 @@ func (o Options) validate() error {
 
 // Server serves the control plane's API.
 type Server struct {
-	store       *store.Store
-	o           Options
-	contract    *contract
-	crossOrigin *http.CrossOriginProtection
-	limits      limits
-	snapshots   snapshots
-	metrics     *metrics
-	audits      *auditLog
-	handler     http.Handler
+	store        *store.Store
+	o            Options
+	contract     *contract
+	crossOrigin  *http.CrossOriginProtection
+	limits       limits
+	snapshots    snapshots
+	certificates *certificates
+	metrics      *metrics
+	audits       *auditLog
+	handler      http.Handler
 
 	stop     sync.Once
 	stopping chan struct{} // closed when event streams, and requests that are held open, must end
@@ -151,7 +156,7 @@ func New(st *store.Store, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{store: st, o: o, contract: contract, limits: newLimits(o.RateLimit), stopping: make(chan struct{})}
+	s := &Server{store: st, o: o, contract: contract, certificates: newCertificates(st, &o), limits: newLimits(o.RateLimit), stopping: make(chan struct{})}
 	if s.crossOrigin, err = newCrossOrigin(o.Hosts); err != nil {
 		return nil, err
 	}
@@ -179,6 +184,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 		WriteTimeout:      s.o.WriteTimeout,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    maxHeaders,
+		ConnContext:       withConnection,
 		ErrorLog:          httplog.New(s.o.Logger),
 	}
 	ln = netutil.LimitListener(ln, maxConnections)
@@ -190,6 +196,7 @@ func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	counting, stop := context.WithCancel(ctx)
 	var counted sync.WaitGroup
 	counted.Go(func() { s.snapshots.run(counting, s.store.View()) })
+	counted.Go(func() { s.certificates.run(counting) })
 	defer counted.Wait()
 	defer stop()
 	select {

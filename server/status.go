@@ -93,7 +93,7 @@ func (s *Server) survey(now time.Time) *survey {
 	for _, d := range all.returned {
 		flapping = append(flapping, flappingAlarm(d, now)...)
 	}
-	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificateAlarm(), all.alarms,
+	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificates.alarms(), all.alarms,
 		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, flapping, taskAlarms(view))
 	for i := range all.found {
 		if a := &all.found[i]; a.Kind == openapi.AlarmLogUnavailable {

@@ -28,7 +28,7 @@ type Store struct {
 	view   *View
 	plans  planCache // used while this server is the leader
 
-	idemLease, journalLease, taskLease, snapshotLease, activityLease, jobLease *etcd.SharedLease
+	idemLease, journalLease, taskLease, snapshotLease, activityLease, certificatesLease, jobLease *etcd.SharedLease
 
 	outages  *Changes // used while this server is the leader
 	activity activity
@@ -78,6 +78,7 @@ func (s *Store) connect(o etcd.Options) {
 	s.journalLease = s.etcd.NewSharedLease(s.opts.JournalTTL)
 	s.taskLease = s.etcd.NewSharedLease(s.opts.OperatorTTL)
 	s.snapshotLease = s.etcd.NewSharedLease(snapshotTaskTTL)
+	s.certificatesLease = s.etcd.NewSharedLease(certificatesTTL)
 	s.activityLease = s.etcd.NewSharedLease(activityTTL)
 	s.jobLease = s.etcd.NewSharedLease(jobTTL)
 }

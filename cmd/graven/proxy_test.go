@@ -50,7 +50,7 @@ func TestCertificatesBehindAProxy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	proxied := &http.Transport{Proxy: http.ProxyURL(tunnels(t)), TLSClientConfig: o.TLS, DialTLSContext: o.DialTLS}
+	proxied := &http.Transport{Proxy: http.ProxyURL(tunnels(t)), TLSClientConfig: o.CurrentTLS(), DialTLSContext: o.DialTLS}
 	defer proxied.CloseIdleConnections()
 	client, err := apiclient.New([]string{c.api}, apiclient.Options{Transport: proxied})
 	if err != nil {

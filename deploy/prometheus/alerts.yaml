@@ -183,7 +183,7 @@ groups:
         expr: max by (job, kind, severity) (graven_alarms{kind="certificate"}) > 0
         for: 10m
         annotations:
-          summary: An API server's certificate expires soon, or has expired
+          summary: A certificate in use expires soon, or has expired
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#certificate
       - alert: GravenQuarantine

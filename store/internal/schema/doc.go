@@ -81,4 +81,5 @@
 //	events/<UUIDv7>                JournalRecord          1 to 2 JournalTTL, unless trimmed
 //	outages/<UUID>                 OutageRecord           until all of its outages have ended
 //	activity/<server>              ActivityRecord         at least 10 minutes
+//	certificates/<server>          CertificatesRecord     at least a minute
 package schema

@@ -54,6 +54,7 @@ func TestStoredBytes(t *testing.T) {
 		sample[JournalRecord](t, PrefixJournal),
 		sample[OutageRecord](t, PrefixOutages),
 		sample[ActivityRecord](t, PrefixActivity),
+		sample[CertificatesRecord](t, PrefixCertificates),
 		sample[JobRecord](t, PrefixJobs),
 		sample[JobOwnerRecord](t, PrefixJobOwners),
 		sample[Header](t, PrefixJobDeadlines),

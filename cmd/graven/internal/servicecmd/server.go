@@ -121,6 +121,7 @@ func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, d
 	if dial, err = fl.Identity.etcd(log); err != nil {
 		return o, dial, err
 	}
+	o.EtcdTLS, o.EtcdEndpoints = fl.Identity.etcdLoaded, fl.Endpoints
 	o.VolumeStore, err = volumeStore(fl.volumes)
 	return o, dial, err
 }

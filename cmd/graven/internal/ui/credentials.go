@@ -88,7 +88,7 @@ func (c *Credentials) APIOptions(endpoints []string, log *slog.Logger) (apiclien
 		return o, err
 	}
 	if t != nil {
-		o.DialTLS, o.TLS = t.DialContext, t.Client("") // a transport dials itself behind a proxy, and sets the host
+		o.DialTLS, o.CurrentTLS = t.DialContext, t.CurrentClient // a transport dials itself behind a proxy, and sets the host
 	}
 	token, err := c.Token()
 	if err != nil || token == "" {

@@ -1,0 +1,58 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// certificatesTTL is how long the certificates of a server that has stopped stay in etcd at least.
+const certificatesTTL = time.Minute
+
+// ExpiringCertificate is a certificate that needs to be renewed.
+type ExpiringCertificate = schema.ExpiringCertificate
+
+// ServerName returns the name under which the other API servers know this server.
+func (s *Store) ServerName() string { return s.opts.ServerName }
+
+// ShareCertificates publishes the expiring certificates that this server sees in use, and returns
+// those of the other servers. Call it several times a minute.
+//
+// Errors: ErrUnavailable.
+func (s *Store) ShareCertificates(ctx context.Context, own []ExpiringCertificate) (others []ExpiringCertificate, err error) {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	all, err := s.client.Get(ctx, schema.PrefixCertificates, clientv3.WithPrefix())
+	if err != nil {
+		return nil, etcd.WrapError(ctx, "read the expiring certificates", err)
+	}
+	published := etcd.Entry{Key: schema.PrefixCertificates + s.opts.ServerName}
+	for _, kv := range all.Kvs {
+		if e := etcd.EntryOf(kv); e.Key == published.Key {
+			published = e
+		} else if rec, err := decodeEntry[schema.CertificatesRecord](e); err == nil {
+			others = append(others, rec.Expiring...)
+		}
+	}
+	return others, s.publishCertificates(ctx, published, own)
+}
+
+func (s *Store) publishCertificates(ctx context.Context, published etcd.Entry, own []ExpiringCertificate) error {
+	op := clientv3.OpDelete(published.Key)
+	if len(own) > 0 {
+		rec := schema.CertificatesRecord{Header: schema.NewHeader(), Expiring: own}
+		lease, err := s.certificatesLease.ID(ctx)
+		if err != nil || lease == published.Lease && schema.Encode(rec) == string(published.Value) {
+			return err
+		}
+		op = put(published.Key, rec, clientv3.WithLease(lease))
+	} else if !published.Exists() {
+		return nil
+	}
+	_, _, err := s.commit(ctx, nil, []clientv3.Op{op})
+	return err
+}

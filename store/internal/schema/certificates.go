@@ -1,0 +1,19 @@
+package schema
+
+import "time"
+
+// PrefixCertificates is followed by the name of an API server. Views don't follow these keys.
+const PrefixCertificates = Prefix + "certificates/"
+
+// CertificatesRecord has the certificates that a server has seen in use, and that expire soon or
+// have expired.
+type CertificatesRecord struct {
+	Header
+	Expiring []ExpiringCertificate `json:"expiring"`
+}
+
+// ExpiringCertificate is a certificate that needs to be renewed.
+type ExpiringCertificate struct {
+	Of string    `json:"of"` // its owner, in words
+	At time.Time `json:"at"` // when it expires
+}
