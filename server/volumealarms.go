@@ -38,6 +38,8 @@ func gatewayAlarm(v *store.Volume) []alarm {
 		how := "has ended without being stopped, or can't reach the API"
 		if g.Stopped {
 			how = "was stopped while clients were connected"
+		} else if g.Connected {
+			how = "serves without a lease, or is frozen: renew its certificate or let it reach the API"
 		}
 		a = volumeAlarm(openapi.AlarmGatewayLost, v, "its gateway on host %s %s", g.Host, how)
 		a.since, a.place, a.reason = g.Since, g.Host, "the gateway "+how

@@ -8,9 +8,10 @@ import (
 
 // LostGateway is the last gateway of a volume that should be served and is not.
 type LostGateway struct {
-	Host    string
-	Since   time.Time // zero if it is not known
-	Stopped bool      // it was stopped while it had clients; otherwise its lease expired
+	Host      string
+	Since     time.Time // zero if it is not known
+	Stopped   bool      // it was stopped while it had clients; otherwise its lease expired
+	Connected bool      // it is still connected to the log
 }
 
 // unclosedGateway returns the host of the last gateway, if that gateway did not close the log.
@@ -30,7 +31,7 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 	var lost LostGateway
 	switch host := unclosedGateway(l.rec); {
 	case host != nil:
-		lost.Host = *host
+		lost.Host, lost.Connected = *host, t.connectedGateway(l.rec) != nil
 	case hosts[0].Kept && !hosts[0].Pinned:
 		lost.Host, lost.Stopped = hosts[0].Host, true
 	default:

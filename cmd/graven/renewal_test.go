@@ -4,7 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/identity"
@@ -62,4 +64,40 @@ func TestAuthorityIsReplacedUnderAGuest(t *testing.T) {
 	target.must("read -P 1 4M 4M")
 	volume("create", "v2", "--size", "64M", "--capacity", "64M", "--store", "cluster://")
 	volume("snapshot", "create", "v2@first")
+}
+
+// A gateway with an expired certificate keeps its volume, and takes snapshots again as soon as the certificate is renewed.
+func TestGatewayOutlastsItsCertificate(t *testing.T) {
+	skipShort(t)
+	c := startDev(t, t.TempDir(), "--tls", "--pool-size", "256M", "--ttl", "2s")
+	dir, admin := filepath.Join(c.data, "tls"), c.as("admin")
+	issue := func(flags ...string) {
+		must(t, append([]string{"ca", "issue", "admin", "vm-h1", "--dir", dir, "--out", dir}, flags...)...)
+	}
+	awaitStatus := func(texts ...string) {
+		t.Helper()
+		for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+			out, _, _ := graven(t, nil, append([]string{"status"}, admin...)...)
+			if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
+				return
+			}
+			if time.Now().After(end) {
+				t.Fatalf("the status lacks %q:\n%s", texts, out)
+			}
+		}
+	}
+	must(t, append([]string{"volume", "create", "v1", "--size", "64M", "--capacity", "64M"}, admin...)...)
+	issue()
+	guest := c.serveVolume(t, "v1", c.as("vm-h1")...)
+	issue("--renew", "--validity", "6s")
+	awaitStatus(`"vm-h1" (admin) at 127.0.0.1 has expired`, "serves without a lease")
+	snapshot := append([]string{"volume", "snapshot", "create", "v1@monday"}, admin...)
+	if _, errs, status := graven(t, nil, snapshot...); status != exitFailed || !strings.Contains(errs, "log-in-use") {
+		t.Fatalf("a snapshot: %d, %s", status, errs)
+	}
+	guest.must("write -P 1 0 4k")
+	issue("--renew")
+	awaitStatus("1 served")
+	must(t, snapshot...)
+	guest.must("read -P 1 0 4k")
 }

@@ -126,7 +126,11 @@ func (s *Snapshots) Report(ctx context.Context, rolledBackTo string) error {
 // retryAfter returns when to ask again. A server that refuses the request does so for long: it is of a release that does not have it, or
 // another gateway has the volume. A conflict ends soon, such as with a restored etcd that does not know this gateway yet.
 func retryAfter(err error) time.Duration {
-	if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Status < http.StatusInternalServerError && p.Problem.Type != openapi.ProblemConflict {
+	p, ok := errors.AsType[*openapi.ProblemError](err)
+	if ok && (p.Problem.Status == http.StatusUnauthorized || p.Problem.Status == http.StatusTooManyRequests) { // a renewed certificate ends both
+		return troubleEvery
+	}
+	if ok && p.Problem.Status < http.StatusInternalServerError && p.Problem.Type != openapi.ProblemConflict {
 		return NumbersEvery
 	}
 	return troubleEvery

@@ -68,7 +68,7 @@ func (l *Loop) Run(ctx context.Context) {
 		case err != nil:
 			l.Logger.Debug("the control plane has no jobs for this process; asking again", "err", err)
 			pause := troublePause
-			if isRefusal(err) && !openapi.IsProblem(err, openapi.ProblemJobsUnavailable) {
+			if isRefusal(err) && !openapi.IsProblem(err, openapi.ProblemJobsUnavailable) && !openapi.IsProblem(err, openapi.ProblemUnauthenticated) {
 				pause = refusedPause
 			}
 			_ = wait.Sleep(ctx, pause)

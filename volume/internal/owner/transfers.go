@@ -61,7 +61,7 @@ func (t *Taker) Serve(ctx context.Context, slots int, log *slog.Logger, send fun
 		if _, local := errors.AsType[listenError](err); local {
 			log.Warn("this process can't take a download", "err", err)
 		}
-		if isRefusal(err) {
+		if isRefusal(err) && !openapi.IsProblem(err, openapi.ProblemUnauthenticated) {
 			_ = wait.Sleep(ctx, refusedPause)
 		} else if err != nil {
 			_ = wait.Sleep(ctx, troublePause)
