@@ -61,7 +61,15 @@ func (l Linux) Mount(device, dir, fs string, flags []string) error {
 	if err := l.Grow(device, dir); err != nil { // mounted, it would count as staged
 		return errors.Join(err, l.Unmount(dir))
 	}
-	return nil
+	if fs != "ext4" || !lacksJournal(device) {
+		return nil
+	}
+	// Only now it is large enough. To grow it while it is unmounted would not survive a crash.
+	if err := l.Unmount(dir); err != nil {
+		return err
+	}
+	addJournal(device)
+	return mounter().Mount(device, dir, fs, flags)
 }
 
 // prepare makes the file system, or checks the one that is there.
@@ -132,6 +140,7 @@ func check(device, fs string) error {
 	const uncorrected = 4
 	out, err := exec.Command("e2fsck", "-p", device).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); err == nil || ok && exit.ExitCode() > 0 && exit.ExitCode() < uncorrected {
+		addJournal(device)
 		return nil
 	}
 	return status.Errorf(codes.FailedPrecondition, "the file system on %s is damaged: take a snapshot, and run e2fsck on this node: %v: %.500s", device, err, out)
