@@ -15,17 +15,29 @@ import (
 
 func TestBenchVolumeEndToEnd(t *testing.T) {
 	t.Parallel()
+	benchVolumeIn(t, bench.StoreFolder)
+}
+
+func TestBenchVolumeOnStoreDisks(t *testing.T) {
+	skipShort(t)
+	benchVolumeIn(t, bench.StoreCluster, "--store", bench.StoreCluster)
+}
+
+func benchVolumeIn(t *testing.T, store string, flags ...string) {
+	t.Helper()
 	for _, tool := range []string{"fio", "nbdkit", "qemu-img"} {
 		disk.Tool(t, tool)
 	}
 	dir := t.TempDir()
-	out := mustBench(t, "volume", "--media", "volatile", "--duration", "50ms", "--rounds", "1", "--size", "8MiB", "--log-capacity", "64MiB", "--laps", "1",
-		"--dir", dir, "-o", "json")
+	out := mustBench(t, append([]string{
+		"volume", "--media", "volatile", "--duration", "50ms", "--rounds", "1", "--size", "8MiB", "--log-capacity", "64MiB", "--laps", "1",
+		"--dir", dir, "-o", "json",
+	}, flags...)...)
 	r := &bench.VolumeResult{}
 	if err := json.Unmarshal([]byte(out), r); err != nil {
 		t.Fatalf("%v in:\n%s", err, out)
 	}
-	if len(r.Items) != 11 || len(r.Gateways) != 1 || r.Ack != 2 || r.Gateways[0].Memory <= 0 || r.Gateways[0].Open <= 0 {
+	if r.Store != store || len(r.Items) != 11 || len(r.Gateways) != 1 || r.Ack != 2 || r.Gateways[0].Memory <= 0 || r.Gateways[0].Open <= 0 {
 		t.Fatalf("result:\n%s", out)
 	}
 	for _, i := range r.Items {

@@ -31,7 +31,15 @@ type VolumeOptions struct {
 	Duration time.Duration
 	// Dir is the folder for the pools, the store and the plain disk, or "" for the system's.
 	Dir string
+	// Store is StoreFolder or StoreCluster.
+	Store string
 }
+
+// The stores in which a volume can be measured.
+const (
+	StoreFolder  = "folder"     // one local folder
+	StoreCluster = "cluster://" // two copies on the agents' store disks
+)
 
 const (
 	volumeBlock     = 4 << 10 // of random requests, in bytes
@@ -135,8 +143,9 @@ func (b *volumeBench) startDisks(ctx context.Context) error {
 			return err
 		}
 	}
+	place, _ := b.place()
 	_, err := output(ctx, b.Host.Program("volume", "create", volumeName, "--api", b.cluster.api,
-		"--size", strconv.FormatInt(b.Size, 10), "--log-capacity", strconv.FormatInt(b.Ring, 10), "--store", filepath.Join(b.dir, "store"),
+		"--size", strconv.FormatInt(b.Size, 10), "--log-capacity", strconv.FormatInt(b.Ring, 10), "--store", place,
 		"--replicas", strconv.Itoa(b.Replicas), "--ack", strconv.Itoa(b.Ack), "--media", b.cluster.media))
 	if err != nil {
 		return err
@@ -162,6 +171,18 @@ func (b *volumeBench) startDisks(ctx context.Context) error {
 	return err
 }
 
+// place returns the volume's store, and the folders that may have its objects.
+func (b *volumeBench) place() (store string, folders []string) {
+	if b.Store != StoreCluster {
+		store = filepath.Join(b.dir, "store")
+		return store, []string{store}
+	}
+	for i := range b.Replicas { // as `graven dev` names them
+		folders = append(folders, filepath.Join(b.dir, "cluster", fmt.Sprint("d", i+1), "store"))
+	}
+	return StoreCluster, folders
+}
+
 // startGateway serves the volume.
 func (b *volumeBench) startGateway(ctx context.Context) error {
 	socket := filepath.Join(b.sockets, "volume")
@@ -173,8 +194,9 @@ func (b *volumeBench) startGateway(ctx context.Context) error {
 	if _, err := p.await(ctx, `is ready at`); err != nil {
 		return err
 	}
+	_, folders := b.place()
 	pids := append([]int{p.PID()}, b.cluster.agents...)
-	b.volume = &nbdSubject{subject: subjectVolume, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: pids, files: filepath.Join(b.dir, "store")}
+	b.volume = &nbdSubject{subject: subjectVolume, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: pids, files: folders}
 	return nil
 }
 

@@ -22,6 +22,7 @@ type VolumeResult struct {
 	Block    int64            `json:"block_bytes"`
 	Size     int64            `json:"size_bytes"`
 	Ring     int64            `json:"log_capacity_bytes"`
+	Store    string           `json:"store"`
 	Replicas int              `json:"replicas"`
 	Ack      int              `json:"ack_quorum"`
 	Rounds   int              `json:"rounds"`
@@ -94,7 +95,7 @@ type VolumeGateway struct {
 
 func newVolumeResult(o *VolumeOptions) *VolumeResult {
 	return &VolumeResult{
-		Version: o.Host.Version, CPUs: runtime.NumCPU(), Block: volumeBlock, Size: o.Size, Ring: o.Ring,
+		Version: o.Host.Version, CPUs: runtime.NumCPU(), Block: volumeBlock, Size: o.Size, Ring: o.Ring, Store: o.Store,
 		Replicas: o.Replicas, Ack: o.Ack, Rounds: o.Rounds, Seconds: o.Duration.Seconds(),
 	}
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -139,16 +140,19 @@ type nbdSubject struct {
 	tools   *volumeTools
 	uri     string
 	size    int64
-	pids    []int  // of the processes that serve it
-	files   string // where its data are
+	pids    []int    // of the processes that serve it
+	files   []string // where its data are
 }
 
 func (s *nbdSubject) name() string { return s.subject }
 
 func (s *nbdSubject) measure(ctx context.Context, w volumeWork) (*VolumeFigure, error) {
 	if w.cache != nil {
-		if err := eachFile(s.files, w.cache); err != nil {
-			return nil, err
+		for _, root := range s.files {
+			_, err := os.Stat(root) // else uncached reads would be cached ones
+			if err = cmp.Or(err, eachFile(root, w.cache)); err != nil {
+				return nil, err
+			}
 		}
 	}
 	before, err := cpuTime(s.pids)
@@ -277,7 +281,7 @@ func (b *volumeBench) startNBDKit(ctx context.Context, name, file string, plugin
 	for {
 		if conn, err := net.Dial("unix", socket); err == nil {
 			_ = conn.Close() // nothing was written
-			return &nbdSubject{subject: name, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: []int{p.PID()}, files: file}, nil
+			return &nbdSubject{subject: name, tools: b.tools, uri: nbdURI(socket), size: b.Size, pids: []int{p.PID()}, files: []string{file}}, nil
 		}
 		select {
 		case <-again.C:

@@ -40,14 +40,16 @@ is the median over the rounds, and stands beside its aim.
 
 The programs fio, nbdkit and qemu-img must be installed.`,
 		Example: `  graven bench volume
+  graven bench volume --store cluster://
   graven bench volume --media volatile --rounds 1 --capacity 64MiB
   graven bench volume --dir /mnt/disk --rounds 5 -o json`,
 		Args: ui.Exactly(),
 	}
 	f := cmd.Flags()
-	f.Var((*ui.Size)(&o.Size), "size", "size of the disk, a multiple of 1MiB; --dir needs room for ten times as much")
+	f.Var((*ui.Size)(&o.Size), "size", "size of the disk, a multiple of 1MiB; --dir needs room for ten times as much, or twenty with cluster://")
 	f.Var((*ui.Size)(&o.Ring), "capacity", "size of the ring of the volume's log, 64MiB or more")
 	ui.FormerFlag(f, "capacity", "log-capacity")
+	f.StringVar(&o.Store, "store", bench.StoreFolder, "`STORE` of the volume: folder for one local folder, or cluster:// for two copies on the agents' disks, as volumes have by default")
 	f.IntVar(&o.Laps, "laps", 4, "how often sustained writes fill the log")
 	f.IntVar(&o.Replicas, "replicas", 3, "number of replicas, each in its own process, 1 to 7")
 	f.IntVar(&o.Ack, "ack", 0, "replicas that a write waits for (default a majority)")
@@ -83,6 +85,10 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 	}
 	o.Ack = shared.Ack
 	switch {
+	case o.Store != bench.StoreFolder && o.Store != bench.StoreCluster:
+		return fault.Invalidf("--store is %q: must be folder or cluster://; --dir chooses the disk", o.Store)
+	case o.Store == bench.StoreCluster && o.Replicas < 2:
+		return fault.Invalidf("--replicas is %d: must be 2 or more with --store cluster://, whose copies need two agents", o.Replicas)
 	case o.Size < 1<<20 || o.Size%(1<<20) != 0 || o.Size > format.MaxSize:
 		return fault.Invalidf("--size is %s: must be a multiple of 1MiB, up to %s", (*ui.Size)(&o.Size), new(ui.Size(format.MaxSize)))
 	case o.Ring < limits.MinLogCapacity || o.Ring > maxVolumeRing:
@@ -95,8 +101,12 @@ func checkBenchVolume(o *bench.VolumeOptions) error {
 
 // VolumeRows prints the result of `bench volume`.
 func VolumeRows(t *ui.Table, r *bench.VolumeResult) {
-	fmt.Fprintf(t, "4 KiB blocks, 1 MiB in sequence; a disk of %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
-		words.Size(r.Size), words.Size(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
+	store := "in one local folder"
+	if r.Store == bench.StoreCluster {
+		store = "with two copies on store disks"
+	}
+	fmt.Fprintf(t, "4 KiB blocks, 1 MiB in sequence; a disk of %s %s, a log of %s, %d replicas, %d acknowledge; %d CPUs; medians of %d rounds of %v\n\n",
+		words.Size(r.Size), store, words.Size(r.Ring), r.Replicas, r.Ack, r.CPUs, r.Rounds, ui.Seconds(r.Seconds))
 	t.Row("MEDIA", "WHAT", "DEPTH", "", "OPS/S", "P50", "P99.9", "LONGEST", "CPU/OP", "AIM")
 	for _, i := range r.Items {
 		what := i.What
