@@ -4849,7 +4849,7 @@ components:
           description: |
             For a clone: its origin, that volume's origin, and so on, up to the first one that the cluster knows. Those that the cluster does not
             know must have been deleted, and are adopted with the clone.
-          maxItems: 64
+          maxItems: 1000
           items: {$ref: '#/components/schemas/AdoptedOrigin'}
     AdoptedOrigin:
       type: object
