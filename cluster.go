@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
@@ -20,11 +21,13 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/textfile"
+	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/rdmaio/verbs"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/control"
+	"github.com/gravenio/graven/volume/manage"
 )
 
 // Config says how to reach a cluster, and how logs and volumes are opened. The zero value reaches the
@@ -61,7 +64,10 @@ type Config struct {
 	QuorumTimeout time.Duration
 	// ReplaceAfter is how long a replica may be unavailable before it is replaced; 10 minutes if 0, never if negative.
 	ReplaceAfter time.Duration
+	// Memory is how many bytes the open volumes plan for together. The default is the limit of the process's cgroup.
+	Memory int64
 	// Logger gets the log of writers and gateways, and the warnings of operations; nil for none.
+	// Warnings about misspelt settings then go to the default logger.
 	Logger *slog.Logger
 }
 
@@ -85,11 +91,8 @@ func (c *Config) complete(g given) error {
 	if !slices.Contains(verbs.Modes(), verbs.Mode(c.Via)) {
 		return fmt.Errorf("graven: Config.Via is %q: must be auto, tcp or verbs", c.Via)
 	}
-	if spin := text("tcp-spin"); c.TCPSpin == 0 && spin != "" {
-		var err error
-		if c.TCPSpin, err = time.ParseDuration(spin); err != nil {
-			return fmt.Errorf("graven: the setting tcp-spin is %q: must be a duration such as 20us", spin)
-		}
+	if err := parse(g, "tcp-spin", &c.TCPSpin, words.ParseDuration); err != nil {
+		return err
 	}
 	if c.TCPSpin < 0 || c.TCPSpin > time.Second {
 		return fmt.Errorf("graven: Config.TCPSpin is %v: must be 0 to 1s", c.TCPSpin)
@@ -104,31 +107,43 @@ type Cluster struct {
 	tls    *identity.TLS // nil without TLS
 	given  *given
 
+	volumes *func() (*manage.Manager, error) // made once; the pointer keeps Cluster comparable
+
 	// Daemons connects to the daemons of logs.
 	Daemons *Daemons
 }
 
-// Connect prepares the connection to a cluster. It does not connect yet.
+// Connect prepares the connection to a cluster. It does not connect yet, so its errors are of the
+// kind [ErrInvalid].
 func Connect(cfg Config) (*Cluster, error) {
+	c, err := connect(cfg)
+	return c, fault.Mark(err, ErrInvalid)
+}
+
+func connect(cfg Config) (*Cluster, error) {
 	var g given
 	if !cfg.NoEnvironment {
-		var err error
-		if g, err = settings.Load(os.Environ()); err != nil {
+		loaded, warnings, err := settings.Load(os.Environ())
+		if err != nil {
 			return nil, fmt.Errorf("graven: %w", err)
 		}
+		for _, text := range warnings {
+			cmp.Or(cfg.Logger, slog.Default()).Warn("graven: " + text)
+		}
+		g = loaded
 	}
 	if err := cfg.complete(g); err != nil {
-		return nil, fault.Mark(err, ErrInvalid)
+		return nil, err
 	}
 	var urls []string
 	secured := false
 	for _, text := range textfile.List(cfg.API) {
 		u, err := apiclient.ParseURL(text)
 		if err != nil {
-			return nil, fault.Mark(fmt.Errorf("graven: the API's address: %w", err), ErrInvalid)
+			return nil, fmt.Errorf("graven: the API's address: %w", err)
 		}
 		if secured = secured || u.Scheme == "https"; cfg.hasToken() && u.Scheme != "https" && !isLoopback(u) {
-			return nil, fault.Mark(fmt.Errorf("graven: %s would get the token unencrypted: use https://", u), ErrInvalid)
+			return nil, fmt.Errorf("graven: %s would get the token unencrypted: use https://", u)
 		}
 		urls = append(urls, u.String())
 	}
@@ -156,7 +171,9 @@ func Connect(cfg Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{cfg: cfg, client: client, tls: t, given: &g, Daemons: daemons}, nil
+	c := &Cluster{cfg: cfg, client: client, tls: t, given: &g, Daemons: daemons}
+	c.volumes = new(sync.OnceValues(c.newManager))
+	return c, nil
 }
 
 // API returns a client for the cluster's HTTP API, which fails over between its servers.

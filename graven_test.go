@@ -137,7 +137,7 @@ func TestConfig(t *testing.T) { // not in parallel: it changes the environment
 		}
 	}
 	t.Setenv("GRAVEN_TCP_SPIN", "often")
-	if _, err := graven.Connect(graven.Config{}); err == nil || !strings.Contains(err.Error(), `tcp-spin is "often"`) {
+	if _, err := graven.Connect(graven.Config{}); err == nil || !strings.Contains(err.Error(), `GRAVEN_TCP_SPIN is "often"`) {
 		t.Errorf("a setting that is no duration: %v", err)
 	}
 	t.Setenv("GRAVEN_TCP_SPIN", "20us")

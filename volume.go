@@ -31,21 +31,23 @@ var (
 	ErrExists = manage.ErrExists
 	// ErrLosesData: the call would shrink a disk, or delete a volume with its snapshots.
 	ErrLosesData = manage.ErrLosesData
-	// ErrUnavailable: the control plane, or too many replicas, don't answer.
+	// ErrUnavailable: the control plane, the store, or too many replicas, don't answer.
 	ErrUnavailable = manage.ErrUnavailable
-	// ErrDamaged: blocks can't be read, because objects of the volume are damaged or missing.
+	// ErrDamaged: objects of the volume are damaged or missing, or an export is damaged.
 	ErrDamaged = manage.ErrDamaged
 	// ErrRange: a request is not within the disk.
 	ErrRange = manage.ErrRange
-	// ErrUnaligned: a read or a write is not in multiples of 512 bytes, or a discard in multiples of 4 KiB.
+	// ErrUnaligned: a discard is not in multiples of 4 KiB.
 	ErrUnaligned = manage.ErrUnaligned
 )
 
 // Volumes returns all operations on volumes, with their options and results. The other methods
 // for volumes call the most common of them.
-func (c *Cluster) Volumes() (*manage.Manager, error) {
+func (c *Cluster) Volumes() (*manage.Manager, error) { return (*c.volumes)() }
+
+func (c *Cluster) newManager() (*manage.Manager, error) {
 	g := *c.given
-	o := manage.Options{API: c.API(), Hostname: g.text("hostname"), ReplaceAfter: c.cfg.ReplaceAfter, Logger: c.cfg.Logger}
+	o := manage.Options{API: c.API(), Hostname: g.text("hostname"), ReplaceAfter: c.cfg.ReplaceAfter, Memory: c.cfg.Memory, Logger: c.cfg.Logger}
 	transport := verbs.Options{Mode: verbs.Mode(c.cfg.Via), TCP: tcp.Options{Spin: c.cfg.TCPSpin}}
 	err := errors.Join(
 		parse(g, "collect-rate", &o.CollectRate, words.ParseSize), parse(g, "copy-rate", &o.CopyRate, words.ParseSize),
@@ -110,6 +112,7 @@ func (c *Cluster) gateway(socket string) (manage.GatewayOptions, error) {
 // OpenVolume opens a volume for reading and writing, by its name or ID. This program is the
 // volume's gateway until it closes the volume. If another gateway, host or guest has the volume,
 // OpenVolume fails with ErrInUse; [manage.Manager.Open] can take a volume over. ctx limits only the open.
+// If ctx has no deadline, OpenVolume waits 30 s for the replicas, and then fails with ErrUnavailable.
 func (c *Cluster) OpenVolume(ctx context.Context, name string) (v *Volume, err error) {
 	err = c.manage(func(m *manage.Manager) error {
 		o, err := c.gateway("")
@@ -123,7 +126,7 @@ func (c *Cluster) OpenVolume(ctx context.Context, name string) (v *Volume, err e
 
 // ServeVolume serves a volume over NBD until ctx ends, as `graven volume serve` does. socket is the
 // path of the unix socket, or "" for the usual path. ServeVolume calls ready, unless that is nil,
-// with the URI for clients.
+// with the URI for clients, and serves them while ready runs.
 func (c *Cluster) ServeVolume(ctx context.Context, name, socket string, ready func(uri string)) error {
 	return c.manage(func(m *manage.Manager) error {
 		o, err := c.gateway(socket)

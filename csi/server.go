@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -127,7 +128,7 @@ func withCode(err error) error {
 		return err
 	}
 	code := codes.Internal
-	if errors.Is(err, ErrInvalid) || errors.Is(err, manage.ErrInvalid) {
+	if errors.Is(err, ErrInvalid) || fault.Declares(err, manage.ErrInvalid) {
 		code = codes.InvalidArgument
 	}
 	for problem, c := range map[openapi.ProblemType]codes.Code{

@@ -28,6 +28,7 @@ func Compare(ctx context.Context, store objects.Store, id format.ID, checkpoint,
 	if err != nil {
 		return nil, err
 	}
+	rd.store.givesUp = true
 	c := &Comparison{reader: rd, older: &format.Checkpoint{}}
 	if c.top, _, err = rd.store.readCheckpointOrCopy(ctx, id, at, 0); err == nil {
 		c.newer, err = c.tree(ctx, newer)

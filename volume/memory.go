@@ -10,8 +10,10 @@ import (
 const (
 	usualMemory = 192 << 20 // with the default limits, under full load
 	tightMemory = 128 << 20 // with the reduced limits
-	minMemory   = 96 << 20  // the minimum, including the log
 )
+
+// MinMemory is the least memory with which a gateway runs, including its log, in bytes.
+const MinMemory = 96 << 20
 
 // The caches of map and checksums follow the size of the disk, in units.
 const (
@@ -29,13 +31,18 @@ type Plan struct {
 // PlanMemory returns the plan for a gateway with a limit, whose log has a ring of that size.
 func PlanMemory(limit, ring uint64) (Plan, error) {
 	p := Plan{Wanted: ring + usualMemory, Log: ring}
-	if limit > 0 && limit < minMemory {
-		return p, fmt.Errorf("volume: its gateway may use %d MiB of memory, and needs at least %d, or %d for full speed", limit>>20, minMemory>>20, p.Wanted>>20)
+	if limit > 0 && limit < MinMemory {
+		return p, fmt.Errorf("volume: its gateway may use %d MiB of memory, and needs at least %d, or %d for full speed", limit>>20, MinMemory>>20, p.Wanted>>20)
 	}
 	if limit > 0 {
 		p.Log = min(ring, max(limit/4, limit-min(limit, tightMemory)))
 	}
 	return p, nil
+}
+
+// Most returns how much memory the gateway of a disk of this size can use, with all its caches.
+func (p Plan) Most(size uint64) uint64 {
+	return p.Wanted + (max(1, size)-1)/cacheUnit*2*cacheUnitMemory
 }
 
 // limits bound a volume's memory.

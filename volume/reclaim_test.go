@@ -79,7 +79,7 @@ func TestMemoryComesBack(t *testing.T) {
 func TestLittleMemory(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const size, limit = 96 << 20, minMemory
+		const size, limit = 96 << 20, MinMemory
 		d, _ := newTrueDisk(t, size, 0)
 		log, edit := &releasing{ringLog: d.log}, d.edit
 		d.edit = func(o *Options) { edit(o); o.Log = log }
@@ -110,7 +110,7 @@ func TestLittleMemoryAfterAFullLog(t *testing.T) {
 		d.store.fail(context.DeadlineExceeded)
 		d.write(v, 1, 0, 40<<20)
 		kill(v)
-		d.edit = func(o *Options) { o.Size, o.SegmentBlocks, o.Memory = 64<<20, 0, minMemory }
+		d.edit = func(o *Options) { o.Size, o.SegmentBlocks, o.Memory = 64<<20, 0, MinMemory }
 		v = d.open()
 		defer kill(v)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

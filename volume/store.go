@@ -23,6 +23,9 @@ type storeClient struct {
 	logger  *slog.Logger
 	health  health
 
+	// givesUp ends the retries after readerPatience. It is for readers on which no guest depends.
+	givesUp bool
+
 	noDirectIO sync.Once // logs that the store refuses direct I/O
 }
 
@@ -36,7 +39,12 @@ const (
 	slowestRetry = 5 * time.Second
 	fullRetry    = time.Second // the longest backoff at a full store: writes fail meanwhile
 	failingAfter = time.Second // a request counts as failing after this time
+
+	readerPatience = 30 * time.Second
 )
+
+// ErrStoreDown means that a reader without the volume's gateway has given up waiting for the store.
+var ErrStoreDown = errors.New("volume: the store does not answer")
 
 // retry calls f until it succeeds or says that the error is final.
 func (s *storeClient) retry(ctx context.Context, what string, f func(context.Context) (final bool, err error)) error {
@@ -60,6 +68,9 @@ func (s *storeClient) retry(ctx context.Context, what string, f func(context.Con
 		}
 		if s.life.ctx.Err() != nil {
 			return s.life.err()
+		}
+		if s.givesUp && time.Since(begun) > readerPatience {
+			return fmt.Errorf("%w: %w", ErrStoreDown, err)
 		}
 		if pause == firstRetry {
 			s.logger.Warn("the store does not work; retrying", "op", what, "err", err)

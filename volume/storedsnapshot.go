@@ -27,6 +27,7 @@ func OpenStoredSnapshot(ctx context.Context, store objects.Store, volume, snapsh
 	if err != nil {
 		return nil, err
 	}
+	v.store.givesUp = true
 	v.setLayout(&format.Head{Version: top.Version, Size: top.Size, Checkpoint: c.top, LastSegment: top.LastSegment, LastTerm: top.LastTerm}, top, nil, nil)
 	all := v.Snapshots()
 	var s *Snapshot

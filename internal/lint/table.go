@@ -106,12 +106,12 @@ func Table() []Package {
 			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "internal/httplog", "volume/copies",
 		}, Tests: []string{"server", "store", "store/placement", "identity"}},
 		{Path: "csi", Imports: []string{
-			"apiclient", "internal/apicall", "internal/labels", "internal/limits", "internal/wait", "internal/words", "openapi", "volume/manage", "volume/objects",
+			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/limits", "internal/wait", "internal/words", "openapi", "volume/manage", "volume/objects",
 		}, Tests: []string{"."}},
 		{Path: "volume/manage", Imports: []string{
 			"apiclient", "internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/hostname",
 			"internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/socket", "internal/transfer", "internal/wait", "internal/words",
-			"openapi", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback",
+			"openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback",
 			"volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
 		}, Tests: []string{".", "pmemlog/format"}},
 		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},

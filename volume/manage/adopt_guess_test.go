@@ -49,7 +49,7 @@ func (f lostFolder) redescribe(id string, change func(*description.Description))
 }
 
 func TestAdoptOriginThatLooksDeleted(t *testing.T) {
-	t.Parallel()
+	long(t)
 	for name, c := range map[string]struct{ described, overruled bool }{
 		"described": {true, false}, "described and overruled": {true, true}, "undescribed": {false, false}, "undescribed and overruled": {false, true},
 	} {

@@ -25,6 +25,9 @@ func notStored(name SnapshotName) error {
 // snapshot, or from an empty disk if older is "". It reads only the store, from any host.
 func (m *Manager) Changes(ctx context.Context, name SnapshotName, older string, from int64, f func(off, n int64) error) (err error) {
 	defer classify(ctx, &err)
+	if from < 0 {
+		return fault.Mark(fmt.Errorf("the offset %d is not within the disk", from), ErrRange)
+	}
 	c := m.begin()
 	for begun := time.Now(); ; { // a newer checkpoint is needed when the gateway has freed pages of an older checkpoint
 		err := compareStored(ctx, c, name, older, uint64(from), func(off, n uint64) error {
@@ -39,7 +42,7 @@ func (m *Manager) Changes(ctx context.Context, name SnapshotName, older string, 
 		} else if late {
 			return notStored(name)
 		}
-		if err := wantSnapshots(ctx, c, name.Volume, name.Snapshot, older); err != nil {
+		if name.Snapshot, older, err = listedNames(ctx, c, name, older); err != nil {
 			return err
 		}
 		if err := wait.Sleep(ctx, time.Second); err != nil {
@@ -67,13 +70,14 @@ func compareStored(ctx context.Context, c *gateway.Cluster, name SnapshotName, o
 	return changes.Ranges(ctx, from, f)
 }
 
-// wantSnapshots returns an error unless the control plane lists these snapshots. It ignores "".
-func wantSnapshots(ctx context.Context, c *gateway.Cluster, name string, snapshots ...string) error {
-	t, err := findTarget(ctx, c, name)
-	for _, s := range snapshots {
-		if err == nil && s != "" {
-			_, err = t.findSnapshot(ctx, s)
-		}
+// listedNames returns the names of two snapshots, which may be given by their IDs, or an error unless
+// the control plane lists them. older may be "".
+func listedNames(ctx context.Context, c *gateway.Cluster, name SnapshotName, older string) (to, from string, _ error) {
+	t, err := findTarget(ctx, c, name.Volume)
+	if err != nil {
+		return "", "", err
 	}
-	return err
+	e := exporter{target: t, to: name.Snapshot, from: older}
+	_, err = e.lookUp(ctx)
+	return e.to, e.from, err
 }

@@ -77,7 +77,7 @@ func (c *creation) fromImage(ctx context.Context) error {
 	if size == 0 { // an image of unknown size makes its disk grow
 		size = int64(max(im.DiskSize(), image.BlockSize))
 	} else if err := im.CheckSize(uint64(size)); err != nil {
-		return err
+		return fault.Infer(err, ErrInvalid)
 	}
 	c.request.ForImport, c.request.BlockSizeBytes = true, cmp.Or(c.o.BlockSize, im.BlockSize)
 	if err := c.inStore(ctx, size); err != nil {

@@ -77,7 +77,7 @@ func (m *Manager) download(ctx context.Context, r transfer.Request, out io.Write
 		if r.Checked {
 			from, _ := format.ParseID(r.SinceID)
 			to, _ := format.ParseID(r.SnapshotID)
-			t.Check, t.BlockSize = &rbddiff.Check{From: from, To: to}, s.blockSize
+			t.Check, t.BlockSize = &rbddiff.Check{From: from, To: to}, s.of.volume.BlockSizeBytes
 		}
 		return image.Export(ctx, s.reader, t, out, new(atomic.Uint64))
 	}

@@ -20,7 +20,7 @@ import (
 // The kinds of errors; test with errors.Is. If a context ends an operation, errors.Is reports the
 // context's error and its cause.
 var (
-	// ErrInvalid: an argument or an option is wrong.
+	// ErrInvalid: an argument or an option is wrong, or names a file or a folder that can't be used.
 	ErrInvalid = fault.ErrInvalid
 	// ErrNotFound: there is no such volume or snapshot, or the volume is being deleted.
 	ErrNotFound = errors.New("no such volume or snapshot")
@@ -33,11 +33,12 @@ var (
 	ErrLosesData = errors.New("the operation would lose data")
 	// ErrUnfinished: the disk has only a part of an import.
 	ErrUnfinished = gateway.ErrUnfinished
-	// ErrUnavailable: the control plane, or too many replicas, don't answer.
+	// ErrUnavailable: the control plane, the volume's gateway, its store or too many replicas don't
+	// answer, or too few daemons qualify for a new volume.
 	ErrUnavailable = errors.New("the cluster is unavailable")
-	// ErrFull: the store has no room.
+	// ErrFull: the store or the pools have no room.
 	ErrFull = replog.ErrFull
-	// ErrDamaged: objects of the volume are damaged or missing.
+	// ErrDamaged: objects of the volume are damaged or missing, or an export or image is damaged.
 	ErrDamaged = volume.ErrDamaged
 	// ErrFenced: another gateway has taken the volume over. All acknowledged writes are on its disk.
 	ErrFenced = replog.ErrFenced
@@ -45,7 +46,7 @@ var (
 	ErrClosed = replog.ErrClosed
 	// ErrRange: a request is not within the disk.
 	ErrRange = volume.ErrRange
-	// ErrUnaligned: the offset or the length of a request is not a multiple of its unit.
+	// ErrUnaligned: the offset or the length of a discard is not a multiple of [BlockSize].
 	ErrUnaligned = errors.New("the request is not aligned")
 )
 
@@ -74,6 +75,9 @@ func classify(ctx context.Context, failed *error) {
 	mark(ErrLosesData, is(gateway.ErrOutdated))
 	mark(ErrFull, is(volume.ErrFull, image.ErrNoRoom))
 	mark(ErrFenced, is(serving.ErrFenced, replog.ErrSuperseded))
+	if kind := kindByCause(*failed); kind != nil && ctx.Err() == nil {
+		*failed = fault.Infer(*failed, kind)
+	}
 	mark(context.Cause(ctx), ctx.Err() != nil)
 	mark(ctx.Err(), ctx.Err() != nil)
 }

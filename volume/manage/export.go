@@ -159,6 +159,6 @@ func exportCutOff(request, open error) error {
 
 // notOlder explains why there are no changes since the other snapshot.
 func (e *exporter) notOlder() error {
-	return fault.WithHint(fmt.Errorf("snapshot %s of volume %s is not older than %s", e.from, e.volume.Name, e.to),
+	return fault.WithHint(fault.Infer(fmt.Errorf("snapshot %s of volume %s is not older than %s", e.from, e.volume.Name, e.to), ErrInvalid),
 		"`graven volume snapshot ls %s` lists them, the oldest first", e.volume.Name)
 }

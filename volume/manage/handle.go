@@ -9,9 +9,9 @@ import (
 	"github.com/gravenio/graven/volume/internal/image"
 )
 
-// The units of requests, in bytes. Offsets and lengths are multiples of their unit.
+// The units of requests, in bytes.
 const (
-	// SectorSize is the unit of reads and writes. Writes of whole blocks are faster.
+	// SectorSize is the smallest unit of attached disks. ReadAt and WriteAt take any byte range.
 	SectorSize = 512
 	// BlockSize is the unit of discards, of changes between snapshots, and of a disk's size.
 	BlockSize = image.BlockSize

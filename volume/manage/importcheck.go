@@ -49,7 +49,7 @@ func (i *importer) findBase(ctx context.Context, v *volume.Volume, name string, 
 	again := i.base.Name != ""
 	i.base = gateway.SnapshotNamed(v, name)
 	if !i.o.OwnBase && !imported.Is(i.base.ID) && !i.namesBase() {
-		return false, fault.WithHint(fmt.Errorf("%s begins with snapshot %s, but that snapshot of volume %s was not imported, so its data may differ", i.image.Name, name, i.volume.Name),
+		return false, fault.WithHint(fault.Infer(fmt.Errorf("%s begins with snapshot %s, but that snapshot of volume %s was not imported, so its data may differ", i.image.Name, name, i.volume.Name), ErrInvalid),
 			"if the export was made from this volume, or from one with the same data at that snapshot, add --own-base")
 	}
 	if err := i.wantSameBase(); err != nil {
@@ -75,7 +75,7 @@ func (i *importer) namesBase() (same bool) {
 func (i *importer) wantSameBase() error {
 	if c := i.image.Check; c != nil && i.base.Name != "" {
 		if same, known := imported.Same(c.From, i.base.ID); known && !same {
-			return fault.WithHint(fmt.Errorf("%s is based on a snapshot %s that differs from the snapshot of that name in volume %s", i.image.Name, i.base.Name, i.volume.Name),
+			return fault.WithHint(fault.Infer(fmt.Errorf("%s is based on a snapshot %s that differs from the snapshot of that name in volume %s", i.image.Name, i.base.Name, i.volume.Name), ErrInvalid),
 				"check from which volume it was exported, or begin anew with an export without --from; if both snapshots have the same data, export without --checked")
 		}
 	}

@@ -69,7 +69,7 @@ func (i *importer) begin(ctx context.Context, g *gateway.Gateway) error {
 	if slices.ContainsFunc(v.Snapshots(), func(s volume.SnapshotInfo) bool { return s.Name == h.To }) {
 		return i.restore(ctx, g, left)
 	}
-	current, err := true, i.mayFill(v, h, before)
+	current, err := true, fault.Infer(i.mayFill(v, h, before), ErrInvalid)
 	switch {
 	case err != nil:
 	case h.From != "":
@@ -110,7 +110,7 @@ func (i *importer) fill(ctx context.Context, g *gateway.Gateway, to *image.Bound
 		return i.copyFailed(ctx, cmp.Or(to.Failure(), err))
 	}
 	if err := i.checkRead(before); err != nil {
-		return err
+		return fault.Infer(err, ErrInvalid)
 	}
 	im.InferBlockSize(ctx, v)
 	size = max(before, im.DiskSize())

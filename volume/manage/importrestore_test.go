@@ -18,7 +18,7 @@ import (
 
 // Exports restore the volume from which they were made, whichever of their snapshots it still has.
 func TestRestoreOverTheSource(t *testing.T) {
-	t.Parallel()
+	long(t)
 	const size = 1 << 20
 	replace := manage.ImportOptions{Replace: true}
 	for _, deleted := range []string{"none", "mon", "tue"} {

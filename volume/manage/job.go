@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/logopen"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -118,7 +119,7 @@ func isPassing(err error) bool {
 			return true
 		}
 	}
-	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrFenced) || errors.Is(err, context.DeadlineExceeded)
+	return fault.Declares(err, ErrUnavailable) || errors.Is(err, ErrFenced) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // problemOf returns the type of problem for the error of an operation.
@@ -134,7 +135,7 @@ func problemOf(err error) openapi.ProblemType {
 		{ErrFull, openapi.ProblemStoreFull},
 		{ErrDamaged, openapi.ProblemVolumeDamaged},
 	} {
-		if errors.Is(err, one.kind) {
+		if fault.Declares(err, one.kind) {
 			return one.problem
 		}
 	}

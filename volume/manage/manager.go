@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/replog/control"
+	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
@@ -39,6 +40,14 @@ type Options struct {
 	// moves. Both are in bytes a second, at least 1 MiB; 0 selects the default.
 	CollectRate, CopyRate int64
 
+	// OpenTimeout is how long a call that opens a volume waits while too few replicas, or the store,
+	// answer. It then fails with [ErrUnavailable]: after 30 s if 0, never if negative. A deadline of
+	// the call's context takes its place. Serve, Recover and Adopt wait until their context ends.
+	OpenTimeout time.Duration
+	// Memory is how many bytes the volumes that this Manager has open plan for together. The default
+	// is the limit of the process's cgroup.
+	Memory int64
+
 	// Dedicated says that the process does little else. An open volume then sets the memory limit of
 	// the Go runtime by the process's cgroup, and forces a garbage collection after a burst of requests.
 	Dedicated bool
@@ -48,6 +57,7 @@ type Options struct {
 
 const (
 	defaultReplaceAfter = 10 * time.Minute // leaves a host the time that a restart takes
+	defaultOpenTimeout  = 30 * time.Second
 	minRate             = 1 << 20
 )
 
@@ -68,6 +78,8 @@ func New(o Options) (*Manager, error) {
 		return nil, err
 	case o.API == nil || o.Daemons == nil:
 		return nil, fault.Invalidf("manage: Options.API and Options.Daemons must be set")
+	case o.Memory != 0 && o.Memory < volume.MinMemory:
+		return nil, fault.Invalidf("the memory for volumes is %d bytes: must be %s or more", o.Memory, words.FlagSize(int64(volume.MinMemory)))
 	case o.CollectRate != 0 && o.CollectRate < minRate:
 		return nil, fault.Invalidf("the rate of garbage collection is %s: must be 1MiB or more", words.Size(o.CollectRate))
 	case o.CopyRate != 0 && o.CopyRate < minRate:
@@ -76,6 +88,7 @@ func New(o Options) (*Manager, error) {
 	return &Manager{cluster: gateway.Cluster{
 		API: o.API, Daemons: o.Daemons, Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), Hostname: host, Dedicated: o.Dedicated,
 		ReplaceAfter: cmp.Or(o.ReplaceAfter, defaultReplaceAfter), CollectRate: o.CollectRate, CopyRate: o.CopyRate,
+		OpenTimeout: cmp.Or(o.OpenTimeout, defaultOpenTimeout), Memory: &gateway.MemoryBudget{Limit: uint64(o.Memory)},
 	}}, nil
 }
 

@@ -47,7 +47,7 @@ func wantRefusal(t *testing.T, err, kind error, texts ...string) {
 	if err == nil {
 		t.Fatalf("no error, want one with %q", texts)
 	}
-	if errors.Is(err, manage.ErrInvalid) {
+	if fault.Declares(err, manage.ErrInvalid) { // a command would exit with the status for a wrong command line
 		t.Errorf("%v: the error blames an argument", err)
 	}
 	if kind != nil {

@@ -68,20 +68,25 @@ type Served struct {
 
 // Serve serves a volume over NBD until ctx ends, and then stores the writes that only the log has,
 // for up to a minute. While the volume is on another host, the gateway waits. Serve calls ready,
-// unless that is nil, when clients can connect; an error of ready ends Serve.
+// unless that is nil, when clients can connect, and serves them while ready runs. An error of ready
+// ends Serve.
 func (m *Manager) Serve(ctx context.Context, name string, o GatewayOptions, ready func(Served) error) (err error) {
 	defer classify(ctx, &err)
 	s, err := m.start(ctx, name, o, nil)
 	if err != nil {
 		return err
 	}
+	served := servedOf(s)
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- errors.Join(s.Run(running), s.Close(running)) }()
 	if ready != nil {
-		err = ready(servedOf(s))
+		if err = ready(served); err != nil {
+			stop()
+		}
 	}
-	if err == nil {
-		err = s.Run(ctx)
-	}
-	return errors.Join(err, s.Close(ctx))
+	return errors.Join(err, <-ended)
 }
 
 // start starts a gateway. fenced is nil unless this process uses the disk itself.

@@ -28,12 +28,12 @@ type Snapshot struct {
 	reader *image.Reopening
 	close  func()
 
-	blockSize int32 // of the volume
+	of *target // its volume
 }
 
 // OpenSnapshot opens a snapshot for reading, on any host that reaches the volume's store. It waits
 // until the store has the snapshot, which takes some seconds after the snapshot was taken. It opens
-// the volume only if the last gateway has ended before it stored the snapshot. If the snapshot is deleted, or the store fails for some
+// the volume only if the last gateway has ended before it stored the snapshot. If the snapshot is deleted, or the store fails for 30
 // seconds, later reads fail: open the snapshot again.
 func (m *Manager) OpenSnapshot(ctx context.Context, name SnapshotName) (_ *Snapshot, err error) {
 	defer classify(ctx, &err)
@@ -75,7 +75,7 @@ func (c *target) openSnapshot(ctx context.Context, name string) (*Snapshot, erro
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{name: SnapshotName{c.volume.Name, listed.Name}, older: older, blockSize: c.volume.BlockSizeBytes}
+	s := &Snapshot{name: SnapshotName{c.volume.Name, listed.Name}, older: older, of: c}
 	s.h.init(ctx)
 	reopen := func(ctx context.Context) (*image.Reader, error) {
 		r, older, err := openStored(ctx, c.Cluster, c.volume.VolumeID, id)
@@ -114,13 +114,13 @@ func openStored(ctx context.Context, c *gateway.Cluster, volumeID string, snapsh
 // Size returns the size of the snapshot's disk in bytes.
 func (s *Snapshot) Size() int64 { return int64(s.reader.Size()) }
 
-// ReadAt fills p from an offset on. The offset and the length of p are multiples of [SectorSize].
+// ReadAt fills p from an offset on. It takes any byte range within the disk.
 func (s *Snapshot) ReadAt(p []byte, off int64) (int, error) { return s.ReadAtContext(s.h.life, p, off) }
 
 // ReadAtContext is ReadAt, and fails when ctx ends.
 func (s *Snapshot) ReadAtContext(ctx context.Context, p []byte, off int64) (int, error) {
 	return transferred(p, s.h.do(ctx, func(ctx context.Context) error {
-		if err := checkRange(off, int64(len(p)), SectorSize, s.Size()); err != nil || len(p) == 0 {
+		if err := checkRange(off, int64(len(p)), 1, s.Size()); err != nil || len(p) == 0 {
 			return err
 		}
 		return s.reader.Read(ctx, p, uint64(off))
@@ -138,12 +138,13 @@ type Extent struct {
 // snapshot. An error ends the sequence.
 func (s *Snapshot) Changes(ctx context.Context, older string) iter.Seq2[Extent, error] {
 	return func(yield func(Extent, error) bool) {
-		if older != "" && !slices.Contains(s.older, older) {
-			yield(Extent{}, fault.Mark(fmt.Errorf("volume %s has no snapshot %s that is older than %s", s.name.Volume, older, s.name.Snapshot), ErrNotFound))
+		older, err := s.findOlder(ctx, older)
+		if err != nil {
+			yield(Extent{}, err)
 			return
 		}
 		stopped := errors.New("the loop has ended")
-		err := image.EachPart(ctx, guarded{s.reader, &s.h}, older, func(off, n uint64, zero bool) error {
+		err = image.EachPart(ctx, guarded{s.reader, &s.h}, older, func(off, n uint64, zero bool) error {
 			if !yield(Extent{int64(off), int64(n), zero}, nil) {
 				return stopped
 			}
@@ -153,6 +154,24 @@ func (s *Snapshot) Changes(ctx context.Context, older string) iter.Seq2[Extent, 
 			yield(Extent{}, err)
 		}
 	}
+}
+
+// findOlder returns the name of an older snapshot that is given by its name or ID, or "" for "".
+func (s *Snapshot) findOlder(ctx context.Context, older string) (_ string, err error) {
+	defer classify(ctx, &err)
+	if older == "" || slices.Contains(s.older, older) {
+		return older, nil
+	}
+	if _, isID := format.ParseID(older); isID {
+		listed, err := s.of.findSnapshot(ctx, older)
+		if err != nil {
+			return "", err
+		}
+		if slices.Contains(s.older, listed.Name) {
+			return listed.Name, nil
+		}
+	}
+	return "", fault.Mark(fmt.Errorf("volume %s has no snapshot %s that is older than %s", s.name.Volume, older, s.name.Snapshot), ErrNotFound)
 }
 
 // guarded makes each question about the parts of a snapshot a request of its handle.

@@ -65,7 +65,6 @@ func TestBadRequestsToASnapshot(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
-	wantKind(t, "unaligned", errorOf(s.ReadAt(make([]byte, 100), 0)), manage.ErrUnaligned)
 	wantKind(t, "beyond the end", errorOf(s.ReadAt(make([]byte, 512), s.Size())), manage.ErrRange)
 	wantKind(t, "read after the context has ended", errorOf(s.ReadAtContext(ended, make([]byte, 512), 0)), context.Canceled)
 	wantKind(t, "changes after the context has ended", first(ended, ""), context.Canceled)

@@ -18,8 +18,8 @@ import (
 //
 // Requests may run concurrently, and share their commits. A request waits while too few replicas
 // or copies work, and does not need the control plane. A request that is not within the disk does
-// nothing, and fails with [ErrRange]. If a write fails for another reason than its range or its
-// alignment, any part of the write may have reached the disk, or may still reach it.
+// nothing, and fails with [ErrRange]. If a write fails for another reason than its range,
+// any part of the write may have reached the disk, or may still reach it.
 type Volume struct {
 	h      handle
 	server *gateway.Server
@@ -33,7 +33,7 @@ type Volume struct {
 //
 // The process is the volume's gateway until [Volume.Close]: it takes the snapshots that other
 // clients ask for, rebuilds copies, and serves NBD clients at [Volume.URI]. Once another gateway
-// has taken the volume over, all requests fail with [ErrFenced].
+// or host has taken the volume over, all requests fail with [ErrFenced].
 func (m *Manager) Open(ctx context.Context, name string, o GatewayOptions) (_ *Volume, err error) {
 	defer classify(ctx, &err)
 	v := &Volume{}
@@ -85,22 +85,22 @@ func (v *Volume) Size() int64 { return int64(v.server.Disk.Size()) }
 // URI returns the address at which NBD clients on this host can use the volume and its snapshots.
 func (v *Volume) URI() string { return v.served.URI }
 
-// ReadAt fills p from an offset on. It sees every write that was acknowledged before. The offset
-// and the length of p are multiples of [SectorSize].
+// ReadAt fills p from an offset on. It sees every write that was acknowledged before. It takes
+// any byte range within the disk. For a reader that ends with io.EOF, use [io.NewSectionReader].
 func (v *Volume) ReadAt(p []byte, off int64) (int, error) { return v.ReadAtContext(v.h.life, p, off) }
 
 // ReadAtContext is ReadAt, and fails when ctx ends.
 func (v *Volume) ReadAtContext(ctx context.Context, p []byte, off int64) (int, error) {
-	return transferred(p, v.do(ctx, off, int64(len(p)), SectorSize, func(ctx context.Context) error { return v.server.Disk.Read(ctx, p, uint64(off)) }))
+	return transferred(p, v.do(ctx, off, int64(len(p)), 1, func(ctx context.Context) error { return v.server.Disk.Read(ctx, p, uint64(off)) }))
 }
 
 // WriteAt writes p at an offset, and returns when the write is durable. There is no cache to flush.
-// The offset and the length of p are multiples of [SectorSize].
+// It takes any byte range within the disk; whole blocks of [BlockSize] are faster.
 func (v *Volume) WriteAt(p []byte, off int64) (int, error) { return v.WriteAtContext(v.h.life, p, off) }
 
 // WriteAtContext is WriteAt, and fails when ctx ends.
 func (v *Volume) WriteAtContext(ctx context.Context, p []byte, off int64) (int, error) {
-	return transferred(p, v.do(ctx, off, int64(len(p)), SectorSize, func(ctx context.Context) error { return v.server.Disk.Write(ctx, p, uint64(off)) }))
+	return transferred(p, v.do(ctx, off, int64(len(p)), 1, func(ctx context.Context) error { return v.server.Disk.Write(ctx, p, uint64(off)) }))
 }
 
 // Discard makes n bytes read as zeroes, and frees their space. The offset and n are multiples of

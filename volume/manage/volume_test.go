@@ -58,9 +58,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		n    int
 		kind error
 	}{
-		{1, 512, manage.ErrUnaligned},
-		{0, 511, manage.ErrUnaligned},
-		{4096, 4097, manage.ErrUnaligned},
+		{size - 1, 2, manage.ErrRange},
 		{-4096, 4096, manage.ErrRange},
 		{size, 4096, manage.ErrRange},
 		{size - 4096, 8192, manage.ErrRange},

@@ -32,6 +32,10 @@ type Cluster struct {
 	ReplaceAfter          time.Duration // of unavailable replicas and copies; negative for never
 	CollectRate, CopyRate int64         // in bytes a second; 0 for the defaults
 
+	// OpenTimeout is how long an open without a deadline waits for what does not answer; forever unless positive.
+	OpenTimeout time.Duration
+	// Memory is shared by all operations.
+	Memory *MemoryBudget
 	// Dedicated lets a gateway set the memory limit of the Go runtime, and return memory to the system.
 	Dedicated bool
 	// Owner is nil unless the operation is a job.

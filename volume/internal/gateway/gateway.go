@@ -72,6 +72,7 @@ type Gateway struct {
 	opened  atomic.Pointer[volume.Volume] // Volume, for other goroutines
 	monitor Monitor                       // or nil
 	memory  uint64                        // that the gateway may use, in bytes; 0 for no limit
+	reach   reach
 }
 
 // Use opens a volume, by its name or ID, and calls f, which has to call [Gateway.Close]. Then Use
@@ -122,14 +123,12 @@ func (g *Gateway) open(ctx context.Context) (closeRest func() error, err error) 
 	closeCache := g.openCache()
 	closeAll := func() error {
 		g.closeLog()
+		g.Memory.release(g)
 		closeCache()
 		g.origins.stop()
 		return within(hangTime, g.store.Close)
 	}
-	if err = g.openLog(ctx); err == nil {
-		err = g.openVolume(ctx)
-	}
-	if err == nil {
+	if err = g.openPatiently(ctx); err == nil {
 		err = g.checkImport(ctx)
 	}
 	if err != nil {

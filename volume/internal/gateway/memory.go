@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"sync"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -15,17 +16,64 @@ import (
 // uncounted is the memory of a gateway that is neither its log nor Go's: its program, and the buffers of sockets. In bytes.
 const uncounted = 32 << 20
 
-// planMemory keeps the gateway within its cgroup's limit. It reports whether only a part of the log fits.
+// MemoryBudget divides a limit among open volumes. A volume keeps its share until it is closed.
+type MemoryBudget struct {
+	Limit uint64 // in bytes; 0 for that of the cgroup
+
+	mu     sync.Mutex
+	shares map[*Gateway]memoryShare
+}
+
+// memoryShare is what a gateway uses at most, and how much of that is its log.
+type memoryShare struct{ all, log uint64 }
+
+// taken returns the sum of the shares. The lock is held.
+func (b *MemoryBudget) taken() (sum memoryShare) {
+	for _, s := range b.shares {
+		sum.all, sum.log = sum.all+s.all, sum.log+s.log
+	}
+	return sum
+}
+
+func (b *MemoryBudget) release(g *Gateway) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.shares, g)
+}
+
+// planMemory takes the gateway's share of the budget. It reports whether only a part of the log fits.
 func (g *Gateway) planMemory() (short bool, err error) {
-	limit, err := memlimit.FromCgroup()
+	b, limit := g.Memory, g.Memory.Limit
+	if limit == 0 {
+		limit, err = memlimit.FromCgroup()
+	}
 	if err != nil || g.o.Mode == Background || g.Owner != nil && g.Owner.Shared { // there is no limit, or the limit is that of an agent
 		return false, nil //nolint:nilerr // then nothing has to be planned
 	}
-	plan, err := g.planFor(limit)
-	if err == nil && g.Dedicated && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(int64(limit - plan.Log - uncounted))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	others := b.taken()
+	free := limit - min(limit, others.all)
+	share := free
+	if !g.Dedicated { // the rest is for the program, and for its later volumes
+		share /= 2
 	}
-	return plan.Log < uint64(g.Record.Log.CapacityBytes), err
+	share = max(share, min(limit, volume.MinMemory))
+	plan, err := g.planFor(share)
+	if err != nil {
+		return false, err
+	}
+	if share > free {
+		g.Logger.Warn("the open volumes can need more memory than the process may use; raise its limit, or open fewer", "limit", words.Size(limit), "volumes", len(b.shares)+1)
+	}
+	if b.shares == nil {
+		b.shares = map[*Gateway]memoryShare{}
+	}
+	b.shares[g] = memoryShare{min(share, plan.Most(uint64(g.Record.SizeBytes))), plan.Log}
+	if g.Dedicated && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(int64(max(limit, others.all+share) - others.log - plan.Log - uncounted))
+	}
+	return plan.Log < uint64(g.Record.Log.CapacityBytes), nil
 }
 
 // planFor returns the plan for a limit, and says once if that slows the gateway down.

@@ -26,3 +26,28 @@ func TestGatewayWithLittleMemory(t *testing.T) {
 		t.Errorf("with too little: %v", err)
 	}
 }
+
+func TestOpenVolumesShareTheMemory(t *testing.T) {
+	t.Parallel()
+	var said strings.Builder
+	c := &Cluster{Logger: slog.New(slog.NewTextHandler(&said, nil)), Memory: &MemoryBudget{Limit: 1 << 30}}
+	open := func() *Gateway {
+		g := &Gateway{Cluster: c, o: Options{Mode: Command}}
+		g.Record.Log.CapacityBytes, g.Record.SizeBytes = 256<<20, 1<<40
+		if _, err := g.planMemory(); err != nil {
+			t.Fatal(err)
+		}
+		return g
+	}
+	first := open()
+	if sum := first.memory + open().memory + open().memory + open().memory; sum > c.Memory.Limit || said.Len() > 0 {
+		t.Errorf("four volumes plan for %d MiB: %s", sum>>20, &said)
+	}
+	if last := open(); last.memory != 96<<20 || said.Len() == 0 {
+		t.Errorf("a volume beyond the limit plans for %d MiB, and says %q", last.memory>>20, &said)
+	}
+	c.Memory.release(first)
+	if next := open(); next.memory != 224<<20 {
+		t.Errorf("after a volume was closed, the next plans for %d MiB", next.memory>>20)
+	}
+}

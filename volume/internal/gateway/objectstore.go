@@ -56,6 +56,9 @@ func (c *Cluster) openAnyStore(ctx context.Context, v *openapi.Volume, at *opena
 	return store, nil
 }
 
+// ErrStoreUnusable is the kind of the error when a volume's folder or bucket can't be opened.
+var ErrStoreUnusable = errors.New("the volume's store can't be opened")
+
 // OpenStoreAt opens one of a volume's stores, in a folder or in S3.
 func OpenStoreAt(ctx context.Context, v *openapi.Volume, at *openapi.VolumeStore) (objects.Store, error) {
 	where, err := objects.ParseLocation(at.URL)
@@ -69,7 +72,7 @@ func OpenStoreAt(ctx context.Context, v *openapi.Volume, at *openapi.VolumeStore
 	if errors.Is(err, objects.ErrNoStore) && objects.Restore(ctx, where, at.StoreID, v.VolumeID) == nil {
 		store, err = objects.Open(ctx, where, at.StoreID)
 	}
-	return store, StoreFailed(err)
+	return store, fault.Mark(StoreFailed(err), ErrStoreUnusable)
 }
 
 // openCopies opens the copies of a volume on the daemons' disks.

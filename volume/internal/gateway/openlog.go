@@ -31,7 +31,7 @@ func (g *Gateway) openLog(ctx context.Context) error {
 	}
 	writer, r := g.openRequest()
 	open := logopen.For(g.logAPI(), g.Daemons, writer, r, replog.Options{ReplaceAfter: g.ReplaceAfter, Log: g.Logger, Short: short})
-	open.Control = recordedOpen{open.Control, g}
+	open.Control, open.Options.Dial = recordedOpen{open.Control, g}, g.reach.watching(open.Options.Dial)
 	if recovery != nil {
 		open.AcceptLoss = func(quiet func(), refuse context.CancelCauseFunc) func(context.Context, core.Loss) bool {
 			return recovery.acceptLoss(g, quiet, refuse)
@@ -51,7 +51,7 @@ func (g *Gateway) openLog(ctx context.Context) error {
 		return g.locked(ctx, err)
 	case errors.Is(err, replog.ErrInUse):
 		return g.inUse(ctx, err)
-	case logopen.LacksReplicas(err) && g.o.Mode != serve && g.o.endRepair == nil && errors.Is(ctx.Err(), context.Canceled):
+	case logopen.LacksReplicas(err) && g.o.Mode != serve && g.o.endRepair == nil && errors.Is(ctx.Err(), context.Canceled) && !errors.Is(err, ErrStalled):
 		return context.Cause(ctx) // the replicas may have had no time to answer
 	case logopen.LacksReplicas(err):
 		return fault.WithHint(err, "restart those daemons; if too many are permanently lost, run `graven volume recover %s`, and add --new-log if all are", g.Record.Name)

@@ -103,10 +103,11 @@ func (g *Gateway) locked(ctx context.Context, err error) error {
 
 // begin starts the disk. While a job has locked the volume, it waits.
 func (s *Server) begin(ctx context.Context) (serving.Place, error) {
-	for said := ""; ; {
+	patience := s.c.patience(ctx)
+	for said, begun := "", time.Now(); ; {
 		place, err := s.Disk.Begin(ctx)
 		job := lockingJob(err)
-		if job == "" {
+		if job == "" || s.o.Program && patience > 0 && time.Since(begun) > patience {
 			return place, err
 		}
 		if job != said {

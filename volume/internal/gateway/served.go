@@ -109,8 +109,12 @@ func (s *servedVolume) Err() error {
 
 // Close implements serving.Volume.
 func (s *servedVolume) Close(store bool) (err error) {
-	if why, tell := s.Err(), s.g.o.server.o.Fenced; tell != nil && errors.Is(why, serving.ErrFenced) {
+	switch why, tell := s.Err(), s.g.o.server.o.Fenced; {
+	case tell == nil:
+	case errors.Is(why, serving.ErrFenced):
 		tell(why)
+	case why == nil: // the gateway gives the log up before another gateway asks for it
+		tell(fault.Mark(fmt.Errorf("another host has taken over volume %s", s.g.Record.Name), serving.ErrFenced))
 	}
 	if s.g.monitor != nil {
 		s.g.monitor.Closed()

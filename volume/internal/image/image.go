@@ -41,6 +41,8 @@ type Source struct {
 var (
 	// ErrNoDisk means that a file is neither a whole image nor an export.
 	ErrNoDisk = errors.New("it is no disk image")
+	// ErrDamaged means that qemu-img has found an image to be damaged.
+	ErrDamaged = diskimage.ErrDamaged
 	// ErrTooLarge means that an image is larger than the volume may be.
 	ErrTooLarge = errors.New("the image is too large")
 )

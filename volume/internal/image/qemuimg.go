@@ -33,7 +33,7 @@ func (im *Image) probe(ctx context.Context, named bool) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case errors.Is(err, diskimage.ErrDamaged):
-		return fault.WithHint(fmt.Errorf("%s is damaged, or was cut off", im.Name), "compare its size with the original's, and run `qemu-img check %s`; %s", words.Shell(im.Name), orRaw)
+		return fault.WithHint(fault.Mark(fmt.Errorf("%s is damaged, or was cut off", im.Name), ErrDamaged), "compare its size with the original's, and run `qemu-img check %s`; %s", words.Shell(im.Name), orRaw)
 	case err != nil:
 		return fault.WithHint(fmt.Errorf("%s begins as a %s image, and %w", im.Name, im.Format, err), "%s", orRaw)
 	case facts.Size > format.MaxSize:

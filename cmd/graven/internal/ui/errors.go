@@ -22,7 +22,7 @@ func ExitStatus(err error) int {
 	switch {
 	case err == nil:
 		return ExitOK
-	case errors.Is(err, fault.ErrInvalid), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
+	case fault.Declares(err, fault.ErrInvalid), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
 		return ExitUsage
 	default:
 		return ExitFailed
@@ -51,7 +51,7 @@ func hintByKind(command string, err error) string {
 	var problem *openapi.ProblemError
 	var silent *apiclient.NoAnswerError
 	switch {
-	case errors.Is(err, fault.ErrInvalid), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
+	case fault.Declares(err, fault.ErrInvalid), openapi.IsProblem(err, openapi.ProblemInvalidRequest):
 		return fmt.Sprintf("see `%s --help`", command)
 	case errors.As(err, &problem):
 		return ProblemHint(&problem.Problem)

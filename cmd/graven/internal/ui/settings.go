@@ -48,17 +48,12 @@ func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
 	root := cmd.Root()
 	AsSettings(root.PersistentFlags())
 	known := SettingNames(root)
-	env := settings.Variables(environ)
-	file := a.Config
-	if g, ok := env["config"]; ok && file == "" {
-		file = g.Texts[0]
+	from := settings.Locate(environ, a.Config)
+	exportVariables(from.Environ)
+	for _, text := range from.DropUnknown(known, RunsForLong(cmd) || cmd.HasParent() && cmd.Parent().Name() == "doctor") {
+		Note(a.Err, "warning: %s", text)
 	}
-	if more := settings.EnvironmentIn(file); len(more) > 0 {
-		env, file = settings.Variables(append(more, environ...)), ""
-		exportVariables(more)
-	}
-	a.warnOfVariables(cmd, env, known)
-	given, failed := givenSettings(cmd.Flags(), env, file, known)
+	given, failed := givenSettings(cmd.Flags(), from.Variables, from.File, known)
 	if failed != nil {
 		return fault.Invalidf("%s", failed)
 	}
@@ -122,31 +117,6 @@ func boolText(text string) string {
 		return ""
 	}
 	return text
-}
-
-// ofKubernetes matches the variables that Kubernetes sets for a service whose name begins with
-// graven.
-var ofKubernetes = regexp.MustCompile(`^GRAVEN_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT(_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
-
-// warnOfVariables drops unknown variables and warns about them. Servers, and their doctors, warn
-// about all; other commands run in shells that may have variables for other purposes, so they warn
-// only about probable misspellings.
-func (a *App) warnOfVariables(cmd *cobra.Command, env map[string]settings.Value, known []string) {
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		where := env[name].Where
-		if slices.Contains(known, name) || where == tokenVariable {
-			continue
-		}
-		delete(env, name)
-		near := settings.Nearest(name, known)
-		switch {
-		case ofKubernetes.MatchString(where):
-		case near != "":
-			Note(a.Err, "warning: unknown variable %s: did you mean %s?", where, settings.Variable(near))
-		case RunsForLong(cmd), cmd.HasParent() && cmd.Parent().Name() == "doctor":
-			Note(a.Err, "warning: unknown variable %s: no setting has this name", where)
-		}
-	}
 }
 
 // RunsForLong reports whether the command is a server: server, agent, dev, a volume's gateway or

@@ -21,6 +21,7 @@ func (a *App) VolumeOptions(transport TransportFlags) (o manage.Options, err err
 	}
 	o.Hostname = strings.Join(a.Given["hostname"].Texts, ",") // not given if the command has got --hostname
 	o.Dedicated = true
+	o.OpenTimeout = -1 // a command says why it waits, and its user can interrupt it
 	o.Logger, err = NewLogger(a.LogTo(), "warn")
 	return o, err
 }

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"os"
+	"sync"
+	"testing"
+	"time"
+
+	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// The calls of a program end by themselves when the daemons with all copies and most replicas are lost.
+func TestLibraryWithoutDaemons(t *testing.T) {
+	skipShort(t)
+	h, ctx := newIdleSite(t), t.Context()
+	c, err := sdk.Connect(sdk.Config{API: h.api, Via: "tcp", NoEnvironment: true})
+	h.ok(err)
+	defer c.Close()
+	m, err := manage.New(manage.Options{API: c.API(), Daemons: c.Daemons, OpenTimeout: 2 * time.Second})
+	h.ok(err)
+	at := func(volume string) manage.SnapshotName { return manage.SnapshotName{Volume: volume, Snapshot: "a"} }
+	h.written("idle", 4096)
+	h.written("served", 4096)
+	h.graven("volume", "snapshot", "create", "idle@a")
+	h.addAgent(false) // the emptiest pool gets the next log
+	h.up()
+	h.graven("volume", "create", "logged", "--size", "4MiB", "--capacity", "64MiB", "--store", "cluster://", "--replicas", "1")
+	h.graven("volume", "snapshot", "create", "logged@a")
+	v, err := c.OpenVolume(ctx, "served")
+	h.ok(err)
+	for _, id := range []string{"d1", "d2"} {
+		h.ok(h.agentOf(id).Kill())
+		h.ok(os.Rename(h.disk(id), h.disk(id)+".away")) // a copy on this host is read without its daemon
+	}
+	var calls sync.WaitGroup
+	for what, call := range map[string]func() (any, error){
+		"open without a quorum": func() (any, error) { return m.Open(ctx, "idle", manage.GatewayOptions{}) },
+		"export without a copy": func() (any, error) { return m.Export(ctx, at("logged"), io.Discard, manage.ExportOptions{}) },
+		"open a snapshot":       func() (any, error) { return m.OpenSnapshot(ctx, at("idle")) },
+		"list changes": func() (any, error) {
+			return nil, m.Changes(ctx, at("idle"), "", 0, func(_, _ int64) error { return nil })
+		},
+		"check":           func() (any, error) { return m.Check(ctx, "idle") },
+		"take a snapshot": func() (any, error) { return m.CreateSnapshot(ctx, at("served")) },
+		"grow":            func() (any, error) { return m.Resize(ctx, "served", 64<<20, manage.ResizeOptions{}) },
+	} {
+		calls.Go(func() {
+			if _, err := call(); !errors.Is(err, manage.ErrUnavailable) {
+				t.Errorf("%s: %v, want ErrUnavailable", what, err)
+			}
+		})
+	}
+	calls.Wait()
+	h.ok(v.Close())
+}
