@@ -5465,6 +5465,10 @@ components:
         clone_id: {$ref: '#/components/schemas/UUID'}
         snapshot_id: {$ref: '#/components/schemas/UUID'}
         snapshot: {type: string, maxLength: 63, description: The snapshot's name.}
+        origin_id:
+          description: Only from an admin who adopts the volume. The snapshot belongs to this deleted origin, and not to the volume.
+          allOf:
+            - $ref: '#/components/schemas/UUID'
     DifferenceKind:
       type: string
       enum: [name, deleted, store, block-size, owner, flattened, clone]

@@ -1427,6 +1427,9 @@ type CloneHold struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	CloneID UUID `json:"clone_id"`
 
+	// OriginID Only from an admin who adopts the volume. The snapshot belongs to this deleted origin, and not to the volume.
+	OriginID UUID `json:"origin_id,omitempty,omitzero"`
+
 	// Snapshot The snapshot's name.
 	Snapshot string `json:"snapshot"`
 

@@ -18,7 +18,7 @@ func (s operations09) ReconcileVolume(ctx context.Context, r since09.ReconcileVo
 		Moved: b.Moved, Name: b.Name, BlockSize: int(b.BlockSizeBytes), Ownership: store.Ownership{Owner: b.Owner, Groups: b.Groups}, IsClone: b.IsClone, Deleted: b.Deleted, Checkpoint: b.Checkpoint,
 	}
 	for _, h := range b.Holds {
-		found.Holds = append(found.Holds, store.Hold{CloneID: h.CloneID, SnapshotID: h.SnapshotID, Snapshot: h.Snapshot})
+		found.Holds = append(found.Holds, store.Hold{CloneID: h.CloneID, SnapshotID: h.SnapshotID, Snapshot: h.Snapshot, OriginID: h.OriginID})
 	}
 	if err := s.store.ReconcileVolume(ctx, r.Volume, found); err != nil {
 		return nil, err

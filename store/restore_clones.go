@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -13,10 +14,42 @@ import (
 // every rule that protects clones protects it, on older servers too, until it is adopted.
 
 // Hold says that a volume's checkpoint keeps a snapshot for a clone.
-type Hold struct{ CloneID, SnapshotID, Snapshot string }
+type Hold struct {
+	CloneID, SnapshotID, Snapshot string
+	// OriginID is "", unless the snapshot belongs to this deleted origin of an adopted volume.
+	OriginID string
+}
+
+// registerWithRetired has the deleted origins of an adopted volume kept for their other clones too,
+// which may be adopted much later.
+func (s *Store) registerWithRetired(ctx context.Context, holds []Hold) (bool, error) {
+	clones := map[string][]string{}
+	for _, h := range holds {
+		if h.OriginID != "" {
+			clones[h.OriginID] = append(clones[h.OriginID], h.CloneID)
+		}
+	}
+	for id, more := range clones {
+		rec, entry, err := s.readRetired(ctx, id)
+		if err = cmp.Or(mayAdopt(ctx), err); err != nil {
+			return false, err
+		}
+		if rec == nil || rec.AllClones {
+			continue
+		}
+		rec.Clones = slices.Compact(slices.Sorted(slices.Values(append(more, rec.Clones...))))
+		if _, ok, err := s.commit(ctx, []clientv3.Cmp{entry.Unchanged()}, []clientv3.Op{put(entry.Key, rec)}); !ok {
+			return false, err
+		}
+	}
+	return true, nil
+}
 
 // registerHolds makes the records of a volume's unknown clones match its holds.
 func (s *Store) registerHolds(ctx context.Context, v *volumeEntries, l *logEntries, holds []Hold) (bool, error) {
+	if ok, err := s.registerWithRetired(ctx, holds); !ok {
+		return false, err
+	}
 	for rev := l.asOf.revision; ; {
 		if err := s.view.WaitRevision(ctx, rev); err != nil {
 			return false, err
@@ -43,7 +76,7 @@ func (v *View) holdChanges(volumeID string, holds []Hold) (ops []clientv3.Op, se
 	mayExist, held := v.t.mayBeStored(row.rec), map[string]bool{}
 	for _, h := range holds {
 		known := v.t.knowsVolume(h.CloneID)
-		if held[h.CloneID] || !known && !mayExist(h.CloneID) {
+		if h.OriginID != "" || held[h.CloneID] || !known && !mayExist(h.CloneID) {
 			continue
 		}
 		held[h.CloneID] = true

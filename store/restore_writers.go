@@ -138,7 +138,7 @@ func (s *Store) checkNoUnknownWriter(ctx context.Context, l *logEntries) error {
 	}
 	return s.refuseUnknownWriter(ctx, l.asOf.revision, func(t *tables) writerSearch { return t.unknownWriter(&l.rec) }, func(w UnknownWriter) string {
 		return fmt.Sprintf("%s is in use by a writer that the restored etcd does not know, and that is connected to %s: stop that gateway or program",
-			cmp.Or(s.view.volumeNameOf(l.id, l.rec.Name), l.rec.Name), strings.Join(w.Daemons, ", "))
+			s.nameOf(l), strings.Join(w.Daemons, ", "))
 	})
 }
 
@@ -148,7 +148,26 @@ func (s *Store) spareUnknownWriter(ctx context.Context, o *opening, l *logEntrie
 	if r := &o.req; r.Takeover || o.host != nil || !r.Volume && !r.Recovering {
 		return nil
 	}
-	return s.checkNoUnknownWriter(ctx, l)
+	if err := s.checkNoUnknownWriter(ctx, l); err != nil || o.mayRewrite() || !s.view.hasNoReplicas(&l.rec) {
+		return err
+	}
+	return &messageError{ErrSetBehind, fmt.Sprintf("no daemon has reported a replica of %s since etcd was restored: start all agents; if it was deleted after etcd's backup, or never used, delete it", s.nameOf(l))}
+}
+
+// nameOf returns the name of a log's volume, or else of the log.
+func (s *Store) nameOf(l *logEntries) string {
+	return cmp.Or(s.view.volumeNameOf(l.id, l.rec.Name), l.rec.Name)
+}
+
+// hasNoReplicas reports whether a restored log was never opened, and no daemon has reported
+// a replica of it. Daemons don't create these replicas any more, so an open would wait forever.
+func (v *View) hasNoReplicas(rec *schema.LogRecord) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return rec.Epoch == 0 && rec.Generation < v.t.generation && !slices.ContainsFunc(rec.Replicas, func(r schema.ReplicaRecord) bool {
+		d := v.t.daemons[r.DaemonID]
+		return d != nil && d.live != nil && d.live.rec.Generation == v.t.generation && d.live.summaries[r.ReplicaID] != nil
+	})
 }
 
 // checkNoUnknownLogInUse must pass before a volume gets a new log in place of a log that etcd has

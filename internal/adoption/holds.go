@@ -3,6 +3,7 @@ package adoption
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
@@ -26,4 +27,24 @@ func (v *Volume) Holds() (all []openapi.CloneHold) {
 		all = append(all, openapi.CloneHold{CloneID: h.clone, SnapshotID: h.snapshotID, Snapshot: h.snapshot})
 	}
 	return all
+}
+
+// unadopted returns the holds of a volume whose clones can still be adopted, each with this OriginID.
+func (c *Catalog) unadopted(v *Volume, originID string) (all []openapi.CloneHold) {
+	for _, h := range v.Holds() {
+		if h.OriginID = originID; c.awaitsAdoption(h.CloneID, map[string]bool{}) {
+			all = append(all, h)
+		}
+	}
+	return all
+}
+
+// awaitsAdoption reports whether the store has an unknown volume that lives, or that living volumes descend from.
+func (c *Catalog) awaitsAdoption(id string, seen map[string]bool) bool {
+	v := c.volumes[id]
+	if v == nil || v.Known || seen[id] {
+		return false
+	}
+	seen[id] = true
+	return !v.Deleted || slices.ContainsFunc(v.holds, func(h hold) bool { return c.awaitsAdoption(h.clone, seen) })
 }

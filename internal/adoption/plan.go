@@ -30,6 +30,8 @@ type Step struct {
 	Doubts []string
 	// Guesses say what the store leaves open, what is assumed, and how to decide otherwise.
 	Guesses []string
+	// Unadopted has the clones that need the volume or its deleted origins, and that the cluster does not know yet.
+	Unadopted []openapi.CloneHold
 }
 
 // Plan is what has to be adopted.
@@ -186,6 +188,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 		return nil, err
 	}
 	p.noteClones(v)
+	s.Unadopted = p.unadopted(v, "")
 	for o := v.Origin; o != nil; {
 		origin := p.volumes[o.VolumeID]
 		one := openapi.AdoptedOrigin{VolumeID: o.VolumeID, SnapshotID: o.SnapshotID, Volume: p.nameOf(origin), Snapshot: o.Snapshot}
@@ -197,6 +200,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 		a.Origins, o = append(a.Origins, one), origin.Origin
 		s.Doubts, s.Guesses = append(s.Doubts, origin.doubts()...), append(s.Guesses, p.guesses(origin)...)
 		p.noteClones(origin)
+		s.Unadopted = append(s.Unadopted, p.unadopted(origin, origin.ID)...)
 	}
 	return s, nil
 }

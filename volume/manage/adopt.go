@@ -211,6 +211,11 @@ func (r *adopter) adopt(ctx context.Context, s *adoption.Step, store openapi.Vol
 			return out, err
 		}
 	}
+	if len(s.Unadopted) > 0 { // their own adoption may fail, or come much later
+		if _, err := r.SendFindings(ctx, &openapi.Volume{VolumeID: s.ID}, openapi.ReconcileVolumeRequest{Holds: s.Unadopted}); err != nil && !errors.Is(err, gateway.ErrOlderServer) {
+			return out, err
+		}
+	}
 	recoverDisk := func(ctx context.Context, o volume.Options) error {
 		found, err := volume.FindRecovery(ctx, o, s.Checkpoint)
 		if err != nil {

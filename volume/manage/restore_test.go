@@ -22,14 +22,19 @@ type restorable struct {
 	store string
 }
 
+func newRestorable(t *testing.T, store string) *restorable {
+	t.Helper()
+	c := testcluster.Restorable(t)
+	return &restorable{c, t, managerAt(t, c.URL, "h1").WithJobs(), get(openapi.NewClientWithResponses(c.URL))(t), store}
+}
+
 // inBothStores runs a test on store disks, and in a folder.
 func inBothStores(t *testing.T, test func(*testing.T, *restorable)) {
 	t.Helper()
 	for name, store := range map[string]string{"disks": apicall.ClusterStore, "folder": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := testcluster.Restorable(t)
-			test(t, &restorable{c, t, managerAt(t, c.URL, "h1").WithJobs(), get(openapi.NewClientWithResponses(c.URL))(t), store})
+			test(t, newRestorable(t, store))
 		})
 	}
 }
@@ -44,10 +49,17 @@ func skipRestoreIfShort(t *testing.T) {
 // disk creates a volume whose first block has a byte.
 func (c *restorable) disk(b byte) *disk {
 	c.t.Helper()
+	d := c.emptyDisk()
+	d.fill(b, 0, 4096)
+	return d
+}
+
+// emptyDisk creates a volume, and does not open it.
+func (c *restorable) emptyDisk() *disk {
+	c.t.Helper()
 	d, o := &disk{c.m, c.t, newName()}, small(4<<20)
 	o.Store = c.store
 	get(d.Create(c.t.Context(), d.name, o))(c.t)
-	d.fill(b, 0, 4096)
 	return d
 }
 

@@ -3804,6 +3804,8 @@ export interface components {
             snapshot_id: components["schemas"]["UUID"];
             /** @description The snapshot's name. */
             snapshot: string;
+            /** @description Only from an admin who adopts the volume. The snapshot belongs to this deleted origin, and not to the volume. */
+            origin_id?: components["schemas"]["UUID"];
         };
         /** @enum {string} */
         DifferenceKind: "name" | "deleted" | "store" | "block-size" | "owner" | "flattened" | "clone";

@@ -19,6 +19,9 @@ import (
 // ErrOutdated means that a volume's store contradicts the records of a restored etcd.
 var ErrOutdated = errors.New("the volume's record is outdated")
 
+// ErrOlderServer means that the API server that has answered can't reconcile volumes.
+var ErrOlderServer = errors.New("the API server is older than 0.9.0")
+
 // RefuseDifferences returns an error of the kind [ErrOutdated] if a volume has a difference of one of these kinds.
 func RefuseDifferences(v *openapi.Volume, kinds ...openapi.DifferenceKind) error {
 	for _, d := range v.Differences {
@@ -60,7 +63,7 @@ func (g *Gateway) checkRestored(ctx context.Context) error {
 		return err
 	}
 	now, err := g.reconcile(ctx)
-	if err == nil {
+	if err == nil || errors.Is(err, ErrOlderServer) && g.o.Mode == serve { // a gateway tries again while it serves
 		err = g.refuseWrongDisk(&now)
 	}
 	if err != nil {
@@ -115,8 +118,11 @@ func (c *Cluster) Reconcile(ctx context.Context, v *openapi.Volume, store object
 // SendFindings sends what was found in a volume's store, and returns the new record.
 func (c *Cluster) SendFindings(ctx context.Context, v *openapi.Volume, found openapi.ReconcileVolumeRequest) (openapi.Volume, error) {
 	rsp, err := apicall.Checked(apiclient.Since09(c.API).ReconcileVolumeWithResponse(apiclient.Repeatable(ctx), v.VolumeID, found))
+	if openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return *v, fault.Mark(apicall.OlderServer(err), ErrOlderServer)
+	}
 	if err != nil {
-		return *v, apicall.OlderServer(err)
+		return *v, err
 	}
 	return apicall.Decoded[openapi.Volume](rsp.Body)
 }
