@@ -143,15 +143,15 @@ func (s *Store) checkNoUnknownWriter(ctx context.Context, l *logEntries) error {
 }
 
 // spareUnknownWriter keeps commands and agents from fencing an unknown writer. The list of hosts
-// decides about gateways.
+// decides about gateways. It also keeps them from waiting for a volume that is gone.
 func (s *Store) spareUnknownWriter(ctx context.Context, o *opening, l *logEntries) error {
 	if r := &o.req; r.Takeover || o.host != nil || !r.Volume && !r.Recovering {
 		return nil
 	}
-	if err := s.checkNoUnknownWriter(ctx, l); err != nil || o.mayRewrite() || !s.view.hasNoReplicas(&l.rec) {
+	if err := s.checkNoUnknownWriter(ctx, l); err != nil || !o.req.Volume || o.mayRewrite() || !s.view.hasNoReplicas(&l.rec) {
 		return err
 	}
-	return &messageError{ErrSetBehind, fmt.Sprintf("no daemon has reported a replica of %s since etcd was restored: start all agents; if it was deleted after etcd's backup, or never used, delete it", s.nameOf(l))}
+	return &messageError{ErrConflict, fmt.Sprintf("no daemon has reported a replica of %s since etcd was restored: start all agents; if it was deleted after etcd's backup, or never used, delete it", s.nameOf(l))}
 }
 
 // nameOf returns the name of a log's volume, or else of the log.
@@ -159,12 +159,12 @@ func (s *Store) nameOf(l *logEntries) string {
 	return cmp.Or(s.view.volumeNameOf(l.id, l.rec.Name), l.rec.Name)
 }
 
-// hasNoReplicas reports whether a restored log was never opened, and no daemon has reported
-// a replica of it. Daemons don't create these replicas any more, so an open would wait forever.
+// hasNoReplicas reports whether no daemon has reported a replica of a restored log. Daemons don't
+// create such replicas, so an open could wait forever.
 func (v *View) hasNoReplicas(rec *schema.LogRecord) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return rec.Epoch == 0 && rec.Generation < v.t.generation && !slices.ContainsFunc(rec.Replicas, func(r schema.ReplicaRecord) bool {
+	return rec.Generation < v.t.generation && !slices.ContainsFunc(rec.Replicas, func(r schema.ReplicaRecord) bool {
 		d := v.t.daemons[r.DaemonID]
 		return d != nil && d.live != nil && d.live.rec.Generation == v.t.generation && d.live.summaries[r.ReplicaID] != nil
 	})

@@ -276,6 +276,8 @@ func TestAdoptAfterARestore(t *testing.T) {
 	if texts := strings.Join(h.alarmTexts(), "\n"); !strings.Contains(texts, "graven volume adopt") {
 		t.Errorf("the alarms: %s", texts)
 	}
+	h.fails("the records of 1 volume are not up to date", "volume", "reconcile")
+	h.fails("graven volume adopt "+at.VolumeID, "volume", "rm", "base", "--snapshots", "--yes")
 
 	// The adoption is cut off when the clone has its record.
 	var created atomic.Bool
@@ -300,6 +302,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 	h.until("both servers know the volume", func() bool { return strings.Contains(h.graven("volume", "ls"), "clone") })
 	h.fails("repeat `graven volume adopt clone`", "volume", "serve", "clone", "--socket", filepath.Join(t.TempDir(), "s"))
 	h.graven("volume", "adopt", "clone", "base", "--yes")
+	h.graven("volume", "reconcile", "base", "clone")
 	if v := shown[openapi.Volume](h.site, "volume", "show", "base"); !slices.ContainsFunc(v.Clones, func(c openapi.Clone) bool { return c.Held }) {
 		t.Errorf("the clones of the origin: %+v", v.Clones)
 	}

@@ -131,6 +131,9 @@ func (g *Gateway) open(ctx context.Context) (closeRest func() error, err error) 
 	if err = g.openPatiently(ctx); err == nil {
 		err = g.checkImport(ctx)
 	}
+	if err == nil {
+		err = g.checkRestored(ctx)
+	}
 	if err != nil {
 		return nil, errors.Join(err, closeAll())
 	}

@@ -84,7 +84,7 @@ func (g *Gateway) openVolume(ctx context.Context) error {
 		v, err := g.Find(ctx, g.Record.VolumeID)
 		return &v, err
 	}, vol.Reported)
-	return g.checkRestored(ctx)
+	return nil
 }
 
 // openOrRecover opens the volume's disk, after a recovery if the options allow a recovery and the disk needs it.

@@ -59,9 +59,6 @@ func (g *Gateway) checkRestored(ctx context.Context) error {
 	if !g.Record.Unreconciled {
 		return nil
 	}
-	if err := g.checkImport(ctx); err != nil { // it must precede the first report
-		return err
-	}
 	now, err := g.reconcile(ctx)
 	if err == nil || errors.Is(err, ErrOlderServer) && g.o.Mode == serve { // a gateway tries again while it serves
 		err = g.refuseWrongDisk(&now)
