@@ -76,6 +76,19 @@ func (j jobs) resize(ctx context.Context, id string, size int64) error {
 	return j.library.resize(ctx, id, size)
 }
 
+// rename leaves the volume's description on store disks to the agents, which the controller may not reach.
+func (j jobs) rename(ctx context.Context, id, name string) error {
+	v, err := j.m.Find(ctx, id)
+	if err != nil {
+		return err
+	}
+	if v.Stores[0].URL != apicall.ClusterStore {
+		return j.library.rename(ctx, id, name)
+	}
+	_, err = apicall.Checked(j.api.RenameVolumeWithResponse(ctx, id, openapi.RenameVolumeRequest{Name: name}))
+	return err
+}
+
 func (j jobs) delete(ctx context.Context, id string, withSnapshots bool) error {
 	if _, err := j.run(ctx, openapi.JobRequest{Kind: openapi.JobDelete, Volume: id, WithSnapshots: withSnapshots}); !errors.Is(err, apiclient.ErrNoJobs) {
 		return err

@@ -28,8 +28,9 @@ func (c *cluster) contents() map[string]int64 {
 	refusal := []byte(`"kind":"daemon-refused"`) // the journal may tell of a refusal; nothing else may
 	out := make(map[string]int64, len(resp.Kvs))
 	for _, kv := range resp.Kvs {
-		// The server writes these two in the background: the grants' period, and the schema version that an earlier request has made due.
-		if key := string(kv.Key); key != "/graven/keys/period" && key != "/graven/cluster" && !bytes.Contains(kv.Value, refusal) {
+		// The server writes these in the background: the grants' period, the schema version that an earlier request has made due, and
+		// the alarms about expired certificates of the cluster's own authority.
+		if key := string(kv.Key); key != "/graven/keys/period" && key != "/graven/cluster" && !strings.HasPrefix(key, "/graven/certificates/") && !bytes.Contains(kv.Value, refusal) {
 			out[key] = kv.ModRevision
 		}
 	}
