@@ -60,20 +60,24 @@ func TestEachAfterARestore(t *testing.T) {
 	c := newCluster(t, 2)
 	s := c.gateway(c.options(), nil)
 	n, _ := c.put(s, 1)
-	if all := s.Each(n.String()); len(all) != 2 {
+	all := s.Each(n.String())
+	if len(all) != 2 {
 		t.Errorf("there are %d copies", len(all))
 	}
-	s.mu.Lock()
-	restored := s.set.Record()
-	for i := range restored.Copies {
-		restored.Copies[i].Complete = false
-	}
-	s.set.Learn(restored)
-	s.mu.Unlock()
-	all := s.Each(n.String())
+	c.eventually("one more stands for the unknown copies", func() bool { // the store may read the true record again at any moment
+		s.mu.Lock()
+		restored := s.set.Record()
+		for i := range restored.Copies {
+			restored.Copies[i].Complete = false
+		}
+		s.set.Learn(restored)
+		s.mu.Unlock()
+		all = s.Each(n.String())
+		return len(all) == 3
+	})
 	last := all[len(all)-1]
 	c.eventually("the copies are known again", func() bool { return !s.isUnsure() })
-	if _, err := last.Tail(t.Context(), n.String(), 1); len(all) != 3 || !errors.Is(err, objects.ErrLeft) {
+	if _, err := last.Tail(t.Context(), n.String(), 1); !errors.Is(err, objects.ErrLeft) {
 		t.Errorf("of %d copies, the last one answers %v", len(all), err)
 	}
 }
