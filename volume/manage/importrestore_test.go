@@ -141,6 +141,9 @@ func TestVHDImages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { newDisk(t, copyOf(from)).wantContents(data) })
 	}
+	uploaded := futureDisk(t)
+	get(uploaded.upload(fixed, creating(0)))(t)
+	uploaded.wantContents(data)
 	d := newDisk(t, copyOf(manage.Image{Path: file(t, fixed).Path, Format: "raw"}))
 	d.wantContents(slices.Concat(fixed, make([]byte, 4096-512)))
 	wantRefusal(t, errorOf(d.load(file(t, fixed[4096:]), manage.ImportOptions{Replace: true})), nil, "VHD")
@@ -158,6 +161,10 @@ func TestRestoreKeepsTheBlockSize(t *testing.T) {
 		if size := newDisk(t, copyOf(from)).record().BlockSizeBytes; size != 4096 {
 			t.Errorf("from %s, the block size is %d", name, size)
 		}
+	}
+	uploaded := futureDisk(t)
+	if job := get(uploaded.upload(export, creating(0)))(t); uploaded.record().BlockSizeBytes != 4096 {
+		t.Errorf("an upload loses the block size: %+v", job.Result)
 	}
 	chosen, o := futureDisk(t), copyOf(pipe(export))
 	o.BlockSize = 512

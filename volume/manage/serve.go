@@ -80,7 +80,13 @@ func (m *Manager) Serve(ctx context.Context, name string, o GatewayOptions, read
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := make(chan error, 1)
-	go func() { ended <- errors.Join(s.Run(running), s.Close(running)) }()
+	go func() {
+		err, end := s.Run(running), s.Close
+		if running.Err() != nil && ctx.Err() == nil { // ready has failed
+			end = s.Abort
+		}
+		ended <- errors.Join(err, end(ctx))
+	}()
 	if ready != nil {
 		if err = ready(served); err != nil {
 			stop()

@@ -140,6 +140,12 @@ func (s *Server) Close(ctx context.Context) error {
 	return errors.Join(s.Disk.Close(context.WithoutCancel(ctx), s.ran), s.at.leave(s.ran && !s.o.Attached))
 }
 
+// Abort is Close for a start that has failed: it does not wait for the store. Run must have returned.
+func (s *Server) Abort(ctx context.Context) error {
+	s.ran = false
+	return s.Close(ctx)
+}
+
 func (s *Server) remember(m serving.Memory) {
 	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory, r.ServesOnly = m, !s.o.Program }); err != nil {
 		s.c.Logger.Warn("the next gateway on this socket will not know its clients", "err", err)
