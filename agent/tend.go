@@ -37,7 +37,14 @@ func (q *tends) asked(volumes []string) {
 	defer q.mu.Unlock()
 	maps.DeleteFunc(q.backoffs, func(v string, r *retry) bool { return !slices.Contains(volumes, v) && time.Now().After(r.until) })
 	q.waiting = nil
-	for _, v := range volumes {
+	due := func(v string) (at time.Time) {
+		if r := q.backoffs[v]; r != nil {
+			at = r.until
+		}
+		return at
+	}
+	// The volume that has waited longest comes first, so volumes that keep failing can't starve the others.
+	for _, v := range slices.SortedStableFunc(slices.Values(volumes), func(a, b string) int { return due(a).Compare(due(b)) }) {
 		if r := q.backoffs[v]; v != q.running && len(q.waiting) < maxTended && (r == nil || time.Now().After(r.until)) {
 			q.waiting = append(q.waiting, v)
 		}

@@ -28,7 +28,9 @@ func (t *tables) volumesToRepair(daemonID string, after time.Duration) []string 
 		if v.rec.Stores[0].URL != ClusterStore && set.CompleteCopies() == 0 { // a move to the store disks has not begun; only the log knows whether a move has finished
 			continue
 		}
-		if t.repairDaemon(&set) == daemonID && (t.needsGateway(&set, l.rec.Epoch == 0 && !t.reconciliation(v).due) || t.copiesDiffer(id, &set) || t.originNeedsGateway(id)) {
+		r := t.reconciliation(v)
+		unreconciled := r.due && r.MovedFrom == "" && v.rec.Stores[0].URL == ClusterStore
+		if t.repairDaemon(&set) == daemonID && (unreconciled || t.needsGateway(&set, l.rec.Epoch == 0 && !r.due) || t.copiesDiffer(id, &set) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}

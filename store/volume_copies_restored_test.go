@@ -60,3 +60,30 @@ func TestRetiredCopiesAfterARestore(t *testing.T) {
 		t.Errorf("in the end: %+v", set.Copies)
 	}
 }
+
+// An agent may complete the copies, and then fail to reconcile the volume.
+func TestAgentIsAskedUntilAVolumeIsReconciled(t *testing.T) {
+	t.Parallel()
+	s := startOwn(t, own(t, t.TempDir()), Options{})
+	ds := withDisks(t, s, 2)
+	v, r := diskVolume(t, s, ds...)
+	setBack(t, "other", s)
+	r.Writer = ref(open(t, s, v.Log.LogID, asGateway, takeover))
+	set := changed(t, s, v, r)
+	r.Number, r.Complete = set.Number, idsOfCopies(set.Copies)
+	changed(t, s, v, r)
+	check(t, s.CloseLog(t.Context(), r.Writer))
+	for i := range ds {
+		ds[i].Incarnation = daemonOf(t, s, ds[i].DaemonID).Incarnation
+		for _, c := range set.Copies {
+			if c.DaemonID == ds[i].DaemonID {
+				ds[i].Copies = []StoredCopy{{CopyID: c.CopyID, VolumeID: v.VolumeID}}
+			}
+		}
+		report(t, s, ds[i])
+	}
+	asked := func() int { return len(report(t, s, ds[0]).Tend) + len(report(t, s, ds[1]).Tend) }
+	check(t, equal("agents that are asked", asked(), 1))
+	check(t, s.ReconcileVolume(t.Context(), v.VolumeID, StoredVolume{}))
+	check(t, equal("agents that are asked afterwards", asked(), 0))
+}

@@ -41,6 +41,9 @@ func (g *Gateway) openPatiently(ctx context.Context) error {
 	err := g.openLog(opening)
 	if err == nil {
 		g.reach.logOpen.Store(true)
+		if g.o.endRepair != nil && g.Record.Unreconciled {
+			defer wait.Background(ctx, func(ctx context.Context) { g.giveUpWithoutCopies(ctx, giveUp) })()
+		}
 		err = g.openVolume(opening)
 	}
 	if why := context.Cause(opening); err != nil && errors.Is(why, ErrStalled) && !errors.Is(err, ErrStalled) {

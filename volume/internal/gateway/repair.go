@@ -3,7 +3,9 @@ package gateway
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/internal/wait"
@@ -56,6 +58,16 @@ func (c *Cluster) RepairCopies(ctx context.Context, writer, volumeID string) err
 		}
 		return errors.Join(g.Close(context.WithoutCancel(ctx)), context.Cause(ctx))
 	})
+}
+
+// giveUpWithoutCopies ends an agent's open that finds no complete copy. The volume may have been
+// deleted after etcd's backup, and the agent's other volumes wait meanwhile.
+func (g *Gateway) giveUpWithoutCopies(ctx context.Context, giveUp context.CancelCauseFunc) {
+	for wait.Sleep(ctx, repairGrace) == nil {
+		if v, err := g.Find(ctx, g.Record.VolumeID); err == nil && !slices.ContainsFunc(v.Copies, func(c openapi.VolumeCopy) bool { return c.Complete }) {
+			giveUp(fmt.Errorf("%w: no complete copy of volume %s was found since etcd was restored", ErrStalled, v.Name))
+		}
+	}
 }
 
 // awaitRepair reports whether all copies have become complete. It resets stalled after each progress.
