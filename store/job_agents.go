@@ -94,3 +94,10 @@ func parseStore(text string) *url.URL {
 	}
 	return &url.URL{Scheme: "file", Path: text}
 }
+
+// JobAgents returns how many agents have offered to take jobs.
+func (v *View) JobAgents() int {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return len(v.t.jobs.agents)
+}

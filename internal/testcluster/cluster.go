@@ -99,7 +99,7 @@ func (c *Cluster) start(dir string) error {
 	}
 	for {
 		daemons, _ := st.View().Daemons()
-		if len(daemons) == agents && st.View().HasDisks() {
+		if len(daemons) == agents && st.View().HasDisks() && st.View().JobAgents() == agents {
 			return nil
 		}
 		if err := wait.Sleep(ctx, 10*time.Millisecond); err != nil {
