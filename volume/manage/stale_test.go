@@ -2,6 +2,10 @@ package manage_test
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"sync"
 	"testing"
@@ -126,5 +130,28 @@ func TestTakeoverSparesALocalGuest(t *testing.T) {
 				t.Error("the guest can't write")
 			}
 		})
+	}
+}
+
+// The gateway ends under its guest after the command has looked for guests.
+func TestGatewayEndsDuringACommand(t *testing.T) {
+	t.Parallel()
+	for name, command := range map[string]func(*manage.Manager, string) error{
+		"delete": func(m *manage.Manager, v string) error {
+			return errorOf(m.Delete(t.Context(), v, manage.DeleteOptions{}))
+		},
+		"rename": func(m *manage.Manager, v string) error { return errorOf(m.Rename(t.Context(), v, newName())) },
+	} {
+		d, at := newDisk(t, small(1<<20)), socketIn(t)
+		stop, forward := d.startGateway(at), httputil.NewSingleHostReverseProxy(get(url.Parse(api))(t))
+		d.connectGuest(at)
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet {
+				stop()
+			}
+			forward.ServeHTTP(w, r)
+		}))
+		t.Cleanup(proxy.Close)
+		wantKind(t, name, command(managerAt(t, proxy.URL, "h1"), d.name), manage.ErrInUse)
 	}
 }

@@ -2,7 +2,9 @@ package gateway
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
+	"net/http"
 	"slices"
 	"syscall"
 
@@ -34,6 +36,19 @@ func (c *Cluster) NoGuest(v *openapi.Volume, predecessor string) error {
 	}
 	return fault.WithHint(fault.Mark(err, ErrInUse), "stop the guest or detach the disk there; then, or if that host is lost, run `graven volume release %s --hostname %s`, and repeat the command",
 		v.Name, words.Shell(guest.Host))
+}
+
+// MayRemove is NoGuest for a deletion or a rename. It refuses a served volume itself, with the server's
+// error: by the time of the request, the gateway may have ended under its guest.
+func (c *Cluster) MayRemove(v *openapi.Volume) error {
+	w := v.Log.Writer
+	if c.Owner != nil || v.State == openapi.VolumeDeleting || w == nil || w.Name != control.GatewayName {
+		return c.NoGuest(v, "")
+	}
+	return apicall.VolumeHint(&openapi.ProblemError{Problem: openapi.Problem{
+		Type: openapi.ProblemLogInUse, Title: "The log is in use", Status: http.StatusConflict, Writer: w,
+		Detail: fmt.Sprintf("log %s is in use by writer %s (host %s, pid %d, epoch %d)", v.Log.LogID, w.WriterID, w.Host, w.PID, w.Epoch),
+	}})
 }
 
 // MayRewrite is NoGuest for a command that changes the disk's contents.
