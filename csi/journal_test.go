@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/gravenio/graven/internal/disk"
 )
 
@@ -39,21 +37,5 @@ func TestGrownExt4GetsAJournal(t *testing.T) {
 			t.Errorf("%s: it has a journal: %v", name, has)
 		}
 		run("e2fsck", "-fn", device)
-	}
-}
-
-// The disk has grown while it was not mounted, or is a larger clone.
-func TestMountAddsAJournal(t *testing.T) {
-	t.Parallel()
-	device, dir := disk.Loop(t, filepath.Join(t.TempDir(), "disk"), 64<<20), t.TempDir()
-	get(exec.Command(disk.Tool(t, "mkfs.ext4"), "-m0", "-b", "4096", device, "4M").CombinedOutput())(t)
-	err := Linux{}.Mount(device, dir, "ext4", nil)
-	if err != nil && strings.Contains(strings.ToLower(err.Error()), "permission denied") {
-		t.Skipf("this process may not mount or grow file systems: %v", err)
-	}
-	get(0, err)(t)
-	defer func() { get(0, unix.Unmount(dir, unix.MNT_DETACH))(t) }()
-	if journals := get(filepath.Glob("/proc/fs/jbd2/" + filepath.Base(device) + "-*"))(t); len(journals) == 0 {
-		t.Error("the kernel uses no journal")
 	}
 }

@@ -98,6 +98,11 @@ func csiNode(t *testing.T) {
 		sh(t, "blkdiscard /mnt/pod")
 		ok(unpublish())
 	}
+	ok(publish("")) // a file system that was too small for a journal, on a disk that has grown since
+	sh(t, "mkfs.ext4 -m0 -b 4096 /mnt/pod 4M")
+	ok(unpublish())
+	ok(stage("ext4"))
+	sh(t, "ls -d /proc/fs/jbd2/$(basename $(realpath /run/graven/disks/pvc/disk))-* && umount /mnt/staged")
 	readOnly := &spec.NodePublishVolumeRequest{VolumeId: "pvc", StagingTargetPath: "/mnt/staged", TargetPath: "/mnt/pod", VolumeCapability: capability(""), Readonly: true}
 	ok(node.NodePublishVolume(ctx, readOnly))
 	fails(t, "dd if=/dev/zero of=/mnt/pod bs=4096 count=1 oflag=direct", "")
