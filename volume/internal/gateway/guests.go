@@ -42,7 +42,7 @@ func (c *Cluster) NoGuest(v *openapi.Volume, predecessor string) error {
 // error: by the time of the request, the gateway may have ended under its guest.
 func (c *Cluster) MayRemove(v *openapi.Volume) error {
 	w := v.Log.Writer
-	if c.Owner != nil || v.State == openapi.VolumeDeleting || w == nil || w.Name != control.GatewayName {
+	if c.Owner != nil || v.State == openapi.VolumeDeleting || w == nil || w.Name != control.GatewayName || len(v.Hosts) == 0 { // only a listed host has guests
 		return c.NoGuest(v, "")
 	}
 	return apicall.VolumeHint(&openapi.ProblemError{Problem: openapi.Problem{
