@@ -42,3 +42,27 @@ func TestFullImportSharesWithSnapshots(t *testing.T) {
 	backup.rollBack("monday")
 	backup.wantContents(first)
 }
+
+// The second of two increments from one base rolls the backup volume back. docs/volumes/space.md
+// says what that costs, and when the space returns.
+func TestSpaceOfTwoIncrementsFromOneBase(t *testing.T) {
+	t.Parallel()
+	const size = 8 << 20
+	o := inFolder(t, size)
+	source, backup := newDisk(t, small(size)), newDisk(t, o)
+	source.day("base", 1, size)
+	disk := source.day("monday", 2, size)
+	source.snapshot("tuesday")
+	for _, s := range [][2]string{{"", "base"}, {"base", "monday"}, {"base", "tuesday"}} {
+		get(backup.load(pipe(source.export(s[1], checked(s[0]))), manage.ImportOptions{Rollback: true}))(t)
+	}
+	backup.deleteSnapshots("base")
+	if _, n := stored(t, o.Store); n/size != 3 {
+		t.Errorf("the store has %d MiB, not the base and both increments of 8 MiB each", n>>20)
+	}
+	backup.deleteSnapshots("monday")
+	stop := backup.startGateway(socketIn(t))
+	eventually(t, "only one disk is stored", func() bool { _, n := stored(t, o.Store); return n < size+1<<20 })
+	stop()
+	backup.wantContents(disk)
+}
