@@ -44,7 +44,7 @@ func (m *Manager) Delete(ctx context.Context, name string, o DeleteOptions) (_ *
 		return nil, fault.WithHint(losesDataf("volume %s has %s, which would be deleted with it", v.Name, words.Count(n, "snapshot")),
 			"`graven volume snapshot ls %s` lists them; to delete them, too, add --snapshots", v.Name)
 	}
-	if err := c.MayRemove(&v); err != nil {
+	if err := c.Unused(&v); err != nil {
 		return nil, err
 	}
 	if o.Confirm != nil {
@@ -52,7 +52,7 @@ func (m *Manager) Delete(ctx context.Context, name string, o DeleteOptions) (_ *
 			return nil, err
 		}
 		if now, err := c.Find(ctx, v.VolumeID); err == nil { // a guest may have started during the question
-			if err := c.MayRemove(&now); err != nil {
+			if err := c.Unused(&now); err != nil {
 				return nil, err
 			}
 		}

@@ -24,7 +24,7 @@ func (m *Manager) Rename(ctx context.Context, name, to string) (_ *RenameResult,
 		reconcileIfPossible(ctx, c, &v)
 	}
 	if err == nil && to != v.Name && !isStored(&v, openapi.DifferenceName, to) {
-		err = c.MayRemove(&v)
+		err = c.Unused(&v)
 	}
 	if err != nil {
 		return nil, err

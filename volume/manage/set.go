@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +64,7 @@ func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to
 	if v.BlockSizeBytes == to && gateway.RefuseDifferences(v, openapi.DifferenceBlockSize) == nil {
 		return nil
 	}
-	if err := c.MayRewrite(v, ""); err != nil && v.BlockSizeBytes != to && !isStored(v, openapi.DifferenceBlockSize, strconv.Itoa(int(to))) {
+	if err := cmp.Or(c.MayRewrite(v, ""), c.Unused(v)); err != nil && v.BlockSizeBytes != to && !isStored(v, openapi.DifferenceBlockSize, strconv.Itoa(int(to))) {
 		return err
 	}
 	if _, err := apicall.Checked(c.API.ResizeVolumeWithResponse(ctx, v.VolumeID, openapi.ResizeVolumeRequest{BlockSizeBytes: to})); err != nil {

@@ -138,11 +138,24 @@ func TestGatewayEndsDuringACommand(t *testing.T) {
 	t.Parallel()
 	for name, command := range map[string]func(*manage.Manager, string) error{
 		"delete": func(m *manage.Manager, v string) error {
-			return errorOf(m.Delete(t.Context(), v, manage.DeleteOptions{}))
+			return errorOf(m.Delete(t.Context(), v, manage.DeleteOptions{Snapshots: true}))
 		},
 		"rename": func(m *manage.Manager, v string) error { return errorOf(m.Rename(t.Context(), v, newName())) },
+		"rollback": func(m *manage.Manager, v string) error {
+			return errorOf(m.Rollback(t.Context(), manage.SnapshotName{Volume: v, Snapshot: "s"}, manage.RollbackOptions{}))
+		},
+		"shrink": func(m *manage.Manager, v string) error {
+			return errorOf(m.Resize(t.Context(), v, 1<<20, manage.ResizeOptions{Shrink: true}))
+		},
+		"import": func(m *manage.Manager, v string) error {
+			return errorOf(m.Import(t.Context(), v, pipe(filled(1, 4096)), manage.ImportOptions{Replace: true}))
+		},
+		"block size": func(m *manage.Manager, v string) error {
+			return errorOf(m.Set(t.Context(), v, manage.SetOptions{BlockSize: 4096}))
+		},
 	} {
-		d, at := newDisk(t, small(1<<20)), socketIn(t)
+		d, at := newDisk(t, small(2<<20)), socketIn(t)
+		d.snapshot("s")
 		stop, forward := d.startGateway(at), httputil.NewSingleHostReverseProxy(get(url.Parse(api))(t))
 		d.connectGuest(at)
 		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

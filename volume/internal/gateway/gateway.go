@@ -113,7 +113,7 @@ func (g *Gateway) takeSocket(ctx context.Context) (*boundSocket, error) {
 // open opens stores, log and volume. After the volume is closed, closeRest closes the others.
 func (g *Gateway) open(ctx context.Context) (closeRest func() error, err error) {
 	if g.o.Mode == Rewrite {
-		if err := g.MayRewrite(&g.Record, g.lock.Last(g.Record.VolumeID).WriterID); err != nil {
+		if err := g.checkRewrite(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,7 +23,7 @@ import (
 // It leaves a volume that a gateway serves to the command, which names that gateway; predecessor is the ID of a
 // writer that has crashed with its lease, or "".
 func (c *Cluster) NoGuest(v *openapi.Volume, predecessor string) error {
-	if w := v.Log.Writer; c.Owner != nil || v.State == openapi.VolumeDeleting || w != nil && w.Name == control.GatewayName && w.WriterID != predecessor {
+	if c.Owner != nil || v.State == openapi.VolumeDeleting || hasGateway(v, predecessor) {
 		return nil
 	}
 	err := control.NoGuest(v, func(e hostlist.Entry) hostlist.Sight { return findClients(v, e, c.Hostname) })
@@ -38,17 +39,36 @@ func (c *Cluster) NoGuest(v *openapi.Volume, predecessor string) error {
 		v.Name, words.Shell(guest.Host))
 }
 
-// MayRemove is NoGuest for a deletion or a rename. It refuses a served volume itself, with the server's
+// Unused is NoGuest for a change that does not open the volume. It refuses a served volume itself, with the server's
 // error: by the time of the request, the gateway may have ended under its guest.
-func (c *Cluster) MayRemove(v *openapi.Volume) error {
-	w := v.Log.Writer
-	if c.Owner != nil || v.State == openapi.VolumeDeleting || w == nil || w.Name != control.GatewayName || len(v.Hosts) == 0 { // only a listed host has guests
+func (c *Cluster) Unused(v *openapi.Volume) error {
+	if !c.servesGuests(v, "") {
 		return c.NoGuest(v, "")
 	}
+	w := v.Log.Writer
 	return apicall.VolumeHint(&openapi.ProblemError{Problem: openapi.Problem{
 		Type: openapi.ProblemLogInUse, Title: "The log is in use", Status: http.StatusConflict, Writer: w,
 		Detail: fmt.Sprintf("log %s is in use by writer %s (host %s, pid %d, epoch %d)", v.Log.LogID, w.WriterID, w.Host, w.PID, w.Epoch),
 	}})
+}
+
+// servesGuests reports whether NoGuest leaves the volume's guests unchecked because of a gateway.
+func (c *Cluster) servesGuests(v *openapi.Volume, predecessor string) bool {
+	return c.Owner == nil && v.State != openapi.VolumeDeleting && hasGateway(v, predecessor) && len(v.Hosts) > 0 // only a listed host has guests
+}
+
+func hasGateway(v *openapi.Volume, predecessor string) bool {
+	w := v.Log.Writer
+	return w != nil && w.Name == control.GatewayName && w.WriterID != predecessor
+}
+
+// checkRewrite is MayRewrite before an open. Like Unused, it refuses a served volume itself.
+func (g *Gateway) checkRewrite(ctx context.Context) error {
+	v, predecessor := &g.Record, g.lock.Last(g.Record.VolumeID).WriterID
+	if err := g.MayRewrite(v, predecessor); err != nil || !g.servesGuests(v, predecessor) {
+		return err
+	}
+	return g.inUse(ctx, InUsef("volume %s is served by %s", v.Name, words.Writer(v.Log.Writer)))
 }
 
 // MayRewrite is NoGuest for a command that changes the disk's contents.
