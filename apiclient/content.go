@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 )
 
 // contentTime is how long a server may send or take no content. It waits up to two minutes for the
@@ -112,8 +112,8 @@ func setQuery[T comparable](query url.Values, name string, value T) {
 }
 
 // generated returns the server and the connections of the generated client.
-func (v *Volumes) generated() *since09.Client {
-	c, _ := v.jobs.api.ClientInterface.(*since09.Client) // Since09 has made it
+func (v *Volumes) generated() *volumeops.Client {
+	c, _ := v.jobs.api.ClientInterface.(*volumeops.Client) // VolumeOps has made it
 	return c
 }
 

@@ -11,20 +11,20 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 )
 
-// Since09 returns the client of the operations that release 0.9.0 added. It sends its requests as
+// VolumeOps returns the client of the operations in package volumeops. It sends its requests as
 // api does. api must come from [Client.API] or [openapi.NewClientWithResponses].
-func Since09(api *openapi.ClientWithResponses) *since09.ClientWithResponses {
-	out := &since09.Client{Client: foreignClient{}}
+func VolumeOps(api *openapi.ClientWithResponses) *volumeops.ClientWithResponses {
+	out := &volumeops.Client{Client: foreignClient{}}
 	if c, ok := api.ClientInterface.(*openapi.Client); ok {
 		out.Server, out.Client = c.Server, c.Client
 		for _, edit := range c.RequestEditors {
-			out.RequestEditors = append(out.RequestEditors, since09.RequestEditorFn(edit))
+			out.RequestEditors = append(out.RequestEditors, volumeops.RequestEditorFn(edit))
 		}
 	}
-	return &since09.ClientWithResponses{ClientInterface: out}
+	return &volumeops.ClientWithResponses{ClientInterface: out}
 }
 
 // foreignClient stands for a program's own implementation of openapi.ClientInterface.
@@ -45,10 +45,12 @@ const jobPoll = "wait=1"
 const jobPatience = 2 * time.Minute
 
 // Jobs creates and follows jobs. It is safe for concurrent use.
-type Jobs struct{ api *since09.ClientWithResponses }
+type Jobs struct {
+	api *volumeops.ClientWithResponses
+}
 
-// NewJobs returns the jobs of the cluster that api addresses; see [Since09].
-func NewJobs(api *openapi.ClientWithResponses) *Jobs { return &Jobs{Since09(api)} }
+// NewJobs returns the jobs of the cluster that api addresses; see [VolumeOps].
+func NewJobs(api *openapi.ClientWithResponses) *Jobs { return &Jobs{VolumeOps(api)} }
 
 // Start creates a job and returns it without waiting. ifMatch is the ETag that the volume must
 // have, or "". The job may have ended already; see [JobError].
@@ -72,7 +74,7 @@ func (j *Jobs) Start(ctx context.Context, r openapi.JobRequest, ifMatch string) 
 
 // lacksJobs reports whether a 404 comes from a server without jobs. Servers with jobs name the
 // preference that they have applied in every answer of this route.
-func lacksJobs(rsp *since09.CreateJobResponse) bool {
+func lacksJobs(rsp *volumeops.CreateJobResponse) bool {
 	return rsp.HTTPResponse.Header.Get("Preference-Applied") == ""
 }
 

@@ -149,7 +149,7 @@ func (j jobs) finish(ctx context.Context, volume string, wanted func(*openapi.Jo
 	if volume == "" {
 		return false, nil
 	}
-	rsp, err := apicall.Checked(apiclient.Since09(j.api).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: volume, Unfinished: true}))
+	rsp, err := apicall.Checked(apiclient.VolumeOps(j.api).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: volume, Unfinished: true}))
 	if openapi.IsProblem(err, openapi.ProblemNotFound) || errors.Is(err, apiclient.ErrNoJobs) {
 		return false, nil
 	}

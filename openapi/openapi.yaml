@@ -3763,7 +3763,7 @@ components:
         deadline_seconds:
           type: integer
           format: int32
-          description: The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent.
+          description: The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
           minimum: 2
           maximum: 86400
         reconnect:

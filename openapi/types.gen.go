@@ -2341,7 +2341,7 @@ type JobRequest struct {
 	// accepts these losses.
 	Confirms UUID `json:"confirms,omitempty,omitzero"`
 
-	// DeadlineSeconds The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent.
+	// DeadlineSeconds The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
 	DeadlineSeconds int32 `json:"deadline_seconds,omitempty,omitzero"`
 
 	// From A snapshot of a volume, each by its ID or name.

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 )
 
 // Limits of the audit records about refused requests of one host, so that a client can't
@@ -150,9 +150,9 @@ func auditAttrs(request any) []slog.Attr {
 	switch q := request.(type) {
 	case openapi.CreateLogRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name), slog.Int("replicas", int(q.Body.Replicas)), slog.Int64("capacity_bytes", q.Body.CapacityBytes)}
-	case since09.CreateJobRequestObject:
+	case volumeops.CreateJobRequestObject:
 		return []slog.Attr{slog.String("kind", clip(string(q.Body.Kind))), slog.String("name", q.Body.Volume), slog.String("snapshot", q.Body.Snapshot), slog.Int64("size_bytes", q.Body.SizeBytes)}
-	case since09.CancelJobRequestObject:
+	case volumeops.CancelJobRequestObject:
 		return []slog.Attr{slog.Bool("abandon", q.Params.Abandon)}
 	case openapi.CreateSnapshotRequestObject:
 		return []slog.Attr{slog.String("name", q.Body.Name)}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/store"
 )
 
@@ -256,8 +256,8 @@ func interrupt(ctx context.Context, setDeadline func(time.Time) error) (stop fun
 	}
 }
 
-// ListSnapshotChanges implements since09.StrictServerInterface.
-func (s operations09) ListSnapshotChanges(ctx context.Context, r since09.ListSnapshotChangesRequestObject) (since09.ListSnapshotChangesResponseObject, error) {
+// ListSnapshotChanges implements volumeops.StrictServerInterface.
+func (s volumeOps) ListSnapshotChanges(ctx context.Context, r volumeops.ListSnapshotChangesRequestObject) (volumeops.ListSnapshotChangesResponseObject, error) {
 	ctx, cancel := s.whileRunning(ctx)
 	defer cancel()
 	want, size, err := s.findContent(ctx, r.Volume, r.Snapshot, deref(r.Params.Since))
@@ -289,5 +289,5 @@ func (s operations09) ListSnapshotChanges(ctx context.Context, r since09.ListSna
 		list.Continue = base64.RawURLEncoding.EncodeToString(strconv.AppendInt([]byte(of), list.Items[want.Limit].OffsetBytes, 10))
 		list.Items = list.Items[:want.Limit]
 	}
-	return since09.ListSnapshotChanges200JSONResponse(list), nil
+	return volumeops.ListSnapshotChanges200JSONResponse(list), nil
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/store"
 )
 
@@ -23,11 +23,11 @@ const (
 	renewClaimEvery = store.JobClaimTTL / 5
 )
 
-// operations09 has the operations that release 0.9.0 added.
-type operations09 struct{ *Server }
+// volumeOps implements the operations of package volumeops.
+type volumeOps struct{ *Server }
 
-// ListJobs implements since09.StrictServerInterface.
-func (s operations09) ListJobs(_ context.Context, r since09.ListJobsRequestObject) (since09.ListJobsResponseObject, error) {
+// ListJobs implements volumeops.StrictServerInterface.
+func (s volumeOps) ListJobs(_ context.Context, r volumeops.ListJobsRequestObject) (volumeops.ListJobsResponseObject, error) {
 	last, n, err := pageStart(r.Params.Limit, r.Params.Continue)
 	if err != nil {
 		return nil, err
@@ -38,11 +38,11 @@ func (s operations09) ListJobs(_ context.Context, r since09.ListJobsRequestObjec
 	for i := range items {
 		body.Items[i] = *job(&items[i])
 	}
-	return since09.ListJobs200JSONResponse{Body: body, Headers: since09.ListJobs200ResponseHeaders{GravenRevision: s.generation().encode(rev)}}, nil
+	return volumeops.ListJobs200JSONResponse{Body: body, Headers: volumeops.ListJobs200ResponseHeaders{GravenRevision: s.generation().encode(rev)}}, nil
 }
 
-// CreateJob implements since09.StrictServerInterface.
-func (s operations09) CreateJob(ctx context.Context, r since09.CreateJobRequestObject) (since09.CreateJobResponseObject, error) {
+// CreateJob implements volumeops.StrictServerInterface.
+func (s volumeOps) CreateJob(ctx context.Context, r volumeops.CreateJobRequestObject) (volumeops.CreateJobResponseObject, error) {
 	if r.Body.Kind == openapi.JobImport {
 		return nil, invalid("kind", "must not be import: an upload creates that job")
 	}
@@ -54,9 +54,9 @@ func (s operations09) CreateJob(ctx context.Context, r since09.CreateJobRequestO
 	case out.Problem != nil:
 		return nil, &failedJobError{*out.Problem}
 	case out.State == openapi.JobDone:
-		return since09.CreateJob200JSONResponse(*out), nil
+		return volumeops.CreateJob200JSONResponse(*out), nil
 	default:
-		return since09.CreateJob202JSONResponse{Body: *out, Headers: since09.CreateJob202ResponseHeaders{Location: jobsPath + "/" + out.JobID}}, nil
+		return volumeops.CreateJob202JSONResponse{Body: *out, Headers: volumeops.CreateJob202ResponseHeaders{Location: jobsPath + "/" + out.JobID}}, nil
 	}
 }
 
@@ -75,8 +75,8 @@ func (s *Server) createJob(ctx context.Context, b openapi.JobRequest, key string
 	return made, err
 }
 
-// GetJob implements since09.StrictServerInterface. It reads etcd, since another server may have just created the job.
-func (s operations09) GetJob(ctx context.Context, r since09.GetJobRequestObject) (since09.GetJobResponseObject, error) {
+// GetJob implements volumeops.StrictServerInterface. It reads etcd, since another server may have just created the job.
+func (s volumeOps) GetJob(ctx context.Context, r volumeops.GetJobRequestObject) (volumeops.GetJobResponseObject, error) {
 	found, err := s.store.ReadJob(ctx, r.JobID)
 	if errors.Is(err, store.ErrNotFound) {
 		err = &notFoundError{"job", r.JobID}
@@ -84,7 +84,7 @@ func (s operations09) GetJob(ctx context.Context, r since09.GetJobRequestObject)
 	if err != nil {
 		return nil, err
 	}
-	return since09.GetJob200JSONResponse(*job(s.awaitJob(ctx, found, preferredWait(r.Params.Prefer, 0)))), nil
+	return volumeops.GetJob200JSONResponse(*job(s.awaitJob(ctx, found, preferredWait(r.Params.Prefer, 0)))), nil
 }
 
 // awaitJob returns a job when it has ended, or as it is after a time.
@@ -101,17 +101,17 @@ func (s *Server) awaitJob(ctx context.Context, j *store.Job, most time.Duration)
 	return j
 }
 
-// CancelJob implements since09.StrictServerInterface.
-func (s operations09) CancelJob(ctx context.Context, r since09.CancelJobRequestObject) (since09.CancelJobResponseObject, error) {
+// CancelJob implements volumeops.StrictServerInterface.
+func (s volumeOps) CancelJob(ctx context.Context, r volumeops.CancelJobRequestObject) (volumeops.CancelJobResponseObject, error) {
 	after, err := s.store.CancelJob(ctx, r.JobID, r.Params.Abandon)
 	if err != nil {
 		return nil, err
 	}
-	return since09.CancelJob200JSONResponse(*job(after)), nil
+	return volumeops.CancelJob200JSONResponse(*job(after)), nil
 }
 
-// ClaimJob implements since09.StrictServerInterface.
-func (s operations09) ClaimJob(ctx context.Context, r since09.ClaimJobRequestObject) (since09.ClaimJobResponseObject, error) {
+// ClaimJob implements volumeops.StrictServerInterface.
+func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObject) (volumeops.ClaimJobResponseObject, error) {
 	b := r.Body
 	wait, cancel := s.held(ctx, time.Duration(b.WaitSeconds)*time.Second)
 	defer cancel()
@@ -122,7 +122,7 @@ func (s operations09) ClaimJob(ctx context.Context, r since09.ClaimJobRequestObj
 	if err != nil {
 		return nil, err
 	}
-	answer := since09.ClaimJob200JSONResponse{RenewEverySeconds: int32(renewClaimEvery / time.Second)}
+	answer := volumeops.ClaimJob200JSONResponse{RenewEverySeconds: int32(renewClaimEvery / time.Second)}
 	if claim != nil {
 		if answer.Job = job(claim.Job); claim.Left != nil {
 			answer.SecondsLeft = new(int32(*claim.Left / time.Second))
@@ -131,8 +131,8 @@ func (s operations09) ClaimJob(ctx context.Context, r since09.ClaimJobRequestObj
 	return answer, nil
 }
 
-// ReportJob implements since09.StrictServerInterface.
-func (s operations09) ReportJob(ctx context.Context, r since09.ReportJobRequestObject) (since09.ReportJobResponseObject, error) {
+// ReportJob implements volumeops.StrictServerInterface.
+func (s volumeOps) ReportJob(ctx context.Context, r volumeops.ReportJobRequestObject) (volumeops.ReportJobResponseObject, error) {
 	b := r.Body
 	report := store.JobReport{
 		ClaimID: b.ClaimID, State: store.JobState(b.State), WaitsFor: b.WaitsFor, Untouched: b.Untouched,
@@ -145,7 +145,7 @@ func (s operations09) ReportJob(ctx context.Context, r since09.ReportJobRequestO
 	if err != nil {
 		return nil, err
 	}
-	return since09.ReportJob200JSONResponse(*job(after)), nil
+	return volumeops.ReportJob200JSONResponse(*job(after)), nil
 }
 
 // isProblemOfJobs reports whether a job may fail with this type. Other types would make a client

@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/store"
 )
 
-// ReconcileVolume implements since09.StrictServerInterface.
-func (s operations09) ReconcileVolume(ctx context.Context, r since09.ReconcileVolumeRequestObject) (since09.ReconcileVolumeResponseObject, error) {
+// ReconcileVolume implements volumeops.StrictServerInterface.
+func (s volumeOps) ReconcileVolume(ctx context.Context, r volumeops.ReconcileVolumeRequestObject) (volumeops.ReconcileVolumeResponseObject, error) {
 	b := r.Body
 	found := store.StoredVolume{
 		Moved: b.Moved, Name: b.Name, BlockSize: int(b.BlockSizeBytes), Ownership: store.Ownership{Owner: b.Owner, Groups: b.Groups}, IsClone: b.IsClone, Deleted: b.Deleted, Checkpoint: b.Checkpoint,
@@ -27,7 +27,7 @@ func (s operations09) ReconcileVolume(ctx context.Context, r since09.ReconcileVo
 	if !ok {
 		return nil, &notFoundError{"volume", r.Volume}
 	}
-	return since09.ReconcileVolume200JSONResponse(volumeWithClones(s.store.View(), &v)), nil
+	return volumeops.ReconcileVolume200JSONResponse(volumeWithClones(s.store.View(), &v)), nil
 }
 
 func differences(in []store.Difference) (out []openapi.Difference) {

@@ -5,13 +5,13 @@ import (
 
 	"github.com/go-chi/chi/v5"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/web"
 )
 
 // newRouter returns the router with a route for every operation in the contract.
 func (s *Server) newRouter() *chi.Mux {
-	api, api09 := s.operations(), s.operations09()
+	api, volumeAPI := s.operations(), s.volumeOps()
 	r := chi.NewRouter()
 	r.Use(s.identify, linger, s.observe, s.recoverPanic, s.shareWithOrigins, s.guardOrigin, s.route, answerEarly, s.applyPreference, s.admit, s.requireView, s.validate)
 	notFound := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNoPath) })
@@ -55,8 +55,8 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes/{volume}/copies", api.ChangeCopies)
 	r.Post("/v1/volumes/{volume}/move", api.MoveVolume)
 	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)
-	r.Post("/v1/volumes/{volume}/flattened", api09.VolumeFlattened)
-	r.Post("/v1/volumes/{volume}/reconcile", api09.ReconcileVolume)
+	r.Post("/v1/volumes/{volume}/flattened", volumeAPI.VolumeFlattened)
+	r.Post("/v1/volumes/{volume}/reconcile", volumeAPI.ReconcileVolume)
 	r.Post("/v1/volumes/{volume}/resize", api.ResizeVolume)
 	r.Put("/v1/volumes/{volume}/name", api.RenameVolume)
 	r.Get(hostsPath, api.GetVolumeHosts)
@@ -68,16 +68,16 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Delete("/v1/volumes/{volume}/snapshots/{snapshot}", api.DeleteSnapshot)
 	r.Post(snapshotTasksPath, api.NextSnapshotTask)
 	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/content", s.unhurried(s.downloadSnapshot))
-	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/changes", s.unhurried(api09.ListSnapshotChanges))
+	r.Get("/v1/volumes/{volume}/snapshots/{snapshot}/changes", s.unhurried(volumeAPI.ListSnapshotChanges))
 	r.Put(uploadPath, s.uploadVolume)
-	r.Post("/v1/transfer-claims", api09.ClaimTransfer)
+	r.Post("/v1/transfer-claims", volumeAPI.ClaimTransfer)
 
-	r.Get(jobsPath, api09.ListJobs)
-	r.Post(jobsPath, api09.CreateJob)
-	r.Get(jobsPath+"/{job_id}", api09.GetJob)
-	r.Delete(jobsPath+"/{job_id}", api09.CancelJob)
-	r.Post(jobsPath+"/{job_id}/report", api09.ReportJob)
-	r.Post("/v1/job-claims", api09.ClaimJob)
+	r.Get(jobsPath, volumeAPI.ListJobs)
+	r.Post(jobsPath, volumeAPI.CreateJob)
+	r.Get(jobsPath+"/{job_id}", volumeAPI.GetJob)
+	r.Delete(jobsPath+"/{job_id}", volumeAPI.CancelJob)
+	r.Post(jobsPath+"/{job_id}/report", volumeAPI.ReportJob)
+	r.Post("/v1/job-claims", volumeAPI.ClaimJob)
 
 	r.Get("/v1/operators", api.ListOperators)
 	r.Post("/v1/operators/pause", api.PauseOperators)
@@ -118,13 +118,13 @@ func (s *Server) operations() *openapi.ServerInterfaceWrapper {
 	}
 }
 
-// operations09 is operations for those that release 0.9.0 added.
-func (s *Server) operations09() *since09.ServerInterfaceWrapper {
-	audit := func(next since09.StrictHandlerFunc, id string) since09.StrictHandlerFunc {
-		return since09.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
+// volumeOps is operations for those of package volumeops.
+func (s *Server) volumeOps() *volumeops.ServerInterfaceWrapper {
+	audit := func(next volumeops.StrictHandlerFunc, id string) volumeops.StrictHandlerFunc {
+		return volumeops.StrictHandlerFunc(keepAuditAttrs(openapi.StrictHandlerFunc(next), id))
 	}
-	return &since09.ServerInterfaceWrapper{
-		Handler: since09.NewStrictHandlerWithOptions(operations09{s}, []since09.StrictMiddlewareFunc{audit}, since09.StrictHTTPServerOptions{
+	return &volumeops.ServerInterfaceWrapper{
+		Handler: volumeops.NewStrictHandlerWithOptions(volumeOps{s}, []volumeops.StrictMiddlewareFunc{audit}, volumeops.StrictHTTPServerOptions{
 			RequestErrorHandlerFunc:  s.failDecode,
 			ResponseErrorHandlerFunc: s.fail,
 		}),

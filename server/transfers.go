@@ -8,7 +8,7 @@ import (
 
 	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/openapi/since09"
+	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/store"
 )
 
@@ -24,8 +24,8 @@ func contentErrorf(t openapi.ProblemType, format string, args ...any) error {
 	return &contentError{t, fmt.Sprintf(format, args...)}
 }
 
-// ClaimTransfer implements since09.StrictServerInterface.
-func (s operations09) ClaimTransfer(ctx context.Context, r since09.ClaimTransferRequestObject) (since09.ClaimTransferResponseObject, error) {
+// ClaimTransfer implements volumeops.StrictServerInterface.
+func (s volumeOps) ClaimTransfer(ctx context.Context, r volumeops.ClaimTransferRequestObject) (volumeops.ClaimTransferResponseObject, error) {
 	b := r.Body
 	by := store.TransferTaker{DaemonID: b.DaemonID, Stores: b.Stores, VolumeID: b.VolumeID, WriterID: b.WriterID}
 	var offer *store.TransferOffer
@@ -40,9 +40,9 @@ func (s operations09) ClaimTransfer(ctx context.Context, r since09.ClaimTransfer
 		offer = s.store.View().NextTransfer(ctx, by)
 	}
 	if offer == nil {
-		return since09.ClaimTransfer200JSONResponse{}, nil
+		return volumeops.ClaimTransfer200JSONResponse{}, nil
 	}
-	return since09.ClaimTransfer200JSONResponse{TransferID: offer.TransferID, Key: offer.Key, DaemonAddresses: offer.DaemonAddresses}, nil
+	return volumeops.ClaimTransfer200JSONResponse{TransferID: offer.TransferID, Key: offer.Key, DaemonAddresses: offer.DaemonAddresses}, nil
 }
 
 // connectOwner offers a transfer until offered ends, and connects to the owner that accepts. It returns no

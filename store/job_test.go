@@ -18,11 +18,11 @@ import (
 // jobStore runs a store on an etcd of its own, because exclusive jobs rewrite the cluster's record.
 func jobStore(t *testing.T) *Store {
 	t.Helper()
-	return announced09(t, startOwn(t, own(t, t.TempDir()), Options{CallTimeout: time.Minute}), 1)
+	return knowingServers(t, startOwn(t, own(t, t.TempDir()), Options{CallTimeout: time.Minute}), 1)
 }
 
-// announced09 waits until a store knows the levels of so many servers.
-func announced09(t *testing.T, s *Store, servers int) *Store {
+// knowingServers waits until a store knows the levels of so many servers.
+func knowingServers(t *testing.T, s *Store, servers int) *Store {
 	t.Helper()
 	eventually(t, "the servers' levels", func() bool {
 		s.view.mu.RLock()

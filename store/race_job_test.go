@@ -22,7 +22,7 @@ func jobPair(t *testing.T) (edge, other *Store) {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	return announced09(t, edge, 2), announced09(t, other, 2)
+	return knowingServers(t, edge, 2), knowingServers(t, other, 2)
 }
 
 // jobScene is the stage of a race: two servers, and an idle volume with a snapshot.

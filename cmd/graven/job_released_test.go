@@ -76,7 +76,7 @@ func TestJobsBesideAReleaseWithout(t *testing.T) {
 	s.ok(err)
 
 	// No agent reaches the folder. The first owner claims the job, and dies.
-	rsp, err := apiclient.Since09(api).ClaimJobWithResponse(s.ctx(), openapi.ClaimJobRequest{ClaimID: uuid.NewString(), Owner: "test", Kinds: []string{"rollback"}, JobID: job.JobID})
+	rsp, err := apiclient.VolumeOps(api).ClaimJobWithResponse(s.ctx(), openapi.ClaimJobRequest{ClaimID: uuid.NewString(), Owner: "test", Kinds: []string{"rollback"}, JobID: job.JobID})
 	if err != nil || rsp.JSON200 == nil || rsp.JSON200.Job == nil {
 		t.Fatalf("claim the job: %+v, %v", rsp, err)
 	}

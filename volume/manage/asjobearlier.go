@@ -36,7 +36,7 @@ func (o *caller) makeWay(ctx context.Context) (joined *openapi.Job, _ error) {
 	if err := o.load(ctx); err != nil {
 		return nil, err
 	}
-	rsp, err := apicall.Checked(apiclient.Since09(o.API).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: o.request.Volume, Unfinished: true}))
+	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).ListJobsWithResponse(ctx, &openapi.ListJobsParams{Volume: o.request.Volume, Unfinished: true}))
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (d *disk) reportedLoss(loss string) string {
 	d.t.Helper()
 	id, claim := d.claimedBy("test", openapi.JobRequest{Kind: openapi.JobRecover})
 	report := openapi.JobReport{ClaimID: claim, State: openapi.JobDone, Result: &openapi.JobResult{Losses: []string{loss}}}
-	get(apicall.Checked(apiclient.Since09(client(d.t)).ReportJobWithResponse(d.t.Context(), id, report)))(d.t)
+	get(apicall.Checked(apiclient.VolumeOps(client(d.t)).ReportJobWithResponse(d.t.Context(), id, report)))(d.t)
 	return id
 }
 

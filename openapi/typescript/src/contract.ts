@@ -2306,7 +2306,7 @@ export interface components {
             placement?: components["schemas"]["PlacementRules"];
             /**
              * Format: int32
-             * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent.
+             * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
              */
             deadline_seconds?: number;
             /** @description End the connections of NBD clients that reconnect, because a client learns the size only when it connects. */
@@ -2379,7 +2379,7 @@ export interface components {
             placement?: Record<string, never>;
             /**
              * Format: int32
-             * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent.
+             * @description The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
              */
             deadline_seconds?: number;
             /** @description End the connections of NBD clients that reconnect, because a client learns the size only when it connects. */

@@ -53,7 +53,7 @@ type Claim struct {
 // claim asks for a job. It returns nil if there is none.
 func claim(ctx context.Context, api *openapi.ClientWithResponses, r *openapi.ClaimJobRequest) (*Claim, error) {
 	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), time.Duration(r.WaitSeconds)*time.Second+answerTime)
-	rsp, err := apicall.Checked(apiclient.Since09(api).ClaimJobWithResponse(ctx, *r))
+	rsp, err := apicall.Checked(apiclient.VolumeOps(api).ClaimJobWithResponse(ctx, *r))
 	if err != nil {
 		return nil, fmt.Errorf("claim a job: %w", err)
 	}
@@ -173,7 +173,7 @@ func (c *Claim) report(ctx context.Context, r openapi.JobReport) (*openapi.Job, 
 	c.mu.Lock()
 	r.ClaimID, r.Progress, r.Notices = c.id, c.progress, slices.Clone(c.notices)
 	c.mu.Unlock()
-	rsp, err := apicall.Checked(apiclient.Since09(c.plain).ReportJobWithResponse(apiclient.WithTimeout(apiclient.Repeatable(ctx), answerTime), c.Job.JobID, r))
+	rsp, err := apicall.Checked(apiclient.VolumeOps(c.plain).ReportJobWithResponse(apiclient.WithTimeout(apiclient.Repeatable(ctx), answerTime), c.Job.JobID, r))
 	if err != nil {
 		return nil, err
 	}

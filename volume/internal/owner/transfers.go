@@ -147,7 +147,7 @@ func (t *Taker) take(ctx context.Context, seconds int32) (connecting, error) {
 
 func (t *Taker) claim(ctx context.Context, r openapi.ClaimTransferRequest) (openapi.TransferClaim, error) {
 	ctx = apiclient.WithTimeout(apiclient.Repeatable(ctx), time.Duration(r.WaitSeconds)*time.Second+answerTime)
-	rsp, err := apicall.Checked(apiclient.Since09(t.API).ClaimTransferWithResponse(ctx, r))
+	rsp, err := apicall.Checked(apiclient.VolumeOps(t.API).ClaimTransferWithResponse(ctx, r))
 	if err != nil {
 		return openapi.TransferClaim{}, fmt.Errorf("claim a transfer: %w", err)
 	}

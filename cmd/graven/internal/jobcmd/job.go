@@ -67,7 +67,7 @@ func newShow(a *ui.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			rsp, err := apicall.Checked(apiclient.Since09(api).GetJobWithResponse(cmd.Context(), id, nil))
+			rsp, err := apicall.Checked(apiclient.VolumeOps(api).GetJobWithResponse(cmd.Context(), id, nil))
 			if err != nil {
 				return explain(err)
 			}
@@ -154,7 +154,7 @@ or not at all.`,
 func list(ctx context.Context, api *openapi.ClientWithResponses, p openapi.ListJobsParams) (jobs []openapi.Job, body []byte, err error) {
 	body, err = apicall.FetchAll(func(from *string, limit *int32) (openapi.Response, error) {
 		p.Continue, p.Limit = from, limit
-		return apiclient.Since09(api).ListJobsWithResponse(ctx, &p)
+		return apiclient.VolumeOps(api).ListJobsWithResponse(ctx, &p)
 	})
 	if err != nil {
 		return nil, nil, explain(err)
