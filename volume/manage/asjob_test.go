@@ -307,6 +307,19 @@ func TestRepeatedOperationJoinsItsJob(t *testing.T) {
 	}
 }
 
+// The command of the grow has died on another host. The job's next owner must not undo the shrink.
+func TestShrinkAwaitsAnEarlierGrow(t *testing.T) {
+	t.Parallel()
+	plain := changedSince(t, small(2<<20))
+	jobID, claimID := plain.claimedBy("command, process 1 on h2", openapi.JobRequest{Kind: openapi.JobGrow, SizeBytes: 4 << 20})
+	d, _ := plain.asJobs(released(t, jobID, claimID))
+	d.resize(1<<20, manage.ResizeOptions{Shrink: true})
+	plain.wantJob(jobID, openapi.JobDone)
+	if size := plain.record().SizeBytes; size != 1<<20 {
+		t.Errorf("the disk has %d bytes after the shrink", size)
+	}
+}
+
 func TestOperationDoesNotJoinAJobThatHasEnded(t *testing.T) {
 	t.Parallel()
 	plain := changedSince(t, small(1<<20))

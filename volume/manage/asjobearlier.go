@@ -109,7 +109,7 @@ func (o *caller) stanceOn(job *openapi.Job) stance {
 		return replaces
 	case job.NeedsOwner, kind == openapi.JobCheck:
 		return passes
-	case same, o.deletesSnapshotOf(job):
+	case same, o.deletesSnapshotOf(job), o.undoesGrow(job):
 		return awaits
 	case kind == openapi.JobDelete, jobKinds()[job.Kind].long, byCommand && !killed:
 		return passes
@@ -145,6 +145,11 @@ func (o *caller) deletesSnapshotOf(job *openapi.Job) bool {
 		slices.ContainsFunc(job.Volumes, func(v openapi.JobVolume) bool {
 			return v.Snapshot == o.request.Snapshot || v.SnapshotID == o.request.Snapshot
 		})
+}
+
+// undoesGrow reports whether the operation may shrink a disk that a job grows. That job's next owner would grow it again.
+func (o *caller) undoesGrow(job *openapi.Job) bool {
+	return job.Kind == openapi.JobGrow && (o.request.Kind == openapi.JobShrink || o.request.Kind == openapi.JobRollback)
 }
 
 // movesBack reports whether the operation calls a job's move off. That job's next owner would begin the move again.
