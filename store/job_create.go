@@ -114,11 +114,13 @@ func (c *jobCreation) try(ctx context.Context) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, ok, err := s.commit(ctx, append(c.cmps, rememberIf...), slices.Concat(c.ops, rememberOp, []clientv3.Op{put(schema.PrefixJobs+c.id, c.rec)}))
+	rev, ok, err := s.commit(ctx, append(c.cmps, rememberIf...), slices.Concat(c.ops, rememberOp, []clientv3.Op{put(schema.PrefixJobs+c.id, c.rec)}))
 	if err != nil || !ok {
 		return nil, err
 	}
-	return s.jobAfter(c.id, &c.rec, false), nil
+	job := s.jobAfter(c.id, &c.rec, false)
+	job.created = rev
+	return job, nil
 }
 
 // begin starts an attempt, unless the cluster takes no such job now.

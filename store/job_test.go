@@ -78,7 +78,7 @@ func wantClaim(t *testing.T, s *Store, what string, r ClaimJobRequest, want *Job
 		want = &Job{}
 	}
 	if got, err := claimNow(t.Context(), s, r); got != want.JobID || err != nil {
-		t.Errorf("%s: claimed %q, %v; want %q", what, got, err, want.JobID)
+		t.Fatalf("%s: claimed %q, %v; want %q", what, got, err, want.JobID)
 	}
 }
 
@@ -118,6 +118,9 @@ func jobIs(t *testing.T, s *Store, job *Job, want string) error {
 
 func jobEnds(t *testing.T, s *Store, job *Job, want string) {
 	t.Helper()
+	if t.Failed() { // the job may never end
+		t.FailNow()
+	}
 	s.View().AwaitJob(t.Context(), job)
 	check(t, jobIs(t, s, job, want))
 }
@@ -477,4 +480,16 @@ func TestLimitsOfJobs(t *testing.T) {
 	add(MaxJobs, "done")
 	_, _, surplus := view.jobsToSweep()
 	check(t, answered(err, ErrTooManyJobs), equal("the jobs to remove", fmt.Sprint(surplus), "[done0]"))
+}
+
+// A server would abort an upload if it took a job that its view does not have yet for a job that has ended.
+func TestLaggingViewAwaitsANewJob(t *testing.T) {
+	t.Parallel()
+	s := jobStore(t)
+	job := makeJob(t, s, jobReq("import", makeVolume(t, s)))
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if newView(time.Minute).AwaitJob(ctx, job); ctx.Err() == nil {
+		t.Error("the wait has ended before the job")
+	}
 }

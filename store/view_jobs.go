@@ -166,6 +166,9 @@ func (v *View) Job(id string) (Job, bool) {
 
 // AwaitJob returns when a job has ended or is gone, or when ctx ends.
 func (v *View) AwaitJob(ctx context.Context, job *Job) {
+	if v.WaitRevision(ctx, job.created) != nil {
+		return
+	}
 	v.awaitSnapshots(ctx, job.Volumes[0].VolumeID, func(t *tables, _ *volumeRow) bool {
 		return !t.jobs.unfinished.Contains(job.JobID)
 	})
