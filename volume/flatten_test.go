@@ -132,6 +132,7 @@ func TestFlatten(t *testing.T) {
 			wantOrder(t, v)
 		}})
 		if err != nil || done != total || total < n {
+			kill(v)
 			t.Fatalf("%d of %d bytes: %v", done, total, err)
 		}
 		store.keepOnly(v.opts.ID)
