@@ -238,10 +238,11 @@ spec-lint: $(REDOCLY) ## lint the contract
 	$(REDOCLY) lint --config tools/npm/redocly.yaml openapi/openapi.yaml
 
 .PHONY: client
-client: $(TSC) ## build the TypeScript client, and check the types of its tests
+client: $(TSC) ## build the TypeScript client, and check the types of its tests and of the dashboard
 	rm -rf $(CLIENT)/dist
 	$(TSC) -p $(CLIENT)
 	$(TSC) -p $(CLIENT)/test
+	$(TSC) -p web
 
 .PHONY: workflow-lint
 workflow-lint: $(ACTIONLINT) ## lint the workflows for GitHub

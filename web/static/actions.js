@@ -1,7 +1,7 @@
 // Runs the buttons: asks in a dialog, posts the job, and reports the job's end. The dialog and the
 // reports are outside the part of the page that is redrawn.
 
-import { el } from "./dom.js";
+import { byID, el } from "./dom.js";
 import { own } from "./format.js";
 import { forms } from "./forms.js";
 import { hasEnded } from "./jobs.js";
@@ -11,7 +11,6 @@ const TIMEOUT_MS = 15_000;
 const RETRY_MS = 1000;
 const MAX_REPORTS = 3;
 
-const byID = (id) => document.getElementById(id);
 const randomKey = () => [...crypto.getRandomValues(new Uint32Array(4))].map((n) => n.toString(16)).join("-");
 
 // isRefusal reports whether the cluster has answered. After any other error, the job may exist.
@@ -32,6 +31,7 @@ function report(tone, ...lines) {
 }
 
 // ask opens the dialog. It reads the volume again, so that the question describes the present state.
+/** @param {DOMStringMap} button */
 async function ask({ action, volumeId, snapshotId }) {
   const answer = volumeId && await send(`v1/volumes/${volumeId}`);
   const volume = await answer?.json();
@@ -62,6 +62,7 @@ async function post(asked, request) {
 }
 
 // follow returns a job after its end. The job outlives the server, so the page waits for the server.
+/** @param {Job} job */
 async function follow(job) {
   while (!hasEnded(job)) {
     const pause = new Promise((done) => { setTimeout(done, RETRY_MS); });
@@ -75,6 +76,7 @@ async function follow(job) {
   return job;
 }
 
+/** @param {Job} job @param {string} sentence */
 function reportEnd(job, sentence) {
   const warnings = job.result?.warnings ?? [];
   if (job.state === "done") report(warnings.length ? "warn" : "good", sentence, ...warnings.map((text) => `Warning: ${text}`));
@@ -88,6 +90,7 @@ function explain(e) {
   return isRefusal(e) ? e.message : `The server has not confirmed the request (${e.message}). The job may exist; it is safe to send the request again.`;
 }
 
+/** @param {{ form: Form }} asked */
 async function submit(asked) {
   const fields = Object.entries(asked.form.fields);
   const refused = fields.map(([, f]) => f).find((f) => f.refusal?.());
@@ -110,6 +113,7 @@ async function submit(asked) {
   return reportEnd(await follow(job), asked.form.done(values));
 }
 
+/** @param {DOMStringMap} button */
 async function cancel({ jobId }) {
   await send(`v1/jobs/${jobId}`, { method: "DELETE" });
   page.refresh();
@@ -120,8 +124,8 @@ export function listen({ token, refresh }) {
   page = { token, refresh };
   const failed = (e) => report("bad", e.message);
   byID("view").addEventListener("click", (e) => {
-    const data = e.target.closest("button[data-action]")?.dataset;
-    if (data) (data.action === "cancel" ? cancel : ask)({ ...data }).catch(failed);
+    const data = /** @type {Element} */ (e.target).closest("button")?.dataset;
+    if (data?.action) (data.action === "cancel" ? cancel : ask)({ ...data }).catch(failed);
   });
   byID("ask-cancel").addEventListener("click", () => byID("ask").close());
   byID("ask").addEventListener("submit", (e) => {

@@ -2,7 +2,7 @@
 // as text, never as HTML.
 
 import { listen } from "./actions.js";
-import { update } from "./dom.js";
+import { byID, update } from "./dom.js";
 import { follow } from "./follow.js";
 import { duration, server } from "./format.js";
 import { kinds } from "./rows.js";
@@ -24,9 +24,9 @@ let asOf = null; // of the data shown
 let loadError = null; // of the last load
 let loading = false;
 let outdated = false;
+let hurried = false; // the next load follows without a pause
 let endPause = () => {};
 
-const byID = (id) => document.getElementById(id);
 const show = (node, text) => { if (node.textContent !== text) node.textContent = text; };
 
 // ---- loading ----
@@ -57,15 +57,16 @@ async function load() {
 
 // refresh runs one load at a time, and none while the page is hidden. With urgent, it does not pause first.
 async function refresh(urgent = false) {
-  outdated = urgent ? "urgent" : outdated || true;
+  outdated = true;
+  hurried ||= urgent;
   if (urgent) endPause();
   if (loading) return;
   loading = true;
   while (outdated && !(document.hidden && asOf)) {
-    outdated = false;
+    outdated = hurried = false;
     loadError = await load().then(() => null, (e) => e);
     drawLink();
-    if (outdated !== "urgent") await new Promise((done) => { endPause = done; setTimeout(done, PAUSE_MS); });
+    if (!hurried) await new Promise((done) => { endPause = () => done(); setTimeout(done, PAUSE_MS); });
   }
   loading = false;
 }
@@ -120,7 +121,7 @@ function drawStatus(s) {
 
 function drawRoute() {
   for (const a of document.querySelectorAll("nav a")) {
-    if (a.hash === `#/${at.list}`) a.setAttribute("aria-current", "page");
+    if (a.getAttribute("href") === `#/${at.list}`) a.setAttribute("aria-current", "page");
     else a.removeAttribute("aria-current");
   }
   byID("find").hidden = !at.list || !kinds[at.list].facts || at.name !== "";

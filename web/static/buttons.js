@@ -3,9 +3,11 @@
 import { el } from "./dom.js";
 
 // mayCreate reports whether the caller of /v1/status may create volumes. Older servers name no caller.
+/** @param {Caller} caller */
 export const mayCreate = (caller) => ["admin", "client"].some((role) => caller?.roles.includes(role));
 
 // mayChange reports whether the caller may change an object that has this owner and these groups.
+/** @param {Caller} caller */
 export function mayChange(caller, { owner, groups = [] }) {
   if (!mayCreate(caller)) return false;
   return caller.roles.includes("admin") || (Boolean(owner) && owner === caller.name) || groups.some((g) => caller.groups?.includes(g));

@@ -21,7 +21,7 @@ function chart(title, points, of, format) {
   const known = values.filter(Number.isFinite);
   const top = Math.max(0, ...known);
   const summary = known.length ? `${format(values.at(-1))}, at most ${format(top)}` : "no appends";
-  const svg = document.getElementById("chart").content.firstElementChild.cloneNode(true);
+  const svg = /** @type {SVGElement} */ (document.getElementById("chart").content.firstElementChild.cloneNode(true));
   svg.setAttribute("aria-label", `${title}: ${summary}`);
   for (const [name, d] of Object.entries(paths(values, top))) svg.querySelector(`.${name}`).setAttribute("d", d);
   const value = el("span", { class: "dim" }, summary);

@@ -105,7 +105,7 @@ function schema([name, s]) {
 function unfold() {
   const target = document.getElementById(decodeURIComponent(location.hash.slice(1)));
   if (target?.tagName !== "DETAILS") return;
-  target.open = true;
+  target.setAttribute("open", "");
   target.scrollIntoView();
 }
 

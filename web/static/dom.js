@@ -1,3 +1,6 @@
+/** @type {Document["getElementById"]} */
+export const byID = document.getElementById.bind(document);
+
 // el makes an element. Children that are strings become text, never HTML.
 export function el(tag, props = {}, ...children) {
   const node = document.createElement(tag);

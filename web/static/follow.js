@@ -5,6 +5,7 @@ import { Stream } from "./stream.js";
 
 // follow calls onStatus with each new Stream.status. It returns a function that sets the
 // page's token: { token, typed }, with typed if the user has just entered the token.
+/** @returns {(message: { token: string, typed?: boolean }) => void} */
 export function follow(onStatus) {
   if (!self.SharedWorker) return followAlone(onStatus);
   const url = new URL("shared.js", import.meta.url);

@@ -1,10 +1,4 @@
-// What each button asks, and the job that it posts. A form has
-//
-//   title, text, submit  the dialog's heading, paragraphs and button
-//   fields               its inputs, by name
-//   destroys             whether the job destroys data
-//   request(values)      the job's request
-//   done(values)         the sentence for a job that is done
+// What each button asks, and the job that it posts.
 
 import { el } from "./dom.js";
 import { count, now, size } from "./format.js";
@@ -42,6 +36,7 @@ function confirmation(name) {
 }
 
 // forms has a function for each action, which gets the volume and the snapshot of the button.
+/** @type {Record<string, (volume: Volume, snapshot: Snapshot) => Form>} */
 export const forms = {
   create: () => ({
     title: "Create a volume", submit: "Create",

@@ -4,9 +4,11 @@ import { button, mayChange } from "./buttons.js";
 import { el } from "./dom.js";
 import { ago, dim, link, number, own, size, tag } from "./format.js";
 
+/** @param {Job} job */
 export const hasEnded = (job) => job.state !== "waiting" && job.state !== "running";
 
 // subject says what a job does to its volume, besides its kind.
+/** @param {Job} job */
 function subject({ request: r, volumes, origin }) {
   if (origin) return own(`from ${origin.name}@${origin.snapshot ?? r.from?.snapshot}`);
   if (r.snapshot) return own(volumes[0]?.snapshot ?? r.snapshot);
@@ -15,6 +17,7 @@ function subject({ request: r, volumes, origin }) {
 }
 
 // bar shows a running job. Without a total, the bar only moves.
+/** @param {Job} job */
 function bar(job) {
   const { done = 0, total, unit, text } = job.progress ?? {};
   const amount = unit === "bytes" ? size : number;
@@ -26,6 +29,7 @@ function bar(job) {
   ];
 }
 
+/** @param {Job} job */
 function progress(job) {
   if (job.state === "running") return bar(job);
   if (job.state === "waiting") return job.waits_for ? own(`waits for: ${job.waits_for}`) : "";
@@ -34,6 +38,7 @@ function progress(job) {
 }
 
 // The server cancels a job that no owner has begun, and the kinds that can stop at any time.
+/** @param {Job} job @param {Caller} caller */
 function cancel(job, caller) {
   const stops = job.attempts === 0 || job.kind === "flatten" || job.kind === "check";
   const allowed = mayChange(caller, { owner: job.created_by });
@@ -43,6 +48,7 @@ function cancel(job, caller) {
 export const jobs = {
   title: "Jobs", one: "job", name: (job) => job.job_id,
   empty: ["No job has run in the last day."],
+  /** @type {Record<string, (job: Job, caller: Caller) => unknown>} */
   columns: {
     Job: (job) => [job.kind.replaceAll("_", " "), dim(subject(job))],
     Volume: (job) => job.volumes.map((v) => el("div", {}, link("volumes", v.name))),

@@ -5,12 +5,14 @@ import { el } from "./dom.js";
 import { clock, link, own, size } from "./format.js";
 
 // snapshotsOf returns the columns for a volume, with buttons if the volume may be changed.
+/** @param {Volume} volume @param {boolean} changes */
 export function snapshotsOf(volume, changes) {
   const clones = (s) => (volume.clones ?? []).filter((c) => c.snapshot_id === s.snapshot_id);
   const action = (name, text, s) => button(name, text, { volume: volume.volume_id, snapshot: s.snapshot_id }, `${text} snapshot ${s.name}`);
   return {
     title: "Snapshots", one: "snapshot", name: (s) => s.name,
     empty: changes ? ["The volume has no snapshots."] : ["The volume has no snapshots. Take one with ", `graven volume snapshot create ${volume.name}@NAME`],
+    /** @type {Record<string, (snapshot: Snapshot) => unknown>} */
     columns: {
       Snapshot: (s) => own(s.name),
       Taken: (s) => clock(s.created_at, true),

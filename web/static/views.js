@@ -49,7 +49,7 @@ const getJobs = (get, query) => get("v1/jobs", query).catch((e) => {
 
 const heading = (title, actions) => el("div", { class: "heading" }, el("h2", {}, title), actions);
 
-function section(kind, title, items, { empty = kind.empty, more = [], actions = "", caller } = {}) {
+function section(kind, title, items, { empty = kind.empty, more = [], actions = "", caller = null } = {}) {
   const [text, command] = empty;
   return el("section", { "aria-label": title }, heading(title, actions),
     el("div", { id: `${kind.one}-body` }, items.length ? table(kind, items, caller) : el("p", { class: "empty" }, text, command && el("code", {}, command))),
