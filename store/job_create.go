@@ -248,6 +248,11 @@ func (c *jobCreation) admit(ctx context.Context, v *snapshotVolume, to *JobVolum
 		}
 		c.cmps = append(c.cmps, noClones)
 	}
+	if c.req.Kind == "move" && c.req.Store != v.rec.Stores[0].URL {
+		if _, err := c.s.checkMovable(ctx, v.volumeEntries, v.log); err != nil { // the move checks again
+			return err
+		}
+	}
 	if c.kind.admit == nil {
 		return nil
 	}

@@ -167,6 +167,18 @@ func TestFlattenJobExcludesClones(t *testing.T) {
 	}
 }
 
+// Such a job could wait for an owner that would only refuse it, and would keep the flatten out meanwhile.
+func TestMoveJobOfACloneIsRefused(t *testing.T) {
+	t.Parallel()
+	s := shared.store
+	origin, clones := withClones(t, s, 1)
+	for _, v := range []*Volume{origin, clones[0]} {
+		r := jobReq("move", v)
+		r.Store = "/srv/other"
+		check(t, answered(posted(s.CreateJob(t.Context(), r)), ErrConflict))
+	}
+}
+
 func flattenRaces() []race {
 	s := shared.store
 	stage := func(t *testing.T, n int) (v *Volume, clones []*Volume, w WriterRef) {

@@ -164,9 +164,6 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 		return &storeChange{stores: []VolumeStore{last, stores[0]}, former: v.rec.Former}, nil
 	case len(stores) > 1:
 		return nil, fmt.Errorf("volume %s is being moved from %s to %s: wait for that, or move it back first: %w", v.rec.Name, stores[0].URL, last.URL, ErrConflict)
-	case v.rec.Origin != nil:
-		return nil, fmt.Errorf("volume %s can't be moved, because it was cloned, and reads objects of volume %s where they are: flatten it first: %w",
-			v.rec.Name, v.rec.Origin.Volume, ErrConflict)
 	case slices.ContainsFunc(v.rec.Former, func(f FormerStore) bool { return f.StoreID == to.StoreID }):
 		return nil, fmt.Errorf("volume %s was in that store before, and a gateway that was stopped then could still remove objects there: name another folder or prefix: %w",
 			v.rec.Name, ErrConflict)
@@ -175,10 +172,7 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 		return nil, err
 	}
 	change := &storeChange{stores: append(slices.Clone(stores), to), former: v.rec.Former}
-	noClones, err := s.checkNoClones(ctx, v, l)
-	if errors.Is(err, ErrConflict) {
-		return nil, fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: %w", v.rec.Name, ErrConflict)
-	}
+	noClones, err := s.checkMovable(ctx, v, l)
 	if err != nil {
 		return nil, err
 	}
@@ -271,4 +265,18 @@ func (v *View) hasCopyOf(volumeID string) bool {
 		}
 	}
 	return false
+}
+
+// checkMovable returns an error if the volume shares objects with an origin or a clone. Otherwise it
+// returns the comparison that no clone is created concurrently.
+func (s *Store) checkMovable(ctx context.Context, v *volumeEntries, l *logEntries) (clientv3.Cmp, error) {
+	if v.rec.Origin != nil {
+		return clientv3.Cmp{}, fmt.Errorf("volume %s can't be moved, because it was cloned, and reads objects of volume %s where they are: flatten it first: %w",
+			v.rec.Name, v.rec.Origin.Volume, ErrConflict)
+	}
+	noClones, err := s.checkNoClones(ctx, v, l)
+	if errors.Is(err, ErrConflict) {
+		err = fmt.Errorf("volume %s can't be moved, because it has clones, which read its objects where they are: flatten or delete them first: %w", v.rec.Name, ErrConflict)
+	}
+	return noClones, err
 }
