@@ -548,6 +548,8 @@ type ClientInterface interface {
 
 	// CreateVolumeWithBody Create a volume and its log
 	//
+	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	//
 	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -563,6 +565,8 @@ type ClientInterface interface {
 
 	// CreateVolume Create a volume and its log
 	//
+	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	//
 	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -577,6 +581,8 @@ type ClientInterface interface {
 	CreateVolume(ctx context.Context, params *CreateVolumeParams, body CreateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// DeleteVolume Delete a volume, in two steps
+	//
+	// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
 	//
 	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
@@ -719,6 +725,8 @@ type ClientInterface interface {
 
 	// MoveVolumeWithBody Move a volume to another store while it is used
 	//
+	// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
+	//
 	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
 	// can only be moved back. A clone, or a volume that has clones, can't be moved until the clone is flattened.
@@ -729,6 +737,8 @@ type ClientInterface interface {
 	MoveVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// MoveVolume Move a volume to another store while it is used
+	//
+	// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
 	//
 	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
@@ -777,6 +787,8 @@ type ClientInterface interface {
 
 	// ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
 	//
+	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
+	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
@@ -789,6 +801,8 @@ type ClientInterface interface {
 	ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ResizeVolume Make a served volume larger, or change the block size of an idle one
+	//
+	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
@@ -841,6 +855,8 @@ type ClientInterface interface {
 
 	// CreateSnapshotWithBody Take a snapshot of a volume
 	//
+	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+	//
 	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
@@ -851,6 +867,8 @@ type ClientInterface interface {
 
 	// CreateSnapshot Take a snapshot of a volume
 	//
+	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+	//
 	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
@@ -860,6 +878,8 @@ type ClientInterface interface {
 	CreateSnapshot(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, body CreateSnapshotJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// DeleteSnapshot Delete a snapshot of a volume
+	//
+	// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
 	//
 	// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
 	//
@@ -1877,6 +1897,8 @@ func (c *Client) ListVolumes(ctx context.Context, params *ListVolumesParams, req
 
 // CreateVolumeWithBody Create a volume and its log
 //
+// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+//
 // With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 // the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 // let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -1902,6 +1924,8 @@ func (c *Client) CreateVolumeWithBody(ctx context.Context, params *CreateVolumeP
 
 // CreateVolume Create a volume and its log
 //
+// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+//
 // With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 // the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 // let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -1926,6 +1950,8 @@ func (c *Client) CreateVolume(ctx context.Context, params *CreateVolumeParams, b
 }
 
 // DeleteVolume Delete a volume, in two steps
+//
+// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
 //
 // The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 // volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
@@ -2208,6 +2234,8 @@ func (c *Client) ReplaceVolumeLog(ctx context.Context, volume VolumeRef, params 
 
 // MoveVolumeWithBody Move a volume to another store while it is used
 //
+// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
+//
 // From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 // waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
 // can only be moved back. A clone, or a volume that has clones, can't be moved until the clone is flattened.
@@ -2228,6 +2256,8 @@ func (c *Client) MoveVolumeWithBody(ctx context.Context, volume VolumeRef, conte
 }
 
 // MoveVolume Move a volume to another store while it is used
+//
+// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
 //
 // From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 // waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
@@ -2326,6 +2356,8 @@ func (c *Client) ReportVolume(ctx context.Context, volume VolumeRef, body Report
 
 // ResizeVolumeWithBody Make a served volume larger, or change the block size of an idle one
 //
+// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
+//
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
@@ -2348,6 +2380,8 @@ func (c *Client) ResizeVolumeWithBody(ctx context.Context, volume VolumeRef, con
 }
 
 // ResizeVolume Make a served volume larger, or change the block size of an idle one
+//
+// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
@@ -2450,6 +2484,8 @@ func (c *Client) ListSnapshots(ctx context.Context, volume VolumeRef, reqEditors
 
 // CreateSnapshotWithBody Take a snapshot of a volume
 //
+// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+//
 // The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 // the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
@@ -2470,6 +2506,8 @@ func (c *Client) CreateSnapshotWithBody(ctx context.Context, volume VolumeRef, p
 
 // CreateSnapshot Take a snapshot of a volume
 //
+// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+//
 // The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 // the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
@@ -2489,6 +2527,8 @@ func (c *Client) CreateSnapshot(ctx context.Context, volume VolumeRef, params *C
 }
 
 // DeleteSnapshot Delete a snapshot of a volume
+//
+// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
 //
 // The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
 //
@@ -6371,6 +6411,8 @@ type ClientWithResponsesInterface interface {
 
 	// CreateVolumeWithBodyWithResponse Create a volume and its log
 	//
+	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	//
 	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -6386,6 +6428,8 @@ type ClientWithResponsesInterface interface {
 
 	// CreateVolumeWithResponse Create a volume and its log
 	//
+	// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+	//
 	// With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 	// the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 	// let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -6400,6 +6444,8 @@ type ClientWithResponsesInterface interface {
 	CreateVolumeWithResponse(ctx context.Context, params *CreateVolumeParams, body CreateVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateVolumeResponse, error)
 
 	// DeleteVolumeWithResponse Delete a volume, in two steps
+	//
+	// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
 	//
 	// The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 	// volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
@@ -6550,6 +6596,8 @@ type ClientWithResponsesInterface interface {
 
 	// MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
 	//
+	// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
+	//
 	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
 	// can only be moved back. A clone, or a volume that has clones, can't be moved until the clone is flattened.
@@ -6560,6 +6608,8 @@ type ClientWithResponsesInterface interface {
 	MoveVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MoveVolumeResponse, error)
 
 	// MoveVolumeWithResponse Move a volume to another store while it is used
+	//
+	// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
 	//
 	// From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 	// waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
@@ -6608,6 +6658,8 @@ type ClientWithResponsesInterface interface {
 
 	// ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
 	//
+	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
+	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 	// and use `graven volume resize --shrink`.
@@ -6620,6 +6672,8 @@ type ClientWithResponsesInterface interface {
 	ResizeVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ResizeVolumeResponse, error)
 
 	// ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
+	//
+	// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
 	//
 	// The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 	// new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
@@ -6676,6 +6730,8 @@ type ClientWithResponsesInterface interface {
 
 	// CreateSnapshotWithBodyWithResponse Take a snapshot of a volume
 	//
+	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+	//
 	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
@@ -6686,6 +6742,8 @@ type ClientWithResponsesInterface interface {
 
 	// CreateSnapshotWithResponse Take a snapshot of a volume
 	//
+	// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+	//
 	// The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 	// the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 	//
@@ -6695,6 +6753,8 @@ type ClientWithResponsesInterface interface {
 	CreateSnapshotWithResponse(ctx context.Context, volume VolumeRef, params *CreateSnapshotParams, body CreateSnapshotJSONRequestBody, reqEditors ...RequestEditorFn) (*CreateSnapshotResponse, error)
 
 	// DeleteSnapshotWithResponse Delete a snapshot of a volume
+	//
+	// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
 	//
 	// The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
 	//
@@ -12178,6 +12238,8 @@ func (c *ClientWithResponses) ListVolumesWithResponse(ctx context.Context, param
 
 // CreateVolumeWithBodyWithResponse Create a volume and its log
 //
+// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+//
 // With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 // the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 // let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -12199,6 +12261,8 @@ func (c *ClientWithResponses) CreateVolumeWithBodyWithResponse(ctx context.Conte
 
 // CreateVolumeWithResponse Create a volume and its log
 //
+// Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+//
 // With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
 // the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
 // let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
@@ -12219,6 +12283,8 @@ func (c *ClientWithResponses) CreateVolumeWithResponse(ctx context.Context, para
 }
 
 // DeleteVolumeWithResponse Delete a volume, in two steps
+//
+// Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
 //
 // The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
 // volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
@@ -12453,6 +12519,8 @@ func (c *ClientWithResponses) ReplaceVolumeLogWithResponse(ctx context.Context, 
 
 // MoveVolumeWithBodyWithResponse Move a volume to another store while it is used
 //
+// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
+//
 // From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 // waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
 // can only be moved back. A clone, or a volume that has clones, can't be moved until the clone is flattened.
@@ -12469,6 +12537,8 @@ func (c *ClientWithResponses) MoveVolumeWithBodyWithResponse(ctx context.Context
 }
 
 // MoveVolumeWithResponse Move a volume to another store while it is used
+//
+// Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
 //
 // From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
 // waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
@@ -12547,6 +12617,8 @@ func (c *ClientWithResponses) ReportVolumeWithResponse(ctx context.Context, volu
 
 // ResizeVolumeWithBodyWithResponse Make a served volume larger, or change the block size of an idle one
 //
+// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
+//
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
 // and use `graven volume resize --shrink`.
@@ -12565,6 +12637,8 @@ func (c *ClientWithResponses) ResizeVolumeWithBodyWithResponse(ctx context.Conte
 }
 
 // ResizeVolumeWithResponse Make a served volume larger, or change the block size of an idle one
+//
+// Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
 //
 // The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
 // new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
@@ -12651,6 +12725,8 @@ func (c *ClientWithResponses) ListSnapshotsWithResponse(ctx context.Context, vol
 
 // CreateSnapshotWithBodyWithResponse Take a snapshot of a volume
 //
+// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+//
 // The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 // the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
@@ -12667,6 +12743,8 @@ func (c *ClientWithResponses) CreateSnapshotWithBodyWithResponse(ctx context.Con
 
 // CreateSnapshotWithResponse Take a snapshot of a volume
 //
+// Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+//
 // The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
 // the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
 //
@@ -12682,6 +12760,8 @@ func (c *ClientWithResponses) CreateSnapshotWithResponse(ctx context.Context, vo
 }
 
 // DeleteSnapshotWithResponse Delete a snapshot of a volume
+//
+// Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
 //
 // The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
 //

@@ -66,7 +66,7 @@ func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequest
 	case b.From == nil && b.SizeBytes == 0:
 		return nil, invalid("size_bytes", "is required without from")
 	case b.From == nil && len(b.Stores) == 0:
-		return nil, invalid("stores", "is required without from")
+		return nil, invalid("stores", "is required without from; POST /v1/jobs with the kind create needs only a name and a size")
 	}
 	b.LogCapacityBytes = cmp.Or(b.LogCapacityBytes, defaultVolumeLog)
 	log, err := newCreate(openapi.CreateLogRequest{

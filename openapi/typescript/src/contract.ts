@@ -488,7 +488,9 @@ export interface paths {
         put?: never;
         /**
          * Create a volume and its log
-         * @description With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
+         * @description Prefer a [job](#operation/createJob) of the kind `create` or `clone`, which needs no store and no gateway.
+         *
+         *     With `from`, the volume is a copy-on-write clone of a snapshot of another volume, in the same store. The origin's gateway first has to hold
          *     the snapshot for the clone; `cloned_from.held` says when that is done. If no gateway serves that volume, start one, or
          *     let `graven volume serve` open both. The clone keeps its data if the snapshot is deleted before that. A snapshot that is being deleted
          *     can't be cloned (409), nor can a snapshot of a volume that a command older than 0.7.0 has open.
@@ -522,7 +524,9 @@ export interface paths {
         post?: never;
         /**
          * Delete a volume, in two steps
-         * @description The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
+         * @description Prefer a [job](#operation/createJob) of the kind `delete`, which does both steps.
+         *
+         *     The control plane can't reach a volume's store, so the client removes the objects there. The first request makes the
          *     volume `deleting`: from then on no gateway can open it. After the client has removed the objects, it repeats the request
          *     with `emptied=true`, which deletes the volume and its log. A volume that has clones is [retired](#operation/retireVolume) instead.
          *     Both are refused while a gateway runs on the target of a live migration.
@@ -695,7 +699,9 @@ export interface paths {
         put?: never;
         /**
          * Move a volume to another store while it is used
-         * @description From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
+         * @description Prefer a [job](#operation/createJob) of the kind `move`, which also moves an idle volume.
+         *
+         *     From then on, `stores` lists both stores until the whole volume is in the second store. The volume's gateway copies the objects, so the server
          *     waits until it has begun, for up to 8 seconds. If no gateway serves the volume, the next gateway copies the objects. During a move, a volume
          *     can only be moved back. A clone, or a volume that has clones, can't be moved until the clone is flattened.
          */
@@ -807,7 +813,9 @@ export interface paths {
         put?: never;
         /**
          * Make a served volume larger, or change the block size of an idle one
-         * @description The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
+         * @description Prefer a [job](#operation/createJob) of the kind `grow` or `shrink`, which needs no gateway.
+         *
+         *     The volume's gateway does it, so the server waits for the gateway, for up to 8 seconds. Clients that connect from then on see the
          *     new size. The new space reads as zeroes. A volume that has the size already stays as it is. To make one smaller, stop its gateway
          *     and use `graven volume resize --shrink`.
          *
@@ -930,7 +938,9 @@ export interface paths {
         put?: never;
         /**
          * Take a snapshot of a volume
-         * @description The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
+         * @description Prefer a [job](#operation/createJob) of the kind `snapshot`, which needs no gateway.
+         *
+         *     The snapshot has all writes that were acknowledged before the request. The volume's gateway takes it, so the server waits for
          *     the gateway, for up to 8 seconds. A request that is repeated with the same `Idempotency-Key` takes no second snapshot.
          */
         post: operations["createSnapshot"];
@@ -963,7 +973,9 @@ export interface paths {
         post?: never;
         /**
          * Delete a snapshot of a volume
-         * @description The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
+         * @description Prefer a [job](#operation/createJob) of the kind `delete_snapshot`, which needs no gateway.
+         *
+         *     The volume's gateway deletes it, so the server waits for the gateway, for up to 8 seconds. The store's space is freed later.
          */
         delete: operations["deleteSnapshot"];
         options?: never;

@@ -49,7 +49,7 @@ func newLs(a *ui.App) *cobra.Command {
 			t.Row("JOB", "KIND", "VOLUME", "STATE", "CREATED", "NOTE")
 			for i := range jobs {
 				j := &jobs[i]
-				t.Row(j.JobID, j.Kind, j.Volume, j.State, t.Stamp(j.CreatedAt), ui.JobNote(j))
+				t.Row(j.JobID, j.Kind, strings.Join(volumeNames(j), ","), j.State, t.Stamp(j.CreatedAt), ui.JobNote(j))
 			}
 		})
 	}
@@ -195,4 +195,11 @@ func explain(err error) error {
 		return fault.WithHint(err, "`graven job ls` lists the jobs; API servers before 0.9.0 have none")
 	}
 	return err
+}
+
+func volumeNames(j *openapi.Job) (names []string) {
+	for _, v := range j.Volumes {
+		names = append(names, v.Name)
+	}
+	return names
 }

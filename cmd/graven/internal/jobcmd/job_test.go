@@ -24,6 +24,7 @@ func serveJob(t *testing.T, states ...openapi.Job) string {
 	t.Helper()
 	for i := range states {
 		states[i].JobID, states[i].Kind, states[i].Volume = firstID, openapi.JobCheck, "v1"
+		states[i].Volumes = []openapi.JobVolume{{Name: "v1"}, {Name: "v2"}}
 	}
 	var requests atomic.Int32
 	mux := http.NewServeMux()
@@ -58,7 +59,7 @@ func TestCommands(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"ls", done, ui.ExitOK, firstID + " check v1 running"},
+		{"ls", done, ui.ExitOK, firstID + " check v1,v2 running"},
 		{"show 0199C7A", done, ui.ExitOK, "state running: half read"},
 		{"show 0199c7", done, ui.ExitUsage, "several jobs begin with"},
 		{"show ff", done, ui.ExitFailed, `no job's ID begins with "ff"`},
