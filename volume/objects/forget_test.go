@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"sync"
@@ -48,5 +49,22 @@ func TestForgetBesideReads(t *testing.T) {
 		if err := f.Get(t.Context(), "object", 0, p); err != nil || p[0] != byte(i+1) {
 			t.Fatalf("after %d turns: %d, %v, want %d", i, p[0], err, byte(i+1))
 		}
+	}
+}
+
+// Checks and scrubs begin with an object's size. They must not vouch for a file that is only still open.
+func TestSizeOfAnOpenObjectThatWasRemoved(t *testing.T) {
+	t.Parallel()
+	root, err := os.OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, b := FolderIn(root), []byte("data")
+	defer f.Close()
+	if err := errors.Join(f.Put(t.Context(), "a", b), f.Get(t.Context(), "a", 0, b), root.Remove("a")); err != nil {
+		t.Fatal(err)
+	}
+	if n, err := f.Size("a"); !errors.Is(err, ErrNotExist) {
+		t.Errorf("the removed object has %d bytes: %v", n, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -104,10 +105,11 @@ func (u *Upload) Abort() error {
 
 func (u *Upload) remove() error { return ignore(u.f.root().Remove(u.temporary), fs.ErrNotExist) }
 
-// Size returns how many bytes an object has.
+// Size returns how many bytes an object has. Unlike Get, it notices that another program has
+// removed or replaced an object that is open.
 func (f *Folder) Size(name string) (n int64, err error) {
 	err = f.readable(name, func() error {
-		for {
+		for reopened := false; ; {
 			file, err := f.open(name)
 			if err != nil {
 				return err
@@ -116,6 +118,11 @@ func (f *Folder) Size(name string) (n int64, err error) {
 			if errors.Is(err, fs.ErrClosed) {
 				continue // it has just left the cache
 			}
+			if err == nil && !reopened && isUnlinked(info) { // only once: some file systems count no links
+				f.Forget(name)
+				reopened = true
+				continue
+			}
 			if err == nil {
 				n = info.Size()
 			}
@@ -123,4 +130,9 @@ func (f *Folder) Size(name string) (n int64, err error) {
 		}
 	})
 	return n, f.failed("read", name, err)
+}
+
+func isUnlinked(info fs.FileInfo) bool {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	return ok && s.Nlink == 0
 }
