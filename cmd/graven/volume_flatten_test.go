@@ -36,6 +36,7 @@ func (h *torture) replaceByClone() (origin string) {
 	}
 	h.graven("volume", "rename", "v1", "origin")
 	h.graven("volume", "create", "v1", "--from", "origin@template", "--capacity", "64MiB")
+	h.ok(os.Remove(h.socket + ".lock")) // else the gateway knows the clients as those of another volume, and refuses them
 	return v.VolumeID
 }
 
