@@ -71,6 +71,11 @@ func (g *Gateway) Admit(ctx context.Context, v nbd.Visitor) (leave func(byClient
 	if v.Snapshot {
 		return func(bool) {}, nil
 	}
+	if g.clients.isStale(v.PID) {
+		g.warnings.Do(func() {
+			g.o.Logger.Warn("an NBD client gets errors, because its disk may have changed since it was served: restart it", "process", v.PID)
+		})
+	}
 	return g.clients.add(&v), nil
 }
 

@@ -107,8 +107,14 @@ type clients struct {
 	memory    Memory
 	connected map[*nbd.Visitor]bool // without those that were left behind
 	open      map[int]int           // connections by process, with those that were left behind
+	returning map[int]bool          // processes in open that have not connected since the gateway has ended one of their connections
 	asked     map[*nbd.Visitor]bool // to connect again
 	cut       bool                  // the gateway has ended the last connection, which had outlasted its process
+}
+
+func (c *clients) init(m Memory, remember func(Memory)) {
+	c.memory, c.remember = m, remember
+	c.open, c.returning, c.connected, c.asked = map[int]int{}, map[int]bool{}, map[*nbd.Visitor]bool{}, map[*nbd.Visitor]bool{}
 }
 
 // change changes the memory, and stores it if it differs then.
@@ -151,6 +157,11 @@ func (c *clients) knows(pid int) bool {
 	return pid > 0 && slices.ContainsFunc(c.recall().Clients, func(p Process) bool { return p.PID == pid })
 }
 
+// isStale reports whether a process was left behind.
+func (c *clients) isStale(pid int) bool {
+	return slices.ContainsFunc(c.recall().Clients, func(p Process) bool { return p.PID == pid && p.Left })
+}
+
 // forgetTools forgets the processes that are not connected, and are not known to wait.
 func (c *clients) forgetTools() {
 	c.change(func(m *Memory) {
@@ -186,6 +197,7 @@ func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 	}
 	c.change(func(m *Memory) {
 		c.open[v.PID]++
+		delete(c.returning, v.PID)
 		i := slices.IndexFunc(m.Clients, same)
 		if i >= 0 && m.Clients[i].Left {
 			v.Refuse()
@@ -207,12 +219,15 @@ func (c *clients) add(v *nbd.Visitor) (leave func(byClient bool)) {
 			}
 			delete(c.connected, v)
 			delete(c.asked, v)
+			c.returning[v.PID] = c.returning[v.PID] || !byClient
 			if c.open[v.PID]--; c.open[v.PID] > 0 {
 				return
 			}
-			if delete(c.open, v.PID); byClient {
+			if !c.returning[v.PID] {
 				m.Clients = slices.DeleteFunc(m.Clients, same)
 			}
+			delete(c.open, v.PID)
+			delete(c.returning, v.PID)
 		})
 	}
 }

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/gravenio/graven/volume/nbd"
 )
 
 // Pauses after errors of the control plane.
@@ -51,7 +50,7 @@ func New(o Options) *Gateway {
 		o.Logger = slog.Default()
 	}
 	g := &Gateway{o: o, wake: make(chan struct{}, 1), starting: true, probeTime: probeTime}
-	g.clients = clients{remember: o.Remember, memory: o.Memory, open: map[int]int{}, connected: map[*nbd.Visitor]bool{}, asked: map[*nbd.Visitor]bool{}}
+	g.clients.init(o.Memory, o.Remember)
 	g.askers.waiting = map[chan error]bool{}
 	g.warnings.Interval = 10 * time.Second
 	g.direct(way{})
