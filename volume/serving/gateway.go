@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-
 )
 
 // Pauses after errors of the control plane.
