@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/layout"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -37,7 +38,7 @@ import (
 // # Steps
 //
 //  1. The survey (flattensurvey.go) reads the oldest map, and counts the shared blocks.
-//  2. The flattener copies the needed objects at a limited rate.
+//  2. The flattener copies the needed objects at a limited rate, which also spreads the write of each object.
 //  3. Each checkpoint records the survey and the copies so far (layout.Merge.Unshare). The
 //     flattener starts a checkpoint after each turn, so a crash costs at most about two turns.
 //  4. The caller registers a checkpoint that shares nothing, and then releases the origins.
@@ -132,10 +133,10 @@ func (f *flattener) run(ctx context.Context, o FlattenOptions) error {
 		return ErrHasClones
 	}
 	burst := objectBytes(format.MaxBlocks)
-	pace := rate.NewLimiter(rate.Limit(o.Rate), burst)
-	pace.AllowN(time.Now(), burst) // the limit applies from the first byte
+	limit := rate.NewLimiter(rate.Limit(o.Rate), burst)
+	limit.AllowN(time.Now(), burst) // the limit applies from the first byte
 	o.Progress(0, 0)
-	needed, err := (&survey{checkpointIO: f.checkpointIO, pace: pace}).run(ctx)
+	needed, err := (&survey{checkpointIO: f.checkpointIO, pace: limit}).run(ctx)
 	if err != nil {
 		return err
 	}
@@ -144,7 +145,7 @@ func (f *flattener) run(ctx context.Context, o FlattenOptions) error {
 	left := f.state.layout.Shared()
 	f.state.mu.Unlock()
 	left = slices.DeleteFunc(left, func(s layout.Shared) bool { return needed[s.First] == 0 || f.copied[s.First] })
-	if err := f.copyAll(ctx, left, pace, o.Progress); err != nil {
+	if err := f.copyAll(pace.With(ctx, o.Rate), left, limit, o.Progress); err != nil {
 		f.checkpoints.startToFlatten() // keeps what was copied
 		return err
 	}
@@ -152,7 +153,7 @@ func (f *flattener) run(ctx context.Context, o FlattenOptions) error {
 }
 
 // copyAll copies objects in their order, and starts a checkpoint after each turn.
-func (f *flattener) copyAll(ctx context.Context, left []layout.Shared, pace *rate.Limiter, progress func(done, of int64)) error {
+func (f *flattener) copyAll(ctx context.Context, left []layout.Shared, limit *rate.Limiter, progress func(done, of int64)) error {
 	var done, total, turnEnd int64
 	for i := range left {
 		total += bytesOf(&left[i].Object)
@@ -163,7 +164,7 @@ func (f *flattener) copyAll(ctx context.Context, left []layout.Shared, pace *rat
 		errs := make([]error, len(some))
 		var wg sync.WaitGroup
 		for i := range some {
-			if errs[i] = awaitPace(ctx, pace, int(bytesOf(&some[i].Object))); errs[i] != nil {
+			if errs[i] = awaitPace(ctx, limit, int(bytesOf(&some[i].Object))); errs[i] != nil {
 				break
 			}
 			wg.Go(func() { errs[i] = f.copyObject(ctx, some[i].Object) })
@@ -191,8 +192,8 @@ func (f *flattener) copyAll(ctx context.Context, left []layout.Shared, pace *rat
 func bytesOf(o *layout.Object) int64 { return o.Offset(o.Blocks) + format.TrailerSize }
 
 // awaitPace waits until the limiter admits n bytes. Unlike WaitN, it does not fail before ctx ends.
-func awaitPace(ctx context.Context, pace *rate.Limiter, n int) error {
-	t := time.NewTimer(pace.ReserveN(time.Now(), n).Delay())
+func awaitPace(ctx context.Context, limit *rate.Limiter, n int) error {
+	t := time.NewTimer(limit.ReserveN(time.Now(), n).Delay())
 	defer t.Stop()
 	select {
 	case <-t.C:

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -116,6 +117,9 @@ func (c *Client) send(ctx context.Context, method, path string, query url.Values
 	r, err := http.NewRequestWithContext(ctx, method, u.String(), content)
 	if err != nil {
 		return nil, err
+	}
+	if len(body) > 0 {
+		r.Body = io.NopCloser(pace.Reader(ctx, body))
 	}
 	if header != nil {
 		r.Header = header

@@ -14,6 +14,8 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/volume/internal/pace"
 )
 
 // unfinished is the suffix of files that a Put is writing.
@@ -66,7 +68,7 @@ func (f *Folder) put(ctx context.Context, name string, b []byte) error {
 		b, err = u.writeDirectly(ctx, b)
 	}
 	if err == nil {
-		_, err = u.Write(b)
+		_, err = io.Copy(u, pace.Reader(ctx, b))
 	}
 	if err != nil {
 		return errors.Join(err, u.Abort())
