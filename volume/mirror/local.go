@@ -11,9 +11,6 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
-// slowDisk is how long short reads take on average from a disk for which another goroutine costs nothing that counts: some 20 µs.
-const slowDisk = 500 * time.Microsecond
-
 // local reads a copy in its folder on this host. The system can't interrupt a read while the disk hangs. So reads are done apart, and left behind when their
 // time is over. Only clients' reads from a fast disk are not, since they would take a fifth longer. While one of them hangs, the others read other copies.
 type local struct {
@@ -26,7 +23,7 @@ type local struct {
 	running [2]atomic.Int64 // reads, by whether the turn in which they began is odd
 	turn    atomic.Uint64
 	hanging atomic.Bool
-	average atomic.Int64 // nanoseconds that short reads have taken lately
+	speed   diskSpeed
 }
 
 // errHangs means that a read was left behind.
@@ -74,7 +71,7 @@ func (l *local) begin() *atomic.Int64 {
 
 // Get implements [objects.Store].
 func (l *local) Get(ctx context.Context, name string, off int64, p []byte) error {
-	if !objects.IsInBackground(ctx) && l.average.Load() < int64(slowDisk) {
+	if !objects.IsInBackground(ctx) && !l.speed.isSlow() {
 		defer l.begin().Add(-1)
 		return l.get(ctx, name, off, p)
 	}
@@ -93,7 +90,7 @@ func (l *local) Get(ctx context.Context, name string, off int64, p []byte) error
 // Fetch implements [objects.Fetcher]. Reads from a slow disk must not wait for each other, so they don't count as begun.
 func (l *local) Fetch(name string, off int64, p []byte) objects.Fetched {
 	got := l.Folder.Fetch(name, off, p)
-	if got == objects.Begun && (l.hangs() || l.average.Load() >= int64(slowDisk)) {
+	if got == objects.Begun && (l.hangs() || l.speed.isSlow()) {
 		return objects.NotBegun
 	}
 	return got
@@ -101,14 +98,7 @@ func (l *local) Fetch(name string, off int64, p []byte) objects.Fetched {
 
 // get reads, and notes how long that takes.
 func (l *local) get(ctx context.Context, name string, off int64, p []byte) error {
-	const short, weight = 64 << 10, 16
-	begun := time.Now()
-	err := l.Folder.Get(ctx, name, off, p)
-	if len(p) <= short {
-		before := l.average.Load()
-		l.average.Store(before + (int64(time.Since(begun))-before)/weight) // another read's share may get lost
-	}
-	return err
+	return l.speed.measure(len(p), func() error { return l.Folder.Get(ctx, name, off, p) })
 }
 
 // Tail implements [objects.Store].
