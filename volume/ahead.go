@@ -35,6 +35,7 @@ type window struct {
 	runs          []run         // in disk order; nil if the read has failed
 	buf           *[]byte
 	unread        atomic.Int64 // bytes of runs that no read has used yet
+	loans         atomic.Int32
 }
 
 func (w *window) isFilled() bool {
@@ -60,14 +61,15 @@ type prefetcher struct {
 	sequences  sequences
 	buffers    sync.Pool
 	hasWindows atomic.Bool
+	loans      atomic.Int32 // the sum over the windows
 
 	mu      sync.RWMutex // guards the fields below; read-locked while a window's bytes are copied
 	windows []*window
 	failed  time.Time // when a window last timed out
 }
 
-// windowLoader fills p with the blocks from place on, and returns the runs that came from the
-// store.
+// windowLoader reads the stored blocks of a range, which begins at place and is as long as p. It
+// returns their runs, which lie in p in any order.
 type windowLoader func(r *request, p []byte, place uint64) ([]run, error)
 
 func newPrefetcher(life lifetime, o *Options, l limits, st *state, load windowLoader, onNoDirectIO func(error)) prefetcher {
@@ -108,10 +110,10 @@ func (a *prefetcher) addWindow(w *window) bool {
 	return true
 }
 
-// dropWindows drops the filled windows that match. The caller holds a.mu.
+// dropWindows drops the filled windows that match and are not lent. The caller holds a.mu.
 func (a *prefetcher) dropWindows(which func(*window) bool) {
 	a.windows = slices.DeleteFunc(a.windows, func(w *window) bool {
-		drop := w.isFilled() && which(w)
+		drop := w.isFilled() && w.loans.Load() == 0 && which(w)
 		if drop && w.buf != nil {
 			a.buffers.Put(w.buf)
 		}
@@ -205,7 +207,7 @@ func (a *prefetcher) take(r *request, runs []run) ([]run, error) {
 // takeWindow fills the first blocks of a run from a window, and returns their number. It waits for
 // a window that is being filled.
 func (a *prefetcher) takeWindow(r *request, c run) (uint64, error) {
-	n, filling := a.copyTo(c)
+	n, filling := a.supply(r.loan, c)
 	if filling == nil || time.Since(filling.begun) > windowTime {
 		return n, nil
 	}
@@ -221,13 +223,13 @@ func (a *prefetcher) takeWindow(r *request, c run) (uint64, error) {
 	case <-r.Done():
 		return 0, context.Cause(r)
 	}
-	n, _ = a.copyTo(c)
+	n, _ = a.supply(r.loan, c)
 	return n, nil
 }
 
-// copyTo fills the first blocks of a run, and returns their number. If no filled window has them,
+// supply fills or lends the first blocks of a run, and returns their number. If no filled window has them,
 // it returns a window that is loading their range, or nil.
-func (a *prefetcher) copyTo(c run) (blocks uint64, filling *window) {
+func (a *prefetcher) supply(l *loan, c run) (blocks uint64, filling *window) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	for _, w := range a.windows {
@@ -243,7 +245,11 @@ func (a *prefetcher) copyTo(c run) (blocks uint64, filling *window) {
 			continue
 		}
 		if has, skip := &w.runs[i], c.place-w.runs[i].place; has.ref.Plus(skip) == c.ref {
-			n := copy(c.p, has.p[skip*block:])
+			from := has.p[skip*block:]
+			n := min(len(c.p), len(from))
+			if !l.add(w, run{from[:n], c.place, c.ref}) {
+				copy(c.p, from)
+			}
 			w.unread.Add(-int64(n))
 			return uint64(n / block), nil
 		}

@@ -188,3 +188,38 @@ func TestScatteredBlocksAreReadSideBySide(t *testing.T) {
 		}
 	})
 }
+
+// A window reads its blocks of a segment with one request.
+func TestReadAheadJoinsScatteredBlocks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const size = 16 << 20
+		d, v, store := newFarDisk(t, size+1<<20)
+		for _, first := range []uint64{0, block} {
+			for off := first; off < size; off += 2 * block {
+				if err := v.Write(t.Context(), numbered(off, block), off); err != nil {
+					t.Fatal(err)
+				}
+			}
+			checkpoint(t, v)
+		}
+		d.wantInSequence(v, 0, 1<<20, 64<<10)
+		store.gets.Store(0)
+		if d.wantInSequence(v, 1<<20, size, 64<<10); store.gets.Load() > 8*size>>20 {
+			t.Errorf("%d requests for %d MiB", store.gets.Load(), size>>20)
+		}
+	})
+}
+
+// The last block of a segment and the first of the next have consecutive references.
+func TestRunsAreJoinedWithinAnObject(t *testing.T) {
+	t.Parallel()
+	var runs []run
+	for place, i := range []uint64{2, 0, 3, 1} {
+		runs = append(runs, run{make([]byte, block), uint64(place), format.SegmentRef(1, format.MaxBlocks-2).Plus(i)})
+	}
+	joined := joinRuns(runs, numbered(0, 4*block))
+	if len(joined) != 2 || joined[1].ref != runs[0].ref || string(joined[1].p) != string(runs[0].p)+string(runs[2].p) {
+		t.Errorf("%d requests, or the second has other blocks", len(joined))
+	}
+}

@@ -21,7 +21,7 @@ type gathered struct {
 // that it has not read or could not verify. readRun finds out what is wrong with those.
 func (rd *reader) gatherRuns(r *request, runs []run) (left []run) {
 	store, ok := rd.store.backend.(gather.Store)
-	if !ok || len(runs) < 2 {
+	if !ok || len(runs) < 2 && !r.oneTrip {
 		return runs
 	}
 	defer r.measure(stored, time.Now())

@@ -21,6 +21,8 @@ func (s *gathering) Get(ctx context.Context, name string, off int64, p []byte) e
 	return s.memory.Get(ctx, name, off, p)
 }
 
+func (s *gathering) GathersAll() bool { return true }
+
 func (s *gathering) Gather(ctx context.Context, parts []*gather.Part) {
 	s.trips.Add(1)
 	for i, p := range parts {

@@ -95,26 +95,33 @@ func (v *Volume) readBytes(r *request, p []byte, off uint64) error {
 func (v *Volume) readBlocks(r *request, p []byte, place uint64) error {
 	for {
 		var few [4]run
-		runs, err := v.locate(r, few[:0], p, place)
-		if err == nil {
-			runs, err = v.ahead.take(r, runs)
-		}
+		runs, err := v.plan(r, few[:0], p, place)
 		if err == nil {
 			err = v.readRuns(r, runs)
 		}
 		if !errors.Is(err, errMoved) {
 			return err
 		}
+		r.loan.end()
 	}
 }
 
-// loadWindow fills p for the prefetcher, and returns the runs that came from the store.
+// plan fills the parts of p that are in memory, and returns the other parts in room.
+func (v *Volume) plan(r *request, room []run, p []byte, place uint64) ([]run, error) {
+	runs, err := v.locate(r, room, p, place)
+	if err != nil {
+		return nil, err
+	}
+	return v.ahead.take(r, runs)
+}
+
+// loadWindow is the prefetcher's windowLoader.
 func (v *Volume) loadWindow(r *request, p []byte, place uint64) ([]run, error) {
 	runs, err := v.locate(r, nil, p, place)
 	if err != nil {
 		return nil, err
 	}
-	return runs, v.readRuns(r, runs)
+	return runs, v.readRuns(r, joinRuns(runs, p))
 }
 
 // locate fills the parts of p that are in the log or are holes. It appends the other parts to runs,

@@ -38,12 +38,14 @@ type request struct {
 	about           Request
 	begun           time.Time
 	noWait          bool // fail with errWait instead of waiting for the store
+	oneTrip         bool // fail with errWait if a gathered read is not enough
 	stream          bool // read ahead of a long sequence
 	forClient       bool // reads data for a client, so the host's read cache may answer
 	uncached        bool // don't cache map pages
 	paused          bool // a snapshot fails unless writes are paused for it
 
 	from objects.Store // the only copy of the store that is read; nil for any
+	loan *loan         // if set, blocks may stay in the windows that have them
 
 	top      *format.Checkpoint // the newest checkpoint when the blocks were located
 	tree     *format.Checkpoint // if set, its table of objects replaces the layout's

@@ -1,7 +1,9 @@
 package volume
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -27,6 +29,31 @@ func addRun(runs []run, c run) []run {
 	return append(runs, c)
 }
 
+// joinRuns moves unread runs to new places in p, in the order of their references. It returns the
+// requests that fill them. A segment is sorted by address, so its blocks of a scattered range lie
+// side by side, and one request reads them.
+func joinRuns(runs []run, p []byte) (joined []run) {
+	sorted := make([]*run, len(runs))
+	for i := range runs {
+		sorted[i] = &runs[i]
+	}
+	slices.SortFunc(sorted, func(a, b *run) int { return cmp.Compare(a.ref, b.ref) })
+	for _, c := range sorted {
+		c.p, p = p[:len(c.p)], p[len(c.p):]
+		if i := len(joined) - 1; i >= 0 && joined[i].precedes(c.ref) {
+			joined[i].p = joined[i].p[:len(joined[i].p)+len(c.p)]
+		} else {
+			joined = append(joined, *c)
+		}
+	}
+	return joined
+}
+
+// precedes reports whether a block follows the run in the run's object.
+func (c *run) precedes(ref format.Ref) bool {
+	return format.Run([]format.Ref{c.ref.Plus(uint64(len(c.p)/block - 1)), ref}) == 2
+}
+
 // readRuns fills runs from the host's read cache or from the store.
 func (v *Volume) readRuns(r *request, runs []run) error {
 	if len(runs) == 0 {
@@ -42,11 +69,20 @@ func (v *Volume) readRuns(r *request, runs []run) error {
 
 // readFromStore reads runs concurrently, because a randomly written disk has one run for each block.
 func (v *Volume) readFromStore(r *request, runs []run) error {
-	if len(runs) == 0 {
+	switch {
+	case len(runs) == 0:
 		return nil
-	}
-	if len(runs) == 1 {
+	case r.oneTrip:
+		if len(v.reader.gatherRuns(r, runs)) > 0 {
+			return errWait
+		}
+		return nil
+	case r.noWait && v.Batches():
+		return errWait
+	case len(runs) == 1:
 		return v.readRun(r, runs[0])
+	case v.Batches():
+		return v.readConcurrently(r, v.reader.gatherRuns(r, runs))
 	}
 	begun, others, err := v.fetchRuns(r, runs)
 	switch {

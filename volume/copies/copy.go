@@ -74,7 +74,7 @@ type volumeCopy struct {
 func Folder(dir, id string) string { return filepath.Join(dir, copiesDir, id) }
 
 // dir returns the path of the copy's folder on the disk.
-func (c *volumeCopy) dir() string { return path.Join(copiesDir, c.id) }
+func (c *volumeCopy) dir() string { return copiesDir + "/" + c.id }
 
 // find returns a copy that can be used.
 func (d *Disk) find(id string) (*volumeCopy, error) {

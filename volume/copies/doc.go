@@ -65,7 +65,7 @@
 // An HTTP request takes ten times the CPU of the block that it reads, so clients read by read lines. The agent answers the upgrade with 101, and names the
 // copy's volume in the header Graven-Volume. The client then sends requests, up to four before it reads their answers. Numbers are little endian:
 //
-//	request   the count of ranges (1 byte, 1 to 64), flags (1 byte; 1 as Graven-Stream), and the ranges, which together have up to 256 KiB
+//	request   the count of ranges (1 byte, 1 to 64), flags (1 byte; 1 as Graven-Stream), and the ranges, which together have up to 1 MiB
 //	range     the object's kind (1 byte), number, epoch and nonce (8 bytes each), and the offset and the length (4 bytes each)
 //	answer    the bytes of all ranges, and then a status for each (1 byte): 1 if it was read; else its bytes are zeroes
 //

@@ -53,7 +53,7 @@ func TestGather(t *testing.T) {
 	c, seed := serve(t, d, h), testseed.New(t)
 	random, all, names := rand.New(rand.NewPCG(seed, 0)), map[string][]byte{}, []string{}
 	for i := range 3 {
-		name, b := put(t, c, format.KindSegment, uint64(i+1), 600)
+		name, b := put(t, c, format.KindSegment, uint64(i+1), 1800)
 		all[name], names = b, append(names, name)
 	}
 	missing, _ := object(t, format.KindSegment, 9, 1)
@@ -63,9 +63,9 @@ func TestGather(t *testing.T) {
 		for range []int{1, 2, maxRanges, maxRanges + 1, pipelined*maxRanges + 1, 700}[round%6] {
 			n := 1 + random.IntN(2*format.BlockSize)
 			if random.IntN(40) == 0 {
-				n = []int{buffer - 1, buffer, buffer + 1, pipelined*buffer + 1}[random.IntN(4)]
+				n = []int{lineBytes - 1, lineBytes, lineBytes + 1, pipelined*lineBytes + 1}[random.IntN(4)]
 			}
-			parts = append(parts, partOf(names[random.IntN(len(names))], random.Int64N(620*format.BlockSize), n))
+			parts = append(parts, partOf(names[random.IntN(len(names))], random.Int64N(1860*format.BlockSize), n))
 		}
 		ctx := t.Context()
 		if round >= 6 {
@@ -195,7 +195,7 @@ func TestMalformedLineRequests(t *testing.T) {
 	t.Parallel()
 	d := withCopy(t)
 	c := serve(t, d, Handler(d))
-	one := lineRange{kind: format.KindSegment, n: buffer/2 + 1}
+	one := lineRange{kind: format.KindSegment, n: lineBytes/2 + 1}
 	for what, request := range map[string][]byte{
 		"no range":        {0, 0},
 		"too many ranges": {maxRanges + 1, 0},

@@ -22,8 +22,6 @@ const pipelined = 4
 // errAskHTTP means that a read line has not worked, and that a plain request may work, or say why not.
 var errAskHTTP = errors.New("no read line")
 
-var _ gather.Store = (*Client)(nil)
-
 // Gather reads many ranges of the copy's objects, mostly in one round trip. It leaves those undone that Get has to look at.
 func (c *Client) Gather(ctx context.Context, parts []*gather.Part) {
 	_ = c.readByLine(ctx, parts) // Get meets the error again
@@ -134,7 +132,7 @@ func (l *line) read(parts []*gather.Part, stream bool) error {
 func (l *line) addRequest(parts []*gather.Part, at int) ([]*gather.Part, int) {
 	r := &l.request
 	r.ranges = r.ranges[:0]
-	for room := buffer; len(parts) > 0 && room > 0 && len(r.ranges) < maxRanges; {
+	for room := lineBytes; len(parts) > 0 && room > 0 && len(r.ranges) < maxRanges; {
 		part := parts[0]
 		if at == 0 {
 			part.Done = part.Name.Volume == l.volume && part.Off >= 0 && part.Off <= MaxObject-int64(len(part.P)) && len(part.P) > 0

@@ -122,7 +122,7 @@ func (s *lineServer) send(b []byte) error {
 }
 
 // lineAnswer has room for the largest answer. An allocation of this size is page-aligned, as direct reads need it.
-type lineAnswer [buffer + maxRanges]byte
+type lineAnswer [lineBytes + maxRanges]byte
 
 // lineRead is a range that is being read.
 type lineRead struct {

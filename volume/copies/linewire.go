@@ -13,7 +13,8 @@ import (
 const (
 	lineProtocol = "graven-reads/1"
 
-	maxRanges  = 64 // of a request, which together have up to buffer bytes
+	maxRanges  = 64      // of a request
+	lineBytes  = 1 << 20 // of a request's ranges together: one window of a read-ahead
 	headerSize = 2
 	rangeSize  = 1 + 3*8 + 2*4
 
@@ -63,7 +64,7 @@ func (r *lineRequest) decode(from io.Reader, b []byte) error {
 		return err
 	}
 	r.stream, r.ranges = flags == flagStream, r.ranges[:0]
-	for left := uint32(buffer); len(b) > 0; b = b[rangeSize:] {
+	for left := uint32(lineBytes); len(b) > 0; b = b[rangeSize:] {
 		le := binary.LittleEndian
 		c := lineRange{
 			kind:   format.Kind(b[0]),

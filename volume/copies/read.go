@@ -28,7 +28,7 @@ func (d *Disk) read(c *volumeCopy, name format.Name, off int64, p []byte) error 
 // readIn is read with a context that may mark a stream.
 func (d *Disk) readIn(ctx context.Context, c *volumeCopy, name format.Name, off int64, p []byte) error {
 	defer d.speed.request(int64(len(p)))()
-	err := d.folder.Get(ctx, path.Join(c.dir(), name.String()), off, p)
+	err := d.folder.Get(ctx, c.dir()+"/"+name.String(), off, p)
 	if errors.Is(err, objects.ErrUnreadable) || errors.Is(err, objects.ErrRefused) {
 		d.isDamaged(c, name.String())
 	}

@@ -134,7 +134,10 @@ func TestName(t *testing.T) {
 	if got, ok := ParseName(want); !ok || got != n {
 		t.Errorf("%+v, %v", got, ok)
 	}
-	for _, text := range []string{"", "graven-store", want + "x", want[:len(want)-1], "x" + want[1:], "F" + want[1:], want[:37] + "q" + want[38:], want + ".new"} {
+	for _, text := range []string{
+		"", "graven-store", want + "x", want[:len(want)-1], "x" + want[1:], "F" + want[1:], want[:37] + "q" + want[38:], want + ".new",
+		want + "-", want + "/", want[:len(want)-1] + "F", want[:39] + "+" + want[40:], want[:8] + want[9:], want[:37] + want[38:], want[:72],
+	} {
 		if got, ok := ParseName(text); ok {
 			t.Errorf("%q is %+v", text, got)
 		}

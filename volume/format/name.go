@@ -3,7 +3,6 @@ package format
 import (
 	"encoding/binary"
 	"encoding/hex"
-	"strconv"
 	"strings"
 )
 
@@ -43,33 +42,42 @@ func appendHex(b []byte, n uint64) []byte {
 // ParseName reads a name. It returns false for the name of something else.
 func ParseName(text string) (Name, bool) {
 	var n Name
-	parts := strings.Split(text, "/")
-	if len(parts) != 3 || len(parts[1]) != 1 {
-		return n, false
-	}
+	volume, rest, _ := strings.Cut(text, "/")
+	kind, number, _ := strings.Cut(rest, "/")
 	var ok bool
-	if n.Volume, ok = ParseID(parts[0]); !ok {
+	if n.Volume, ok = ParseID(volume); !ok || len(kind) != 1 {
 		return n, false
 	}
-	n.Kind = Kind(parts[1][0])
-	n.Number, ok = ParseNumber(parts[2])
-	return n, ok && strings.ContainsRune("spcmd", rune(n.Kind))
+	n.Kind = Kind(kind[0])
+	n.Number, ok = ParseNumber(number)
+	return n, ok && strings.Contains("spcmd", kind)
 }
 
 // ParseNumber reads the last part of an object's name.
 func ParseNumber(text string) (n Number, ok bool) {
-	numbers := strings.Split(text, "-")
-	if len(numbers) != 3 {
+	var b [3 * 8]byte
+	if !parseHex(b[:0], text, 8, 8, 8) {
 		return n, false
 	}
-	for i, to := range []*uint64{&n.Number, &n.Epoch, &n.Nonce} {
-		v, err := strconv.ParseUint(numbers[i], 16, 64)
-		if err != nil {
-			return n, false
+	be := binary.BigEndian
+	return Number{Number: be.Uint64(b[:]), Term: Term{Epoch: be.Uint64(b[8:]), Nonce: be.Uint64(b[16:])}}, true
+}
+
+// parseHex appends groups of so many bytes, in lower case and separated by hyphens, to a slice that
+// has room for them. It allocates nothing, because each remote read parses a name.
+func parseHex(to []byte, text string, groups ...int) bool {
+	for i, n := range groups {
+		digits, rest, more := strings.Cut(text, "-")
+		if len(digits) != 2*n || more != (i+1 < len(groups)) || strings.ToLower(digits) != digits {
+			return false
 		}
-		*to = v
+		var err error
+		if to, err = hex.AppendDecode(to, []byte(digits)); err != nil {
+			return false
+		}
+		text = rest
 	}
-	return n, n.String() == text
+	return true
 }
 
 // String returns the usual form of a UUID.
@@ -86,10 +94,6 @@ func (id ID) append(b []byte) []byte {
 // ParseID reads the usual form of a UUID, in lower case.
 func ParseID(text string) (ID, bool) {
 	var id ID
-	b, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
-	if err != nil || len(b) != len(id) {
-		return id, false
-	}
-	id = ID(b)
-	return id, id.String() == text
+	ok := parseHex(id[:0], text, 4, 2, 2, 2, 6)
+	return id, ok
 }

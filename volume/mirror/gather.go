@@ -37,15 +37,33 @@ func (s *Store) Gather(ctx context.Context, parts []*gather.Part) {
 	}
 	brief, cancel := context.WithTimeout(ctx, gatherTime)
 	defer cancel()
+	ask := func(r route) {
+		if s.gatherBy(brief, r, asked[r]); brief.Err() != nil && ctx.Err() == nil {
+			r.first.late.Store(new(time.Now()))
+		}
+	}
 	var wg sync.WaitGroup
-	for r, some := range asked {
-		wg.Go(func() {
-			if s.gatherBy(brief, r, some); brief.Err() != nil && ctx.Err() == nil {
-				r.first.late.Store(new(time.Now()))
-			}
-		})
+	for r := range asked {
+		if len(asked) == 1 {
+			ask(r)
+		} else {
+			wg.Go(func() { ask(r) })
+		}
 	}
 	wg.Wait()
+}
+
+// GathersAll reports whether all copies of the volume and of its origins are on other hosts.
+func (s *Store) GathersAll() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	isHere := func(m *member) bool { return m.folder.Load() != nil }
+	for _, m := range s.members {
+		if isHere(m) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(s.origins, isHere)
 }
 
 // gatherBy reads parts from the route's first copy, or from its second copy if the first is late.

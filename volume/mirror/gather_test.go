@@ -28,6 +28,9 @@ func TestGather(t *testing.T) {
 		return parts[0].Done && parts[1].Done && bytes.Equal(parts[0].P, a[7:107]) && bytes.Equal(parts[1].P, b)
 	}
 	c.eventually("both objects are gathered", gathers)
+	if !s.GathersAll() {
+		t.Error("a copy counts as one on this host")
+	}
 	asked := s.routeOf(t.Context(), first).first.id
 	c.mu.Lock()
 	h := c.places[asked]

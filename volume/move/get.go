@@ -77,6 +77,16 @@ func (s *Store) Gather(ctx context.Context, parts []*gather.Part) {
 	}
 }
 
+// GathersAll reports whether the place that counts can gather, and has no object on this host.
+func (s *Store) GathersAll() bool {
+	now := s.current.Load()
+	if now == nil {
+		return false
+	}
+	g, ok := now.Store.(gather.Store)
+	return ok && g.GathersAll()
+}
+
 // List implements [objects.Store]. Before Begin, it lists all places.
 func (s *Store) List(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
 	if now := s.current.Load(); now != nil {

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gravenio/graven/internal/rawsock"
+	"github.com/gravenio/graven/volume/internal/fastread"
 )
 
 // conn is a client's connection.
@@ -56,7 +57,13 @@ const (
 	maxBegun = 64 // requests that a worker begins before it waits for them
 )
 
+// sendBuffer lets a large reply leave in one call. The kernel caps it at net.core.wmem_max.
+const sendBuffer = 1 << 20
+
 func newConn(s *server, accepted net.Conn) *conn {
+	if local, ok := accepted.(*net.UnixConn); ok { // TCP sizes its buffer itself
+		_ = local.SetWriteBuffer(sendBuffer) // any size works
+	}
 	socket := rawsock.Of(accepted)
 	c := &conn{server: s, export: s.live, net: accepted, in: bufio.NewReaderSize(socket, 64<<10), turn: make(chan struct{}, 1)}
 	c.out.init(accepted, socket)
@@ -68,13 +75,18 @@ type request struct {
 	flags, command uint16
 	cookie, off    uint64
 	length         uint32
-	data           []byte   // of a WRITE, or for a READ
-	memory         *buffers // that data were taken from; nil for none
-	buf            *[]byte  // which has them
+	data           []byte         // of a WRITE, or for a READ
+	memory         *buffers       // that data were taken from; nil for none
+	buf            *[]byte        // which has them
+	loan           *fastread.Loan // if set, it has the bytes of a READ instead of data
 }
 
 // release gives the memory for the data back.
 func (r *request) release() {
+	if r.loan != nil {
+		r.loan.Return()
+		r.loan = nil
+	}
 	if r.memory != nil {
 		r.memory.give(r.buf, r.length)
 		r.memory, r.buf, r.data = nil, nil, nil
@@ -284,7 +296,7 @@ func (c *conn) do(r *request) error {
 	}
 	switch r.command {
 	case cmdRead:
-		return c.disk.Read(c.allowed, r.data, r.off)
+		return c.doRead(r)
 	case cmdWrite:
 		return c.disk.Write(c.allowed, r.data, r.off)
 	case cmdTrim:
@@ -297,6 +309,22 @@ func (c *conn) do(r *request) error {
 		return err
 	}
 	return nil // FLUSH: what was answered is durable
+}
+
+func (c *conn) doRead(r *request) (err error) {
+	if c.lender == nil || r.length <= maxCopied {
+		return c.disk.Read(c.allowed, r.data, r.off)
+	}
+	r.loan, err = c.lender.Lend(c.allowed, r.data, r.off)
+	return err
+}
+
+// sendData sends the reply to a READ that has succeeded.
+func (c *conn) sendData(head []byte, r *request, more bool) error {
+	if r.loan != nil {
+		return c.out.sendLarge(head, r.loan.Pieces...)
+	}
+	return c.out.send(head, r.data, more)
 }
 
 // answer answers a request. With more, the reply may leave with the next one. A client that has gone gets none.
@@ -313,7 +341,7 @@ func (c *conn) sendAnswer(r *request, code Code, more bool) error {
 	binary.BigEndian.PutUint32(head[4:], uint32(code))
 	binary.BigEndian.PutUint64(head[8:], r.cookie)
 	if r.command == cmdRead && code == OK {
-		return c.out.send(head[:], r.data, more)
+		return c.sendData(head[:], r, more)
 	}
 	return c.out.send(head[:], nil, more)
 }

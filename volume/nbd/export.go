@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/gravenio/graven/volume/internal/fastread"
 )
 
 // export is what a client can choose: the disk, or one of its snapshots.
@@ -12,12 +14,14 @@ type export struct {
 	name     string
 	flags    uint16
 	disk     Disk
-	quick    Quick    // the disk, if it is one
-	fetcher  Fetcher  // the same
-	mapper   Mapper   // the same
-	snapshot Snapshot // nil for the disk
-	reads    *buffers // memory for data
-	writes   *buffers // the same: writes may wait for long
+	quick    Quick            // the disk, if it is one
+	fetcher  Fetcher          // the same
+	batcher  fastread.Batcher // the same
+	lender   fastread.Lender  // the same
+	mapper   Mapper           // the same
+	snapshot Snapshot         // nil for the disk
+	reads    *buffers         // memory for data
+	writes   *buffers         // the same: writes may wait for long
 }
 
 // errNoExport means that the client asks for what this server never has.
@@ -27,14 +31,17 @@ func (s *server) diskExport(disk Disk) *export {
 	e := &export{name: s.opts.Name, flags: exportFlags, disk: disk, reads: s.newMemory(), writes: s.newMemory()}
 	e.quick, _ = disk.(Quick)
 	e.fetcher, _ = disk.(Fetcher)
+	e.batcher, _ = disk.(fastread.Batcher)
+	e.lender, _ = disk.(fastread.Lender)
 	e.mapper, _ = disk.(Mapper)
 	return e
 }
 
 // snapshotExport returns a snapshot's export. All snapshots share their memory, so that backups leave the disk's alone.
 func (s *server) snapshotExport(name string, snapshot Snapshot) *export {
+	lender, _ := snapshot.(fastread.Lender)
 	return &export{
-		name: name, flags: snapshotFlags, disk: readOnly{snapshot}, mapper: snapshot, snapshot: snapshot,
+		name: name, flags: snapshotFlags, disk: readOnly{snapshot}, lender: lender, mapper: snapshot, snapshot: snapshot,
 		reads: s.backups, writes: s.backups,
 	}
 }

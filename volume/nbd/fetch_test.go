@@ -42,11 +42,22 @@ func (f *fetching) Start(ctx context.Context, p []byte, off uint64) Ticket {
 // Of the requests that arrive together, none waits for a read that the disk is slow with.
 func TestBegunReads(t *testing.T) {
 	t.Parallel()
-	const reads = maxBegun + 10
+	disk := newFetching()
+	wantNoneToWait(t, disk, disk.goOn)
+}
+
+func newFetching() *fetching {
 	disk := &fetching{memory: memory{b: make([]byte, 256)}, goOn: make(chan struct{})}
 	for i := range disk.b {
 		disk.b[i] = byte(i)
 	}
+	return disk
+}
+
+// wantNoneToWait sends many requests at once, and closes goOn when only the read at offset 0 is left.
+func wantNoneToWait(t *testing.T, disk Disk, goOn chan struct{}) {
+	t.Helper()
+	const reads = maxBegun + 10
 	c := dial(t, served(t, disk))
 	c.choose()
 	var all bytes.Buffer
@@ -68,7 +79,7 @@ func TestBegunReads(t *testing.T) {
 		}
 		answered[cookie] = true
 	}
-	close(disk.goOn)
+	close(goOn)
 	c.wantReply(0, OK)
 	c.read(1)
 }

@@ -31,24 +31,36 @@ func (o *outbox) init(to net.Conn, fast io.Writer) {
 // send sends a reply. It may return before the reply is written; then the goroutine that writes gets the error. With more, another
 // one follows at once, and they leave together.
 func (o *outbox) send(head, data []byte, more bool) error {
-	large := len(data) > maxCopied
-	if large {
-		o.turn <- struct{}{}
-		defer func() { <-o.turn }()
+	if len(data) > maxCopied {
+		return o.sendLarge(head, data)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for o.writing && (large || len(o.waiting) > maxWaiting) {
+	for o.writing && len(o.waiting) > maxWaiting {
 		o.changed.Wait()
 	}
-	o.waiting = append(o.waiting, head...)
-	if !large {
-		o.waiting = append(o.waiting, data...)
-		data = nil
-	}
+	o.waiting = append(append(o.waiting, head...), data...)
 	if o.writing || more {
 		return nil
 	}
+	return o.drain(nil)
+}
+
+// sendLarge sends a reply without copying its data, and returns when it is written.
+func (o *outbox) sendLarge(head []byte, data ...[]byte) error {
+	o.turn <- struct{}{}
+	defer func() { <-o.turn }()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for o.writing {
+		o.changed.Wait()
+	}
+	o.waiting = append(o.waiting, head...)
+	return o.drain(data)
+}
+
+// drain writes what waits, then data, and then what has come meanwhile. The caller holds o.mu.
+func (o *outbox) drain(data [][]byte) error {
 	o.writing = true
 	defer func() {
 		o.writing = false
@@ -83,12 +95,12 @@ func (o *outbox) flush() error {
 	return o.send(nil, nil, false)
 }
 
-func (o *outbox) write(b, data []byte) error {
+func (o *outbox) write(b []byte, data [][]byte) error {
 	if len(data) == 0 {
 		_, err := o.fast.Write(b)
 		return err
 	}
-	buffers := net.Buffers{b, data}
+	buffers := append(net.Buffers{b}, data...)
 	_, err := buffers.WriteTo(o.to)
 	return err
 }

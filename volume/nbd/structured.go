@@ -103,7 +103,10 @@ func (c *conn) sendChunk(r *request, code Code, more bool) error {
 		binary.BigEndian.PutUint64(head[chunkSize:], r.off)
 	}
 	putChunk(head[:], chunkDone, kind, r.cookie, own+len(data))
-	return c.out.send(head[:chunkSize+own], data, more)
+	if kind == chunkData {
+		return c.sendData(head[:], r, more)
+	}
+	return c.out.send(head[:chunkSize+own], nil, more)
 }
 
 // putChunk writes the head of a chunk.

@@ -10,6 +10,7 @@ type worker struct {
 	*conn
 	begun   batch
 	fetched reads
+	remote  remoteReads
 }
 
 // take does all quick reads, and begins all writes and reads from a near disk that have arrived. It returns when some have begun, or with a
@@ -42,7 +43,7 @@ func (w *worker) take() (*request, Code, error) {
 		} else if !taken {
 			return w.leave(r, code)
 		}
-		if n := w.pending(); n > 0 && (!c.more() || n == maxBegun) {
+		if n := w.pending(); n > 0 && (!c.more() || n == maxBegun || len(w.remote) == maxRemote) {
 			return nil, OK, nil
 		}
 	}
@@ -60,8 +61,12 @@ func (w *worker) begin(r *request) (taken bool, err error) {
 		}
 		if begun {
 			w.fetched = append(w.fetched, r)
+			return true, nil
 		}
-		return begun, nil
+		if len(w.remote) > 0 || c.more() && c.batcher != nil && c.batcher.Batches() {
+			w.remote = append(w.remote, r)
+			return true, nil
+		}
 	case r.command == cmdWrite:
 		ctx := c.allowed
 		if w.pending()+1 < maxBegun && c.writeFollows() {
@@ -85,7 +90,7 @@ func (c *conn) fetch(r *request) (done, begun bool) {
 }
 
 // pending is how many requests have begun.
-func (w *worker) pending() int { return len(w.begun) + len(w.fetched) }
+func (w *worker) pending() int { return len(w.begun) + len(w.fetched) + len(w.remote) }
 
 // more reports whether another request has arrived.
 func (c *conn) more() bool { return c.in.Buffered() >= headerSize }
@@ -114,14 +119,24 @@ func (w *worker) finish(r *request, code Code) error {
 	case r != nil:
 		defer r.release()
 		return w.conn.finish(r, code)
-	case len(w.fetched) == 0:
+	case len(w.begun) == w.pending():
 		return w.begun.finish(w.conn)
 	case len(w.begun) == 0:
-		w.fetched.finish(w.conn)
+		w.finishReads()
 		return nil
 	}
 	var reading sync.WaitGroup // writes wait for the log, and reads for a disk: neither for the other
 	defer reading.Wait()
-	reading.Go(func() { w.fetched.finish(w.conn) })
+	reading.Go(w.finishReads)
 	return w.begun.finish(w.conn)
+}
+
+// finishReads rarely finds both kinds of reads: only while a copy comes to this host or leaves it.
+func (w *worker) finishReads() {
+	if len(w.remote) > 0 {
+		w.remote.finish(w.conn)
+	}
+	if len(w.fetched) > 0 {
+		w.fetched.finish(w.conn)
+	}
 }

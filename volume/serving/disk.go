@@ -3,6 +3,7 @@ package serving
 import (
 	"context"
 
+	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/nbd"
 	"github.com/gravenio/graven/volume/relay"
 )
@@ -68,6 +69,43 @@ func (g *Gateway) Fetch(ctx context.Context, p []byte, off uint64) (done, begun 
 		return f.Fetch(ctx, p, off)
 	}
 	return g.ReadNow(ctx, p, off), false
+}
+
+// Batches implements fastread.Batcher.
+func (g *Gateway) Batches() bool {
+	b := g.batcher()
+	return b != nil && b.Batches()
+}
+
+// ReadBatch implements fastread.Batcher.
+func (g *Gateway) ReadBatch(ctx context.Context, reads []fastread.Read) {
+	if b := g.batcher(); b != nil {
+		b.ReadBatch(ctx, reads)
+	}
+}
+
+// batcher returns nil on the second host of a migration, which confirms each read.
+func (g *Gateway) batcher() fastread.Batcher {
+	r := g.route.Load()
+	if b, ok := r.own.(fastread.Batcher); ok && r.first {
+		return b
+	}
+	return nil
+}
+
+// Lend implements fastread.Lender.
+func (g *Gateway) Lend(ctx context.Context, p []byte, off uint64) (loan *fastread.Loan, err error) {
+	err = g.read(ctx,
+		func(v Volume) (err error) {
+			l, ok := v.(fastread.Lender)
+			if !ok {
+				return v.Read(ctx, p, off)
+			}
+			loan, err = l.Lend(ctx, p, off)
+			return err
+		},
+		func(ctx context.Context, other *relay.Client) error { return other.Read(ctx, p, off) })
+	return loan, err
 }
 
 // Start implements nbd.Quick.

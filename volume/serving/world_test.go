@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/volume/hostlist"
+	"github.com/gravenio/graven/volume/internal/fastread"
 	"github.com/gravenio/graven/volume/nbd"
 )
 
@@ -261,6 +262,14 @@ func (v *fakeVolume) ReadNow(ctx context.Context, p []byte, off uint64) bool {
 	return v.Read(ctx, p, off) == nil
 }
 
+func (v *fakeVolume) Batches() bool { return true }
+
+func (v *fakeVolume) ReadBatch(ctx context.Context, reads []fastread.Read) {
+	for i, r := range reads {
+		reads[i].Done = v.ReadNow(ctx, r.P, r.Off)
+	}
+}
+
 func (v *fakeVolume) Start(ctx context.Context, p []byte, off uint64) nbd.Ticket {
 	return ticket{v.Write(ctx, p, off)}
 }
@@ -408,6 +417,10 @@ func (h *host) tryRead(ctx context.Context) (byte, error) {
 		return 0, ctx.Err()
 	}
 	if h.ReadNow(ctx, p, 0) {
+		return p[0], nil
+	}
+	batch := []fastread.Read{{P: p}}
+	if h.ReadBatch(ctx, batch); batch[0].Done {
 		return p[0], nil
 	}
 	err := h.Read(ctx, p, 0)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -413,7 +414,7 @@ func (w *world) read(v *volume.Volume, off, n uint64) {
 		}
 		return
 	}
-	switch err := v.Read(context.Background(), p, off); {
+	switch err := readByLoan(v, p, off); {
 	case errors.Is(err, volume.ErrDamaged) && w.spread && !w.current(v): // it may know only copies that were replaced since
 	case errors.Is(err, volume.ErrDamaged):
 		w.ledger.fail("a block is damaged: %v", err)
@@ -422,4 +423,17 @@ func (w *world) read(v *volume.Volume, off, n uint64) {
 	case err != nil && v.Err() == nil:
 		w.ledger.fail("a read failed: %v", err)
 	}
+}
+
+// readByLoan reads as the NBD server does, unless the offset is that of an odd block.
+func readByLoan(v *volume.Volume, p []byte, off uint64) error {
+	if off/format.BlockSize%2 == 1 {
+		return v.Read(context.Background(), p, off)
+	}
+	loan, err := v.Lend(context.Background(), p, off)
+	if loan != nil {
+		copy(p, slices.Concat(loan.Pieces...))
+		loan.Return()
+	}
+	return err
 }

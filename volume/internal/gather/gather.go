@@ -18,4 +18,6 @@ type Part struct {
 type Store interface {
 	// Gather reads as many of the parts as it can soon, and marks them as done.
 	Gather(ctx context.Context, parts []*Part)
+	// GathersAll reports whether Gather is for all objects at present: none is on this host.
+	GathersAll() bool
 }
