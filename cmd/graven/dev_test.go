@@ -114,11 +114,16 @@ func TestDevPoolsGrow(t *testing.T) {
 	skipShort(t)
 	dir := t.TempDir()
 	for _, start := range []struct{ set, size, says string }{
-		{"16M", "16 MiB", ""}, {"", "16 MiB", ""}, {"32M", "32 MiB", ""}, {"16M", "32 MiB", "the pool of d1 keeps its 32 MiB"},
+		{"16M", "16 MiB", ""},
+		{"", "16 MiB", ""},
+		{"32M", "32 MiB", ""},
+		{"16M", "32 MiB", "the pool of d1 keeps its 32 MiB"},
+		{"32M --thin", "32 MiB", ""},
+		{"32M", "32 MiB", ""},
 	} {
 		args := []string{"--daemons", "1"}
 		if start.set != "" {
-			args = append(args, "--pool-size", start.set)
+			args = append(args, strings.Fields("--pool-size "+start.set)...)
 		}
 		c := startDev(t, dir, args...)
 		if errs := c.dev.stderr(); strings.Contains(errs, "keeps its") != (start.says != "") || !strings.Contains(errs, start.says) {

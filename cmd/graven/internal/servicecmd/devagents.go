@@ -68,8 +68,9 @@ func (d *dev) agentArgs(id string) []string {
 // warnOfLargerPool says that an agent's pool stays larger than --pool-size. The agent itself says
 // so only in its log.
 func (d *dev) warnOfLargerPool(id string) {
+	const thinFile = 2 << 40 // the length of a thin pool's file, whatever the pool's size
 	info, err := os.Stat(filepath.Join(d.folder.pool(id), agent.PoolFile))
-	if err == nil && d.sized && !d.thin && info.Size() > int64(d.pool) { // the file of a thin pool is longer than its size
+	if err == nil && d.sized && info.Size() > int64(d.pool) && info.Size() != thinFile {
 		d.say(d.Err, "warning: the pool of %s keeps its %s: pools can't shrink to --pool-size", id, words.Size(info.Size()))
 	}
 }
