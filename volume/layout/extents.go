@@ -59,14 +59,13 @@ func (m *extents[L]) replace(place, blocks uint64, gone func(L) bool) {
 		place uint64
 		run[L]
 	}
-	var found []part
-	m.overlapping(place, blocks, func(p uint64, r run[L]) bool {
-		if gone(r.at) {
+	found, end := make([]part, 0, 4), place+blocks
+	m.tree.Descend(end, func(p uint64, r run[L]) bool { // one search, where overlapping needs two
+		if p < end && p+r.blocks > place && gone(r.at) {
 			found = append(found, part{p, r})
 		}
-		return true
+		return p > place
 	})
-	end := place + blocks
 	for _, f := range found {
 		m.remove(f.place, f.run)
 		if f.place < place {

@@ -55,13 +55,9 @@ func (s *Segment) add(c *Change, most int) bool {
 	if s.pieces.len() > 0 && (s.Blocks+blocks > most || s.pieces.len()+2 > format.MaxExtents) {
 		return false
 	}
-	s.pieces.visit(c.Place, c.Blocks, func(_, blocks uint64, at LogRef, known bool) {
-		if known && !at.Zero {
-			s.Blocks -= int(blocks)
-		}
-	})
+	before := s.pieces.data
 	s.pieces.set(c.Place, c.Blocks, c.At)
-	s.Blocks += blocks
+	s.Blocks += int(s.pieces.data) - int(before)
 	s.End = c.End
 	return true
 }
