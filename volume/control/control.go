@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/mirror"
@@ -116,12 +117,10 @@ func (r *Reporter) isNews(now *openapi.ReportVolumeRequest) bool {
 
 // Run reports until ctx ends.
 func (r *Reporter) Run(ctx context.Context) {
-	t := time.NewTicker(troubleEvery)
-	defer t.Stop()
 	for {
 		r.turn(ctx)
 		select {
-		case <-t.C:
+		case <-idle.Beat(troubleEvery):
 		case <-ctx.Done():
 			return
 		}

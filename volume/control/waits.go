@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume"
 )
 
@@ -25,9 +26,10 @@ type Waits struct {
 	lacking func() (daemons map[string]error, stalled bool)
 	log     *slog.Logger
 
-	commit uint64
-	moved  time.Time // when writes last went on, or could have
-	logged time.Time
+	commit  uint64
+	moved   time.Time // when writes last went on, or could have
+	logged  time.Time
+	resting bool // the last look has found no write, so the next may come later
 
 	mu   sync.Mutex
 	wait wait
@@ -48,12 +50,14 @@ func NewWaits(flow func() volume.Flow, lacking func() (daemons map[string]error,
 
 // Run observes until ctx ends.
 func (w *Waits) Run(ctx context.Context) {
-	t := time.NewTicker(flowEvery)
-	defer t.Stop()
 	defer w.set(wait{})
 	for w.moved = time.Now(); ; {
+		every := flowEvery
+		if w.resting {
+			every = troubleEvery
+		}
 		select {
-		case <-t.C:
+		case <-idle.Beat(every):
 			w.look(time.Now())
 		case <-ctx.Done():
 			return
@@ -77,6 +81,10 @@ func (w *Waits) look(now time.Time) {
 	f, before := w.flow(), w.now()
 	lacking, stalled := w.lacking()
 	f.Pending = f.Pending || stalled
+	if w.resting {
+		w.moved = now.Add(-flowEvery)
+	}
+	w.resting = f.Commit == w.commit && !f.Pending && !f.Full && !f.Refusing
 	// In a full log, the heads of checkpoints are committed although writes wait.
 	if f.Commit != w.commit && (!f.Full || before.since.IsZero()) || !f.Pending && !f.Full {
 		w.moved = now

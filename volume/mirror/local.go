@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -37,11 +38,9 @@ func newLocal(f *objects.Folder, dir string, o *Options) *local {
 
 // watch finds reads that last for more than a turn.
 func (l *local) watch() {
-	turns := time.NewTicker(soon)
-	defer turns.Stop()
 	for {
 		select {
-		case <-turns.C:
+		case <-idle.Beat(soon):
 		case <-l.closed:
 			return
 		}

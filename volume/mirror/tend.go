@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume/copyset"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -15,15 +16,14 @@ const idleTurns = 4
 
 // tend keeps the copies as they shall be, until the store is closed.
 func (s *Store) tend() {
-	every := time.NewTicker(s.opts.Every)
-	defer every.Stop()
 	filled := make(chan struct{}, 1)
 	busy, turns := false, 0 // a copy is being filled
 	s.refresh()
-	for {
+	for turn := idle.Beat(s.opts.Every); ; {
 		select {
 		case <-s.wake:
-		case <-every.C:
+		case <-turn:
+			turn = idle.Beat(s.opts.Every)
 			if turns++; s.Settled() && turns%idleTurns != 0 {
 				continue
 			}

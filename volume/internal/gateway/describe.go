@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/description"
+	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
@@ -134,7 +135,7 @@ func (g *Gateway) keepDescribed(ctx context.Context) (stop func()) {
 			if stopped && pause == describeAgain {
 				return
 			}
-			pause = describeEvery
+			pause = idle.UntilBeat(describeEvery)
 			if err := update(); err != nil {
 				g.Logger.Info("the volume's description in its store is not up to date; retrying", "err", err)
 				pause = describeAgain

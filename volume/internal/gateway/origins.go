@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
@@ -34,8 +35,6 @@ func (o *origins) start(g *Gateway, own *mirror.Store, who control.Gateway) {
 	ctx, o.cancel = context.WithCancel(context.Background())
 	o.stores = map[format.ID]*mirror.Store{}
 	o.running.Go(func() {
-		every := time.NewTicker(originsEvery)
-		defer every.Stop()
 		type attempt struct {
 			id      format.ID
 			retired bool
@@ -52,7 +51,7 @@ func (o *origins) start(g *Gateway, own *mirror.Store, who control.Gateway) {
 			o.looked = true
 			o.mu.Unlock()
 			select {
-			case <-every.C:
+			case <-idle.Beat(originsEvery):
 			case <-ctx.Done():
 				return
 			}
