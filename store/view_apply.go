@@ -320,7 +320,7 @@ func (t *tables) setLog(id string, rec *schema.LogRecord, mod int64) {
 		if r.State == ReplicaLearner {
 			d.learners[r.ReplicaID] = id
 		}
-		t.daemonChanged(r.DaemonID)
+		t.refresh(r.DaemonID)
 	}
 	t.logChanged(id)
 }

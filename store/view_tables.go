@@ -174,7 +174,7 @@ func (d *daemonRow) addresses() Addresses {
 
 // free returns how many bytes can still be reserved.
 func (d *daemonRow) free() int64 {
-	if d.rec == nil {
+	if d.rec == nil || len(d.replicas)+len(d.rec.Quarantined) >= MaxInventory { // the daemon's own report lags
 		return 0
 	}
 	free := unreserved(d.rec, d.reserved)
