@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -22,7 +21,6 @@ const (
 	slowestRetry    = 5 * time.Second
 	leastRenewal    = 50 * time.Millisecond // even if a server requests a shorter interval
 	assumedTTL      = 10 * time.Second      // if none is configured
-	reportFor       = time.Minute           // how long a change is repeated: servers store some only every 30 s
 	addressPatience = 5 * time.Second       // beyond the lease of the address's previous owner
 )
 
@@ -32,15 +30,13 @@ type lease struct {
 	a   *Agent
 	api *apiclient.Client
 
-	every     time.Duration // between renewals
-	pause     *backoff.ExponentialBackOff
-	asked     bool                     // a registration was sent; it may have succeeded without an answer
-	serving   bool                     // registered once
-	hostless  bool                     // the daemon has been registered without the label host, by an older agent, and keeps that
-	silent    bool                     // it has been logged that the control plane doesn't answer
-	reported  []openapi.ReplicaSummary // sent last; nil for nothing
-	connected []int32                  // sent with them
-	changed   time.Time                // when the report last differed from the one before
+	every    time.Duration // between renewals
+	pause    *backoff.ExponentialBackOff
+	asked    bool // a registration was sent; it may have succeeded without an answer
+	serving  bool // registered once
+	hostless bool // the daemon has been registered without the label host, by an older agent, and keeps that
+	silent   bool // it has been logged that the control plane doesn't answer
+	reported reportedInventory
 }
 
 func newLease(a *Agent) *lease {
@@ -136,7 +132,7 @@ func (l *lease) tryRegister(ctx context.Context) (*openapi.Registration, error) 
 	if r.JSON200 == nil {
 		return nil, fmt.Errorf("register: %s answered %s without a registration", l.api.URL(), r.Status())
 	}
-	l.reported, l.connected = body.Replicas, body.Connected
+	l.reported.taken(inventory{body.Replicas, body.Connected}, time.Now())
 	return r.JSON200, nil
 }
 
@@ -221,7 +217,7 @@ func (l *lease) schedule(seconds float64) {
 func (l *lease) renew(ctx context.Context) error {
 	next := l.every
 	for {
-		if err := sleep(ctx, next, l.a.news); err != nil {
+		if err := sleepAtLeast(ctx, l.reported.newsWait(time.Now()), next, l.a.news); err != nil {
 			return err
 		}
 		begun := time.Now()
@@ -247,20 +243,21 @@ func (l *lease) renew(ctx context.Context) error {
 func (l *lease) heartbeat(ctx context.Context) error {
 	body := l.a.heartbeat()
 	body.Connected = l.a.connected(body.Replicas)
-	reported, connected := body.Replicas, body.Connected
-	if !slices.Equal(l.reported, reported) || !slices.Equal(l.connected, connected) {
-		l.changed = time.Now()
-	}
-	if time.Since(l.changed) > reportFor {
+	in := inventory{body.Replicas, body.Connected}
+	due := l.reported.isDue(in, time.Now())
+	if !due {
 		body.Replicas, body.Connected = nil, nil // as before
 	}
 	r, err := l.post(ctx, body, l.every)
 	if err != nil {
+		l.reported.doubt()
 		l.a.wanted.want(nil) // the next answer may be an older server's
 		return err
 	}
 	l.a.metrics.renewals.Inc()
-	l.reported, l.connected = reported, connected
+	if due {
+		l.reported.taken(in, time.Now())
+	}
 	l.schedule(r.RenewEverySeconds)
 	l.pause.Reset()
 	if l.silent {
@@ -336,4 +333,13 @@ func sleep(ctx context.Context, d time.Duration, news <-chan struct{}) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+}
+
+// sleepAtLeast is sleep, but news does not end it before least.
+func sleepAtLeast(ctx context.Context, least, d time.Duration, news <-chan struct{}) error {
+	end := time.Now().Add(d)
+	if err := sleep(ctx, min(least, d), nil); err != nil {
+		return err
+	}
+	return sleep(ctx, time.Until(end), news)
 }

@@ -35,7 +35,7 @@ func (d *storeDisk) report(ctx context.Context) {
 		return
 	}
 	api, every, said := d.a.api.Apart(), firstReports, ""
-	for next := time.Duration(0); sleep(ctx, next, d.news) == nil; {
+	for next := time.Duration(0); sleepAtLeast(ctx, d.newsWait(), next, d.news) == nil; {
 		next = every
 		if !d.a.metrics.lease.Load() {
 			continue // a registration is news
@@ -67,6 +67,13 @@ func (d *storeDisk) report(ctx context.Context) {
 			d.a.log.Warn(what, "api", api.URL(), "err", err)
 		}
 	}
+}
+
+// newsWait returns how long news has to wait after a report.
+func (d *storeDisk) newsWait() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return time.Duration(len(d.reported)) * newsPause
 }
 
 func (d *storeDisk) send(ctx context.Context, api *apiclient.Client) (*openapi.StoreTasks, error) {

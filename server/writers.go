@@ -80,10 +80,10 @@ func (s *Server) endpoints(es []store.Endpoint) []openapi.Endpoint {
 	view := s.store.View()
 	out := make([]openapi.Endpoint, len(es))
 	for i, e := range es {
-		d, _ := view.Daemon(e.DaemonID)
+		media, draining := view.DaemonTraits(e.DaemonID)
 		out[i] = openapi.Endpoint{
 			ReplicaID: e.ReplicaID, DaemonID: e.DaemonID, State: openapi.ReplicaState(e.State),
-			Replaces: e.Replaces, DaemonState: endpointState(e.Live, d.Draining), Media: openapi.Media(d.Media),
+			Replaces: e.Replaces, DaemonState: endpointState(e.Live, draining), Media: openapi.Media(media),
 			TCPAddr: e.TCPAddr, TCPPort: int32(e.TCPPort), RNICAddr: e.RNICAddr, RNICPort: int32(e.RNICPort),
 		}
 	}

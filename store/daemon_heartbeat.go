@@ -185,6 +185,7 @@ func (s *Store) rewriteLive(ctx context.Context, r HeartbeatRequest, live *liveR
 // writeLive replaces the live record and, if the addresses have changed, their claims.
 func (s *Store) writeLive(ctx context.Context, id string, old *liveRow, next schema.LiveRecord) (bool, error) {
 	key := schema.PrefixLive + id
+	next.PackEarly = len(s.view.OlderServers()) == 0 // etcd keeps each version for an hour
 	cmps := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", old.mod)}
 	ops := []clientv3.Op{put(key, next, clientv3.WithLease(old.lease))}
 	if fresh := subtractClaims(addressClaims(next.Addresses), addressClaims(old.rec.Addresses)); len(fresh) > 0 {

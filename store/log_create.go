@@ -252,7 +252,7 @@ func fit(id string, daemon, live, space etcd.Entry, bytes int64) (schema.SpaceRe
 	if err != nil {
 		return schema.SpaceRecord{}, err
 	}
-	liveRec, err := decodeEntry[schema.LiveRecord](live)
+	liveRec, err := decodeEntry[schema.LiveState](live)
 	if err != nil {
 		return schema.SpaceRecord{}, err
 	}

@@ -205,6 +205,17 @@ func (v *View) Daemon(id string) (Daemon, bool) {
 	return Daemon{}, false
 }
 
+// DaemonTraits returns two fields of [View.Daemon], in a time that does not grow with the daemon's
+// replicas and copies.
+func (v *View) DaemonTraits(id string) (media string, draining bool) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if d := v.t.daemons[id]; d != nil && d.known() {
+		return d.rec.Media, d.rec.Draining
+	}
+	return "", false
+}
+
 // Logs returns all logs, sorted by name, and the revision.
 func (v *View) Logs() ([]Log, int64) {
 	v.mu.RLock()

@@ -2,6 +2,7 @@ package format
 
 import (
 	"cmp"
+	"encoding/hex"
 	"fmt"
 )
 
@@ -71,5 +72,10 @@ func (id ID) IsZero() bool { return id == ID{} }
 
 // String returns the usual form of a UUID.
 func (id ID) String() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[0:4], id[4:6], id[6:8], id[8:10], id[10:16])
+	var b [36]byte // without fmt, because each heartbeat names all replicas
+	text := hex.AppendEncode(b[:0], id[:4])
+	for _, group := range [...][]byte{id[4:6], id[6:8], id[8:10], id[10:]} {
+		text = hex.AppendEncode(append(text, '-'), group)
+	}
+	return string(text)
 }
