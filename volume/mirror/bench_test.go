@@ -215,9 +215,9 @@ func BenchmarkCompare(b *testing.B) {
 			}
 		}
 	}
-	m := s.all()[0]
+	m := s.registry.all()[0]
 	for b.Loop() {
-		found, err := s.compare(b.Context(), m, true)
+		found, err := s.auditor.compare(b.Context(), m, true)
 		if err != nil || len(found) < 1<<17 {
 			b.Fatal(len(found), err)
 		}

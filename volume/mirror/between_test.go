@@ -38,9 +38,9 @@ func TestCopyIsLostWhileTheOtherIsAway(t *testing.T) {
 	c.hosts[1].stop()
 	once := sync.OnceFunc(func() {
 		c.eventually("d1 has the object", func() bool {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			return len(s.set.Having(n)) > 0
+			s.registry.mu.Lock()
+			defer s.registry.mu.Unlock()
+			return len(s.registry.set.Having(n)) > 0
 		})
 		c.hosts[0].stop()
 	})

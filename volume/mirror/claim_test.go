@@ -92,9 +92,9 @@ func TestEtcdRestoredWhileServed(t *testing.T) {
 	o.Control, o.Patience = control, 200*time.Millisecond
 	s := c.gateway(o, nil)
 	c.put(s, 1)
-	s.mu.Lock()
-	s.renamed = func() {} // the log takes no heads for a while
-	s.mu.Unlock()
+	s.registry.mu.Lock()
+	s.heads.request = func() {} // the log takes no heads for a while
+	s.registry.mu.Unlock()
 	c.hosts[1].stop()
 	n, b := c.put(s, 2)
 	done := make(chan struct{})

@@ -18,6 +18,20 @@
 // An object is absent only if every copy says so, and one of them is complete. While one of them can't be asked, a read of an object that the others lack fails with an error that
 // may be temporary.
 //
+// Each job has a type, in the file of that name:
+//
+//	registry      the registered copy set, and a member (a connection) for each copy
+//	heads         which copies the log names
+//	policy        which copy is added, rebuilt, called complete or removed
+//	recovery      which copies are complete, if the control plane does not know
+//	writer        PUT and DELETE; an upload is one PUT
+//	reader        reads, with failover and hedging
+//	requirements  which objects the volume needs
+//	auditor       which objects a copy lacks
+//	salvager      intact bytes of an object, or its loss
+//	rebuilder     copies the objects that a copy lacks
+//	reconciler    the background loop that carries out the policy
+//
 // # What it assumes
 //
 // The caller of [Store.Begin] is the volume's gateway: it has the volume's log open. Heads in the log name what [Store.ToName] returns. Names of objects

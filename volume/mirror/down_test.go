@@ -17,7 +17,7 @@ func TestNoWaitForHostThatIsDown(t *testing.T) {
 	s := c.gateway(o, nil)
 	c.hosts[1].stop()
 	c.put(s, 1)
-	s.refresh()
+	s.reconciler.poll()
 	ln := testport.Listen(t, c.hosts[1].address)
 	var asked atomic.Int32
 	done := make(chan struct{})

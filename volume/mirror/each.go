@@ -17,39 +17,33 @@ import (
 // single is one copy of some object as a store for reading. It is asked at its daemon, not in its folder: the two are the same medium.
 type single struct {
 	objects.Store
-	m *member
+	registry *registry
+	m        *member
 }
 
-// Each returns the copies that may have an object, each as a store of its own, those first that are likely to answer.
-func (s *Store) Each(text string) (all []objects.Store) {
+// each implements [Store.Each].
+func (r *reader) each(text string) (all []objects.Store) {
 	n, ok := format.ParseName(text)
 	if !ok {
 		return nil
 	}
-	sources, own := s.sources(n)
+	sources, own := r.registry.sources(n)
 	for _, m := range sources {
-		all = append(all, &single{s, m})
+		all = append(all, &single{r.whole, r.registry, m})
 	}
-	if own && s.isUnsure() {
-		all = append(all, &unknown{s, s.awaitOwn})
+	if own && r.registry.isUnsure() {
+		all = append(all, &unknown{r.whole, r.awaitOwn})
 	}
 	if !own {
 		asked := listed(sources)
-		all = append(all, &unknown{s, func(ctx context.Context) error { return cmp.Or(s.confirm(ctx, n, asked), objects.ErrNotExist) }})
+		all = append(all, &unknown{r.whole, func(ctx context.Context) error { return cmp.Or(r.confirmOrigins(ctx, n, asked), objects.ErrNotExist) }})
 	}
 	return all
 }
 
-// isUnsure reports whether other copies than those on record may count: etcd was restored to an earlier state, and this gateway has not found out yet.
-func (s *Store) isUnsure() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.begun && len(s.set.Complete()) == 0
-}
-
 // awaitOwn answers for the copies that a restored record lacks.
-func (s *Store) awaitOwn(context.Context) error {
-	if s.isUnsure() {
+func (r *reader) awaitOwn(context.Context) error {
+	if r.registry.isUnsure() {
 		return errors.New("etcd was restored to an earlier state, and the volume's copies are not all known yet")
 	}
 	return objects.ErrLeft
@@ -59,18 +53,18 @@ func (s *Store) awaitOwn(context.Context) error {
 func listed(some []*member) map[*member]bool {
 	all := map[*member]bool{}
 	for _, m := range some {
-		all[m] = m.is().Complete
+		all[m] = m.registered().Complete
 	}
 	return all
 }
 
-// confirm returns nil if the copies that were asked for an object of an origin are still those on record. Another gateway changes them without telling this one,
+// confirmOrigins returns nil if the copies that were asked for an object of an origin are still those on record. Another gateway changes them without telling this one,
 // so until then no answer of theirs is final. If they have changed, the error is [objects.ErrLeft].
-func (s *Store) confirm(ctx context.Context, n format.Name, asked map[*member]bool) error {
-	if err := s.lookNow(ctx); err != nil {
+func (r *reader) confirmOrigins(ctx context.Context, n format.Name, asked map[*member]bool) error {
+	if err := r.registry.reload(ctx); err != nil {
 		return err
 	}
-	now, _ := s.sources(n)
+	now, _ := r.registry.sources(n)
 	switch {
 	case !maps.Equal(listed(now), asked):
 		return objects.ErrLeft
@@ -94,24 +88,8 @@ func (u *unknown) Tail(ctx context.Context, _ string, _ int64) ([]byte, error) {
 	return nil, u.answer(ctx)
 }
 
-// isMember reports whether the copy is still used.
-func (s *single) isMember() bool {
-	own, _ := s.Store.(*Store)
-	own.mu.Lock()
-	defer own.mu.Unlock()
-	if own.members[s.m.id] == s.m {
-		return true
-	}
-	for _, m := range own.origins {
-		if m == s.m {
-			return true
-		}
-	}
-	return false
-}
-
 func (s *single) read(ctx context.Context, f func(context.Context, *copies.Client) error) error {
-	if !s.isMember() {
+	if !s.registry.isMember(s.m) {
 		return fmt.Errorf("copy %v: %w", s.m.id, objects.ErrLeft)
 	}
 	err := s.m.do(ctx, f)
@@ -135,11 +113,11 @@ func (s *single) Tail(ctx context.Context, name string, most int64) (b []byte, e
 	return b, err
 }
 
-// Complete returns the complete copies of the store's volume, or of a volume from which it was cloned, for a check of each.
-func (s *Store) Complete(volume format.ID) (all []needs.Copy) {
-	sources, _ := s.sources(format.Name{Volume: volume})
+// completeCopies implements [Store.Complete].
+func (r *reader) completeCopies(volume format.ID) (all []needs.Copy) {
+	sources, _ := r.registry.sources(format.Name{Volume: volume})
 	for _, m := range sources {
-		if c := m.is(); c.Complete && c.Condition != Lost {
+		if c := m.registered(); c.Complete && c.Condition != Lost {
 			all = append(all, needs.Copy{ID: c.ID, Daemon: c.Daemon, Read: m.whole, Verify: m.verify})
 		}
 	}
@@ -171,59 +149,22 @@ func (m *member) verify(ctx context.Context, name string) error {
 	return err
 }
 
-// Suspect says that some copy has given something of an object that was not right. All copies of it are checked, and those that are damaged get it anew.
-func (s *Store) Suspect(text string) {
-	n, ok := format.ParseName(text)
-	if !ok {
-		return
+// readIntact reads a whole object from a copy that has it intact, if there is one.
+func (r *reader) readIntact(ctx context.Context, text string, most int64) ([]byte, error) {
+	n, _ := format.ParseName(text)
+	b, err := r.tail(ctx, text, most)
+	if err != nil || format.IsAsBuilt(b, n) {
+		return b, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.suspects) < maxSuspects {
-		s.suspects[n] = true
-	}
-	wake(s.wake)
-}
-
-// maxSuspects is how many objects wait for a check. Others are found by the daemons' scrubs, or by their next reads.
-const maxSuspects = 1 << 10
-
-// suspect returns an object that is to be checked.
-func (s *Store) suspect() (format.Name, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for n := range s.suspects {
-		return n, true
-	}
-	return format.Name{}, false
-}
-
-// inspect reads an object from all copies, and notes which are damaged.
-func (s *Store) inspect(ctx context.Context, n format.Name) {
-	all, own := s.sources(n)
-	for _, m := range all {
-		if f := m.folder.Load(); f != nil {
-			f.Forget(n.String())
+	r.suspects.add(n)
+	for _, one := range r.each(text) {
+		other, err := one.Tail(ctx, text, most)
+		if err == nil && format.IsAsBuilt(other, n) {
+			return other, nil
 		}
-		if !own { // this gateway may not repair it
-			_ = m.verify(ctx, n.String()) // the daemon has it repaired
-			continue
-		}
-		b, err := m.whole(ctx, n.String())
-		if errors.Is(err, objects.ErrNotExist) && m.is().Complete {
-			m.doubted.Store(true)
-		}
-		if err != nil {
-			continue
-		}
-		if !format.IsAsBuilt(b, n) {
-			s.log.Warn("an object is damaged in a copy of the volume, and is stored there anew", "copy", m.id, "daemon", m.is().Daemon, "object", n)
-			s.mu.Lock()
-			s.set.Damaged(m.id, n)
-			s.mu.Unlock()
+		if err != nil && !isAnswer(err) {
+			return nil, err
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.suspects, n)
+	return b, nil
 }

@@ -21,7 +21,7 @@ func (m *member) failure(err error) error {
 	if err == nil || errors.As(err, new(*daemonError)) {
 		return err
 	}
-	return &daemonError{m.is().Daemon, err}
+	return &daemonError{m.registered().Daemon, err}
 }
 
 // inCopy matches the part of a path that leads from a disk's folder to an object; read-only.

@@ -85,7 +85,7 @@ func TestFullDiskAndNoOther(t *testing.T) {
 	if _, _, err := c.putSegment(s, 100); err != nil {
 		t.Fatal(err)
 	}
-	c.eventually("the disk is not full", func() bool { return !slices.ContainsFunc(s.all(), (*member).isFull) })
+	c.eventually("the disk is not full", func() bool { return !slices.ContainsFunc(s.registry.all(), (*member).isFull) })
 }
 
 // Both hosts are drained at once, and a set has no room for four copies.
@@ -113,7 +113,7 @@ func TestMissedDeletionIsSwept(t *testing.T) {
 	}
 	defer s.Close()
 	swept := make(chan struct{}, 1)
-	if err := s.Begin(t.Context(), nil, true, func() { s.Named(s.ToName()) }, func() { wake(swept) }); err != nil {
+	if err := s.Begin(t.Context(), nil, true, func() { s.Named(s.ToName()) }, func() { signal(swept).send() }); err != nil {
 		t.Fatal(err)
 	}
 	n, _ := c.put(s, 1)

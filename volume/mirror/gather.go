@@ -16,60 +16,44 @@ const (
 	gatherPause = time.Minute
 )
 
-var _ gather.Store = (*Store)(nil)
-
 // route is the copy that is asked for an object, and the copy for a hedge. Either may be nil.
 type route struct{ first, second *member }
 
-// Gather reads many ranges with one round trip to each copy. It asks the copy that Get would ask first, and only if that copy is on another host and
-// answers. A late answer does not mark the copy as silent, because a disk may need long for so many ranges.
-func (s *Store) Gather(ctx context.Context, parts []*gather.Part) {
+// gather implements [Store.Gather].
+func (r *reader) gather(ctx context.Context, parts []*gather.Part) {
 	routes, asked := map[format.Name]route{}, map[route][]*gather.Part{}
 	for _, p := range parts {
-		r, known := routes[p.Name]
+		via, known := routes[p.Name]
 		if !known {
-			r = s.routeOf(ctx, p.Name)
-			routes[p.Name] = r
+			via = r.routeOf(ctx, p.Name)
+			routes[p.Name] = via
 		}
-		if r.first != nil {
-			asked[r] = append(asked[r], p)
+		if via.first != nil {
+			asked[via] = append(asked[via], p)
 		}
 	}
 	brief, cancel := context.WithTimeout(ctx, gatherTime)
 	defer cancel()
-	ask := func(r route) {
-		if s.gatherBy(brief, r, asked[r]); brief.Err() != nil && ctx.Err() == nil {
-			r.first.late.Store(new(time.Now()))
+	ask := func(via route) {
+		if r.gatherBy(brief, via, asked[via]); brief.Err() != nil && ctx.Err() == nil {
+			via.first.late.Store(new(time.Now()))
 		}
 	}
 	var wg sync.WaitGroup
-	for r := range asked {
+	for via := range asked {
 		if len(asked) == 1 {
-			ask(r)
+			ask(via)
 		} else {
-			wg.Go(func() { ask(r) })
+			wg.Go(func() { ask(via) })
 		}
 	}
 	wg.Wait()
 }
 
-// GathersAll reports whether all copies of the volume and of its origins are on other hosts.
-func (s *Store) GathersAll() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	isHere := func(m *member) bool { return m.folder.Load() != nil }
-	for _, m := range s.members {
-		if isHere(m) {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(s.origins, isHere)
-}
-
 // gatherBy reads parts from the route's first copy, or from its second copy if the first is late.
-func (s *Store) gatherBy(ctx context.Context, r route, parts []*gather.Part) {
-	if r.second == nil {
-		r.first.client.Gather(ctx, parts)
+func (r *reader) gatherBy(ctx context.Context, via route, parts []*gather.Part) {
+	if via.second == nil {
+		via.first.client.Gather(ctx, parts)
 		return
 	}
 	from := func(ctx context.Context, m *member, parts []*gather.Part) bool {
@@ -81,14 +65,14 @@ func (s *Store) gatherBy(ctx context.Context, r route, parts []*gather.Part) {
 		size += len(p.P)
 	}
 	var spare []*gather.Part
-	outrun := s.gathers.of(size).race(ctx, func(ctx context.Context) bool { return from(ctx, r.first, parts) }, func(ctx context.Context) bool {
+	outrun := r.gathers.of(size).race(ctx, func(ctx context.Context) bool { return from(ctx, via.first, parts) }, func(ctx context.Context) bool {
 		for _, p := range parts {
 			spare = append(spare, &gather.Part{Name: p.Name, Off: p.Off, P: make([]byte, len(p.P))})
 		}
-		return from(ctx, r.second, spare)
+		return from(ctx, via.second, spare)
 	})
 	if outrun {
-		r.first.outrun.Store(new(time.Now()))
+		via.first.outrun.Store(new(time.Now()))
 		for i, p := range parts {
 			copy(p.P, spare[i].P)
 			p.Done = true
@@ -97,9 +81,9 @@ func (s *Store) gatherBy(ctx context.Context, r route, parts []*gather.Part) {
 }
 
 // routeOf returns the best copies for an object. It returns none if the best copy is on this host, does not answer, or was late.
-func (s *Store) routeOf(ctx context.Context, n format.Name) route {
-	all, _ := s.sources(n)
-	second := s.steer(ctx, n, all)
+func (r *reader) routeOf(ctx context.Context, n format.Name) route {
+	all, _ := r.registry.sources(n)
+	second := r.steer(ctx, n, all)
 	if len(all) == 0 || all[0].folder.Load() != nil || !all[0].answers() {
 		return route{}
 	}

@@ -20,7 +20,7 @@ func TestGather(t *testing.T) {
 	second, b := c.put(s, 2)
 	c.eventually("both copies are complete", c.isComplete("d1", "d2"))
 	gathers := func() bool {
-		for _, m := range s.all() {
+		for _, m := range s.registry.all() {
 			m.late.Store(nil) // the machine may be busy
 		}
 		parts := []*gather.Part{{Name: first, Off: 7, P: make([]byte, 100)}, {Name: second, P: make([]byte, len(b))}}
@@ -31,7 +31,7 @@ func TestGather(t *testing.T) {
 	if !s.GathersAll() {
 		t.Error("a copy counts as one on this host")
 	}
-	asked := s.routeOf(t.Context(), first).first.id
+	asked := s.reader.routeOf(t.Context(), first).first.id
 	c.mu.Lock()
 	h := c.places[asked]
 	c.mu.Unlock()
@@ -51,11 +51,11 @@ func TestGatherLeavesALateCopyAlone(t *testing.T) {
 	}
 	s := c.gateway(c.options(), nil)
 	n, _ := c.put(s, 1)
-	c.eventually("a copy answers", func() bool { return c.isComplete("d1", "d2")() && s.routeOf(t.Context(), n).first != nil })
-	m, hung := s.routeOf(t.Context(), n).first, testport.Listen(t, testport.Reserve(t)) // it accepts connections, and answers nothing
+	c.eventually("a copy answers", func() bool { return c.isComplete("d1", "d2")() && s.reader.routeOf(t.Context(), n).first != nil })
+	m, hung := s.reader.routeOf(t.Context(), n).first, testport.Listen(t, testport.Reserve(t)) // it accepts connections, and answers nothing
 	m.client.SetAddress(hung.Addr().String())
 	part := &gather.Part{Name: n, P: make([]byte, 1)}
-	if s.Gather(t.Context(), []*gather.Part{part}); part.Done || s.routeOf(t.Context(), n).first == m {
+	if s.Gather(t.Context(), []*gather.Part{part}); part.Done || s.reader.routeOf(t.Context(), n).first == m {
 		t.Errorf("done is %v, or the copy would be asked again", part.Done)
 	}
 	_ = hung.Close()

@@ -20,9 +20,9 @@ func TestCopyVanishes(t *testing.T) {
 			s := c.gateway(c.options(), nil)
 			n, b := c.put(s, 1)
 			c.eventually("both have been compared", func() bool {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				return !slices.ContainsFunc(s.set.IDs(), func(id format.ID) bool { return !s.set.IsCompared(id) })
+				s.registry.mu.Lock()
+				defer s.registry.mu.Unlock()
+				return !slices.ContainsFunc(s.registry.set.IDs(), func(id format.ID) bool { return !s.registry.set.IsCompared(id) })
 			})
 			c.hosts[1].stop()
 			for id, h := range c.places {
@@ -71,12 +71,12 @@ func TestCopyVanishesWhileItsHostIsDown(t *testing.T) {
 	o.Every, o.Patience = time.Hour, 200*time.Millisecond
 	s := c.gateway(o, named)
 	awake := func(f func() bool) func() bool {
-		return func() bool { wake(s.wake); return f() }
+		return func() bool { s.wake.send(); return f() }
 	}
 	c.eventually("both have been compared", awake(func() bool {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return !slices.ContainsFunc(s.set.IDs(), func(id format.ID) bool { return !s.set.IsCompared(id) })
+		s.registry.mu.Lock()
+		defer s.registry.mu.Unlock()
+		return !slices.ContainsFunc(s.registry.set.IDs(), func(id format.ID) bool { return !s.registry.set.IsCompared(id) })
 	}))
 	c.hosts[1].stop()
 	c.put(s, 2)
@@ -88,7 +88,7 @@ func TestCopyVanishesWhileItsHostIsDown(t *testing.T) {
 		}
 	}
 	c.hosts[1].start()
-	if err := s.lookNow(t.Context()); err != nil { // but the copies are not asked how they are
+	if err := s.registry.reload(t.Context()); err != nil { // but the copies are not asked how they are
 		t.Fatal(err)
 	}
 	c.put(s, 3)
@@ -105,13 +105,13 @@ func TestLostDiskStaysOnRecord(t *testing.T) {
 	s := c.gateway(c.options(), nil)
 	c.put(s, 1)
 	c.eventually("both have been compared", func() bool {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return !slices.ContainsFunc(s.set.IDs(), func(id format.ID) bool { return !s.set.IsCompared(id) })
+		s.registry.mu.Lock()
+		defer s.registry.mu.Unlock()
+		return !slices.ContainsFunc(s.registry.set.IDs(), func(id format.ID) bool { return !s.registry.set.IsCompared(id) })
 	})
 	c.hosts[1].stop()
 	c.eventually("d2 is known to be away", func() bool {
-		return slices.ContainsFunc(s.all(), func(m *member) bool { return m.is().Condition == Down })
+		return slices.ContainsFunc(s.registry.all(), func(m *member) bool { return m.registered().Condition == Down })
 	})
 	c.hosts[0].stop()
 	c.hosts[0].format()

@@ -103,8 +103,8 @@ func (p *pace) race(ctx context.Context, first, second func(context.Context) boo
 }
 
 // steer returns the copy for a hedge, if the two best copies of an object are equally good and on other hosts. It then puts the copy that was outrun last second.
-func (s *Store) steer(ctx context.Context, n format.Name, all []*member) (second *member) {
-	if len(all) < 2 || !s.isRemoteAndWhole(all[0], n) || !s.isRemoteAndWhole(all[1], n) {
+func (r *reader) steer(ctx context.Context, n format.Name, all []*member) (second *member) {
+	if len(all) < 2 || !r.registry.isRemoteAndWhole(all[0], n) || !r.registry.isRemoteAndWhole(all[1], n) {
 		return nil
 	}
 	if a, b := all[0].outrun.Load(), all[1].outrun.Load(); a != nil && time.Since(*a) < outrunTime && (b == nil || b.Before(*a)) {
@@ -116,24 +116,15 @@ func (s *Store) steer(ctx context.Context, n format.Name, all []*member) (second
 	return all[1]
 }
 
-func (s *Store) isRemoteAndWhole(m *member, n format.Name) bool {
-	if m.folder.Load() != nil || !m.is().Complete || !m.answers() {
-		return false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.members[m.id] != m || s.set.Lack(m.id, n) == 0 // nothing is known about an origin's objects
-}
-
 // getHedged is a quick read of a range from m, or from second if m is late.
-func (s *Store) getHedged(ctx context.Context, m, second *member, name string, off int64, p []byte) (err error) {
+func (r *reader) getHedged(ctx context.Context, m, second *member, name string, off int64, p []byte) (err error) {
 	var spare []byte
-	outrun := s.gets.of(len(p)).race(ctx, func(ctx context.Context) bool {
-		err = s.readFrom(ctx, m, true, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, p) })
+	outrun := r.gets.of(len(p)).race(ctx, func(ctx context.Context) bool {
+		err = r.readFrom(ctx, m, true, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, p) })
 		return err == nil
 	}, func(ctx context.Context) bool {
 		spare = make([]byte, len(p))
-		return s.readFrom(ctx, second, false, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, spare) }) == nil
+		return r.readFrom(ctx, second, false, func(ctx context.Context, o objects.Store) error { return o.Get(ctx, name, off, spare) }) == nil
 	})
 	if !outrun {
 		return err

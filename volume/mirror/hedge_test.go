@@ -80,16 +80,16 @@ func TestALateCopyIsOutrun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, hung := s.routeOf(t.Context(), n), testport.Listen(t, testport.Reserve(t))
-		if r.second == nil || s.routeOf(objects.InBackground(t.Context()), n).second != nil {
+		r, hung := s.reader.routeOf(t.Context(), n), testport.Listen(t, testport.Reserve(t))
+		if r.second == nil || s.reader.routeOf(objects.InBackground(t.Context()), n).second != nil {
 			t.Fatal("clients' reads, and no others, must have a copy for hedges")
 		}
 		r.first.client.SetAddress(hung.Addr().String())
 		c.eventually("the second copy outruns the first", func() bool {
 			r.first.late.Store(nil) // the machine may be busy
-			r.first.heard(nil)
+			r.first.noteAnswer(nil)
 			part := &gather.Part{Name: n, Off: 7, P: make([]byte, 100)}
-			s.gets.of(100).credit, s.gathers.of(100).credit = hedgeCost, hedgeCost
+			s.reader.gets.of(100).credit, s.reader.gathers.of(100).credit = hedgeCost, hedgeCost
 			if gathered {
 				s.Gather(t.Context(), []*gather.Part{part})
 			} else {
@@ -98,11 +98,11 @@ func TestALateCopyIsOutrun(t *testing.T) {
 			return r.first.outrun.Load() != nil && part.Done && bytes.Equal(part.P, want[7:107])
 		})
 		r.first.outrun.Store(new(time.Now().Add(time.Hour)))
-		if now := s.routeOf(t.Context(), n); now != (route{r.second, r.first}) {
+		if now := s.reader.routeOf(t.Context(), n); now != (route{r.second, r.first}) {
 			t.Error("the late copy is still asked first, or counts as silent")
 		}
 		r.first.outrun.Store(new(time.Now().Add(-outrunTime)))
-		if s.routeOf(t.Context(), n) != r {
+		if s.reader.routeOf(t.Context(), n) != r {
 			t.Error("the late copy gets no new chance")
 		}
 		_, _ = hung.Close(), s.Close()

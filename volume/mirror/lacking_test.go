@@ -145,16 +145,16 @@ func TestLackingSinceTheComparison(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if err := s.findComplete(t.Context(), true, nil); err != nil { // and nothing looks after the copies
+	if err := s.recovery.findComplete(t.Context(), true, nil); err != nil { // and nothing looks after the copies
 		t.Fatal(err)
 	}
 	n, _ := c.put(s, 1)
 	s.Named(s.ToName())
-	all := s.all()
+	all := s.registry.all()
 	for _, m := range all[1:] { // the first one would go
 		c.lose(c.places[m.id], n)
 	}
-	if s.adjust(); !slices.Contains(s.all(), all[0]) {
+	if s.reconciler.applyChanges(); !slices.Contains(s.registry.all(), all[0]) {
 		t.Errorf("the only copy with the object was removed: %q", c.log)
 	}
 }
@@ -164,7 +164,7 @@ func TestLackingIsRepaired(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	s, n, other := c.measured(c.options())
-	first, _ := s.sources(n)
+	first, _ := s.registry.sources(n)
 	h := c.places[first[0].id]
 	c.lose(h, n)
 	if err := s.Get(t.Context(), n.String(), 0, make([]byte, 8)); err != nil {
@@ -265,7 +265,7 @@ func TestLackingIntactInstance(t *testing.T) {
 	c.spoil(c.hosts[0], n, 5000)
 	c.hosts[1].stop()
 	c.put(s, 3)
-	c.eventually("the copy is added", func() bool { return len(s.all()) == 3 || c.wasRemoved("d2") })
+	c.eventually("the copy is added", func() bool { return len(s.registry.all()) == 3 || c.wasRemoved("d2") })
 	if c.rounds(); c.wasRemoved("d2") {
 		t.Fatal("the copy was removed")
 	}

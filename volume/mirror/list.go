@@ -9,28 +9,28 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
-// List implements [objects.Store]. A complete copy has all objects. The others may have more that nothing needs, and are listed, too, if they can be reached.
-func (s *Store) List(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
+// list implements [Store.List].
+func (r *reader) list(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
 	var all []*member
 	own, _, _ := strings.Cut(prefix, "/")
 	each := false // without a complete copy, each one counts
-	s.mu.Lock()
-	if own == s.opts.Volume.String() || prefix == "" {
-		ids := s.set.Complete()
-		if each = len(ids) == 0 || s.opts.ListsAll; each {
-			ids = s.set.IDs()
+	r.registry.mu.Lock()
+	if own == r.opts.Volume.String() || prefix == "" {
+		ids := r.registry.set.Complete()
+		if each = len(ids) == 0 || r.opts.ListsAll; each {
+			ids = r.registry.set.IDs()
 		}
 		for _, id := range ids {
-			all = append(all, s.members[id])
+			all = append(all, r.registry.members[id])
 		}
 	} else {
-		for _, m := range s.origins {
+		for _, m := range r.registry.origins {
 			if m.volume.String() == own {
 				all = append(all, m)
 			}
 		}
 	}
-	s.mu.Unlock()
+	r.registry.mu.Unlock()
 	var seen map[string]bool
 	if len(all) > 1 {
 		seen = map[string]bool{}
@@ -67,11 +67,11 @@ func (s *Store) List(ctx context.Context, prefix string, visit func(name string,
 }
 
 // names returns what a copy has.
-func (s *Store) names(ctx context.Context, m *member) (map[format.Name]int64, error) {
+func (m *member) names(ctx context.Context) (map[format.Name]int64, error) {
 	all := map[format.Name]int64{}
 	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error {
 		clear(all)
-		return c.List(ctx, s.opts.Volume.String()+"/", func(text string, size int64) error {
+		return c.List(ctx, m.options.Volume.String()+"/", func(text string, size int64) error {
 			if n, ok := format.ParseName(text); ok {
 				all[n] = size
 			}

@@ -36,7 +36,7 @@ func newNearby(t *testing.T) *nearby {
 
 // isFirst reports whether reads begin with the folder.
 func (n *nearby) isFirst() bool {
-	all, _ := n.store.sources(n.object)
+	all, _ := n.store.registry.sources(n.object)
 	return all[0].id == n.copy
 }
 
@@ -53,7 +53,7 @@ func (n *nearby) read(ctx context.Context) error {
 func (n *nearby) hang() (end func()) {
 	n.t.Helper()
 	file, pipe := filepath.Join(copies.Folder(n.hosts[0].dir, n.copy.String()), n.object.String()), filepath.Join(n.t.TempDir(), "pipe")
-	n.store.near(n.volume)[0].folder.Load().Forget(n.object.String())
+	n.store.registry.localCopies(n.volume)[0].folder.Load().Forget(n.object.String())
 	if err := errors.Join(unix.Mkfifo(pipe, 0o600), os.Remove(file), os.Link(pipe, file)); err != nil { // to open it takes until somebody writes
 		n.t.Fatal(err)
 	}

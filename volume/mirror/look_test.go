@@ -32,8 +32,8 @@ func TestFolderHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.mu.TryLock() {
-		s.mu.Unlock()
+	if s.registry.mu.TryLock() {
+		s.registry.mu.Unlock()
 	} else {
 		t.Error("the store is locked while a folder is opened")
 	}

@@ -20,7 +20,7 @@ type member struct {
 	folder           atomic.Pointer[local] // on this host; nil if the copy is elsewhere
 	opening, closed  atomic.Bool
 	doubted          atomic.Bool               // it may have lost something since it was compared
-	untidy           atomic.Bool               // it has missed a deletion
+	missedDelete     atomic.Bool               // it has missed a deletion
 	failed           atomic.Int64              // when it last could not get what it lacks, in nanoseconds since 1970; 0 if it could
 	late             atomic.Pointer[time.Time] // when a gathered read has last timed out
 	outrun           atomic.Pointer[time.Time] // when a hedge has last answered before it
@@ -46,10 +46,10 @@ func newMember(o *Options, c Copy, grant string) *member {
 	return m
 }
 
-// look opens the copy's folder if it is on this host, and this user may read it. While the daemon does not serve it, the folder is closed, so that its file
+// syncFolder opens the copy's folder if it is on this host, and this user may read it. While the daemon does not serve it, the folder is closed, so that its file
 // system can be unmounted. It does not wait for a disk that hangs.
-func (m *member) look() {
-	c, f := m.is(), m.folder.Load()
+func (m *member) syncFolder() {
+	c, f := m.registered(), m.folder.Load()
 	works := m.answers()
 	switch {
 	case f != nil && !works:
@@ -96,8 +96,8 @@ func (m *member) update(c Copy, grant string) {
 	m.copy, m.newest = c, grant
 }
 
-// is returns the copy as the control plane has it.
-func (m *member) is() Copy {
+// registered returns the copy as the control plane has it.
+func (m *member) registered() Copy {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.copy
@@ -122,7 +122,7 @@ func (m *member) do(ctx context.Context, f func(context.Context, *copies.Client)
 		err = f(ctx, m.client)
 	}
 	if ctx.Err() == nil {
-		m.heard(err)
+		m.noteAnswer(err)
 	}
 	return m.failure(err)
 }
@@ -138,8 +138,8 @@ func (m *member) renew(refused string) bool {
 	return m.used != refused
 }
 
-// heard notes whether the daemon has answered.
-func (m *member) heard(err error) {
+// noteAnswer notes whether the daemon has answered.
+func (m *member) noteAnswer(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.seen = m.seen || err == nil
@@ -185,7 +185,7 @@ func (m *member) create(ctx context.Context, counts bool) error {
 	if err != nil {
 		return err
 	}
-	m.look()
+	m.syncFolder()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.created = true
@@ -213,7 +213,7 @@ func (m *member) check(ctx context.Context) (damaged []string, err error) {
 
 // answers reports whether the copy is likely to answer.
 func (m *member) answers() bool {
-	c := m.is().Condition
+	c := m.registered().Condition
 	return (c == OK || c == Draining) && m.silence() == 0
 }
 

@@ -11,7 +11,7 @@ import (
 func TestGrantIsRenewed(t *testing.T) {
 	t.Parallel()
 	m := newMember(&Options{}, Copy{ID: newID()}, "old")
-	m.update(m.is(), "new")
+	m.update(m.registered(), "new")
 	ask := func(before func()) error {
 		first := true
 		return m.do(t.Context(), func(context.Context, *copies.Client) error {

@@ -12,16 +12,16 @@ func mutations() []mutate.Mutation {
 		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/mirror/" + file, Old: old, New: weak}}}
 	}
 	return []mutate.Mutation{
-		one("copies are asked again before another one is called incomplete", "put.go", "p.s.set.Lost(p.name, id)", "_ = id"),
+		one("copies are asked again before another one is called incomplete", "upload.go", "p.registry.set.Lost(p.name, id)", "_ = id"),
 		one("a copy that counts is not made again", "member.go", "if seen || counts {", "if seen && counts {"),
-		one("what an earlier disk had does not count", "compare.go", "	if s.members[m.id] != m {\n", "	if false {\n"),
-		one("copies that the record lacks are adopted", "begin.go", "if len(unknown) > 0 {", "if len(unknown) < 0 {"),
-		one("a copy is measured against what the volume needs", "compare.go", "s.addNeeded(wanted, has, needed)", "_ = has"),
-		one("a needed object was not deleted, whatever a copy says", "source.go", "needed != nil && needed.Keeps(n) {", "needed != nil && false {"),
-		one("the copies that stay are compared before another one goes", "tend.go", "_, err := s.compare(s.ctx, m, true)", "var err error"),
-		one("no copy goes before the volume says what it needs", "tend.go", "if _, err := s.needs(s.ctx); err != nil {", "if false {"),
-		one("an incomplete copy stays unless its place is needed", "tend.go", "hinders := s.wantsCopy() && ", "hinders := "),
-		one("the log's replicas confirm the gateway", "mirror.go", "len(c.Complete)+len(c.Remove) > 0 {\n\t\tif err := s.opts.Confirm", "false {\n\t\tif err := s.opts.Confirm"),
+		one("what an earlier disk had does not count", "auditor.go", "	if a.registry.members[m.id] != m {\n", "	if false {\n"),
+		one("copies that the record lacks are adopted", "recovery.go", "if len(unknown) > 0 {", "if len(unknown) < 0 {"),
+		one("a copy is measured against what the volume needs", "auditor.go", "a.addNeeded(wanted, has, needed)", "_ = has"),
+		one("a needed object was not deleted, whatever a copy says", "salvager.go", "needed != nil && needed.Keeps(n) {", "needed != nil && false {"),
+		one("the copies that stay are compared before another one goes", "auditor.go", "_, err := a.compare(a.ctx, m, true)", "var err error"),
+		one("no copy goes before the volume says what it needs", "reconciler.go", "if _, err := r.requirements.current(r.ctx); err != nil {", "if false {"),
+		one("an incomplete copy stays unless its place is needed", "policy.go", "hinders := p.wantsCopy() && ", "hinders := "),
+		one("the log's replicas confirm the gateway", "registry_change.go", "len(c.Complete)+len(c.Remove) > 0 {\n\t\tif err := r.opts.Confirm", "false {\n\t\tif err := r.opts.Confirm"),
 	}
 }
 

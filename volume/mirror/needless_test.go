@@ -25,13 +25,13 @@ func TestDamagedAndNeedless(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.spoil(c.hosts[1], n, 5)
-	s.mu.Lock()
-	for _, id := range s.set.IDs() {
+	s.registry.mu.Lock()
+	for _, id := range s.registry.set.IDs() {
 		if c.places[id] == c.hosts[1] {
-			s.set.Damaged(id, n) // its daemon has said so
+			s.registry.set.Damaged(id, n) // its daemon has said so
 		}
 	}
-	s.mu.Unlock()
+	s.registry.mu.Unlock()
 	c.hosts[1].start()
 	c.eventually("both are complete", c.isComplete("d1", "d2"))
 }
@@ -46,12 +46,12 @@ func TestAsksBeforeItRemoves(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if err := s.findComplete(t.Context(), true, nil); err != nil { // and nothing looks after the copies
+	if err := s.recovery.findComplete(t.Context(), true, nil); err != nil { // and nothing looks after the copies
 		t.Fatal(err)
 	}
 	n, _ := c.put(s, 1)
 	s.Named(s.ToName())
-	all := s.all()
+	all := s.registry.all()
 	for _, m := range all[1:] { // the first one would go
 		path := filepath.Join(copies.Folder(c.places[m.id].dir, m.id.String()), n.String())
 		if err := errors.Join(os.Remove(path), os.Mkdir(path, 0o700)); err != nil {
@@ -59,8 +59,8 @@ func TestAsksBeforeItRemoves(t *testing.T) {
 		}
 		_, _ = m.client.Tail(t.Context(), n.String(), 1) // its daemon finds out
 	}
-	s.adjust()
-	if left := s.all(); !slices.Contains(left, all[0]) {
+	s.reconciler.applyChanges()
+	if left := s.registry.all(); !slices.Contains(left, all[0]) {
 		t.Errorf("the only intact copy was removed: %q", c.log)
 	}
 }

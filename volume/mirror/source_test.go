@@ -110,7 +110,7 @@ func TestOriginHasOtherCopies(t *testing.T) {
 	s := c.gateway(c.options(), nil)
 	n, b := c.put(s, 1)
 	c.eventually("both are complete", c.isComplete("d1", "d2"))
-	first := slices.Clone(s.all())
+	first := slices.Clone(s.registry.all())
 	clone := func() *Store {
 		o := c.options()
 		o.Volume, o.Control = newID(), asClone{c}

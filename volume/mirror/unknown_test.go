@@ -65,18 +65,18 @@ func TestEachAfterARestore(t *testing.T) {
 		t.Errorf("there are %d copies", len(all))
 	}
 	c.eventually("one more stands for the unknown copies", func() bool { // the store may read the true record again at any moment
-		s.mu.Lock()
-		restored := s.set.Record()
+		s.registry.mu.Lock()
+		restored := s.registry.set.Record()
 		for i := range restored.Copies {
 			restored.Copies[i].Complete = false
 		}
-		s.set.Learn(restored)
-		s.mu.Unlock()
+		s.registry.set.Learn(restored)
+		s.registry.mu.Unlock()
 		all = s.Each(n.String())
 		return len(all) == 3
 	})
 	last := all[len(all)-1]
-	c.eventually("the copies are known again", func() bool { return !s.isUnsure() })
+	c.eventually("the copies are known again", func() bool { return !s.registry.isUnsure() })
 	if _, err := last.Tail(t.Context(), n.String(), 1); !errors.Is(err, objects.ErrLeft) {
 		t.Errorf("of %d copies, the last one answers %v", len(all), err)
 	}

@@ -13,9 +13,9 @@ func copiesMutations() []mutate.Mutation {
 		one("a copy that may be called complete late counts as one that is", "copyset/put.go", "case m.Complete || m.claimed:", "case m.Complete:"),
 		one("a copy that was emptied is compared anew", "copyset/fill.go", "m.compared, m.lacks = false, map[format.Name]int{}", "_ = m"),
 		// of package mirror
-		one("only complete copies delete", "mirror/put.go", "if !s.begun || slices.Contains(s.set.Complete(), id) {", "if id == m.id {"),
-		one("a copy that can't be asked may have an object", "mirror/get.go", "if away != nil {", "if away != nil && false {"),
-		one("a copy is measured against what the volume needs", "mirror/compare.go", "s.addNeeded(wanted, has, needed)", "_ = has"),
+		one("only complete copies delete", "mirror/writer.go", "if !w.registry.begun || slices.Contains(w.registry.set.Complete(), id) {", "if id == m.id {"),
+		one("a copy that can't be asked may have an object", "mirror/reader.go", "if away != nil {", "if away != nil && false {"),
+		one("a copy is measured against what the volume needs", "mirror/auditor.go", "a.addNeeded(wanted, has, needed)", "_ = has"),
 		// of package volume
 		one("heads name the complete copies", "move/move.go", "append([]format.ID{p.ID}, p.copies.ToName()...)", "[]format.ID{p.ID}"),
 		one("what is damaged in one copy is read from another", "store.go", "range s.copies.Each(name) {", "range s.copies.Each(name)[:0] {"),

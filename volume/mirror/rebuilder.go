@@ -1,0 +1,172 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
+
+	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/objects"
+)
+
+// parallelCopies is how many objects are copied at a time.
+const parallelCopies = 4
+
+// rebuilder gives a copy the objects that it lacks.
+type rebuilder struct {
+	*common
+	auditor      *auditor
+	heads        *heads
+	losses       *losses
+	registry     *registry
+	requirements *requirements
+	salvager     *salvager
+
+	progress progress
+}
+
+// rebuild finds out what a copy lacks, and copies that to it.
+func (b *rebuilder) rebuild(ctx context.Context, m *member) error {
+	if !m.registered().Complete {
+		if err := m.create(ctx, b.heads.survivesRestore(m.id)); err != nil {
+			if isGone(err) {
+				b.registry.reset(m)
+			}
+			return err
+		}
+	}
+	b.registry.mu.Lock()
+	compared := b.registry.set.IsCompared(m.id) && !m.doubted.Load()
+	b.registry.mu.Unlock()
+	before := m.registered().Complete
+	var sizes map[format.Name]int64
+	if compared {
+		sizes = b.sizes(ctx, m)
+	} else {
+		var err error
+		if sizes, err = b.auditor.compare(ctx, m, !before || m.doubted.Load()); err != nil {
+			return err
+		}
+	}
+	limit := rate.NewLimiter(rate.Limit(b.opts.Rate), copies.MaxObject)
+	copied := 0
+	for {
+		b.registry.mu.Lock()
+		missing := b.registry.set.Missing(m.id)
+		b.registry.mu.Unlock()
+		copied += len(missing)
+		b.progress.begin(m.id, missing, sizes)
+		if len(missing) == 0 {
+			break
+		}
+		err := b.copyAll(ctx, m, missing, sizes, limit)
+		b.progress.end(err)
+		if err != nil {
+			return err
+		}
+	}
+	if copied > 0 {
+		b.requirements.repaired()
+	}
+	b.heads.requestIfOutdated()
+	b.wake.send()
+	if before && copied > 0 { // the other one may have had what was deleted
+		b.sweep()
+	}
+	return nil
+}
+
+// sizes returns the sizes of the objects that other copies have, for Progress. Without an answer, they are not known.
+func (b *rebuilder) sizes(ctx context.Context, m *member) map[format.Name]int64 {
+	for _, o := range b.registry.all() {
+		if o == m || !o.registered().Complete {
+			continue
+		}
+		if all, err := o.names(ctx); err == nil {
+			return all
+		}
+	}
+	return nil
+}
+
+// copyAll copies objects to a copy. One that can't be copied does not keep others waiting.
+func (b *rebuilder) copyAll(ctx context.Context, m *member, missing []format.Name, sizes map[format.Name]int64, limit *rate.Limiter) error {
+	var g errgroup.Group
+	g.SetLimit(parallelCopies)
+	var mu sync.Mutex
+	var first error
+	for _, n := range missing {
+		if ctx.Err() != nil {
+			break
+		}
+		g.Go(func() error {
+			size, err := b.copyOne(ctx, m, n, limit)
+			if errors.Is(err, errDeleted) {
+				return nil
+			}
+			b.registry.mu.Lock()
+			defer b.registry.mu.Unlock()
+			if err == nil && b.registry.members[m.id] != m {
+				err = errors.New("the copy is no longer on its disk")
+			}
+			if err == nil {
+				b.registry.set.Filled(m.id, n)
+				b.progress.copied(sizes[n], size)
+				return nil
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if first == nil {
+				first = fmt.Errorf("object %v: %w", n, err)
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // no function fails
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return first
+}
+
+// copyOne gives a copy an object that it lacks, and returns its size.
+func (b *rebuilder) copyOne(ctx context.Context, m *member, n format.Name, limit *rate.Limiter) (int64, error) {
+	object, err := b.salvager.obtain(ctx, m, n)
+	if err == nil {
+		err = b.putTo(ctx, m, n, object, limit)
+	}
+	if err == nil || errors.Is(err, errDeleted) {
+		b.losses.resolved(n)
+	}
+	return int64(len(object)), err
+}
+
+func (b *rebuilder) putTo(ctx context.Context, m *member, n format.Name, object []byte, limit *rate.Limiter) error {
+	if err := limit.WaitN(ctx, len(object)); err != nil {
+		return err
+	}
+	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Put(ctx, n.String(), object) })
+	if errors.Is(err, objects.ErrFull) {
+		m.setFull()
+	}
+	if f := m.folder.Load(); f != nil { // the file that it has open may be the damaged one
+		f.Forget(n.String())
+	}
+	return err
+}
+
+// status implements [Store.Progress].
+func (b *rebuilder) status() Progress {
+	b.registry.mu.Lock()
+	defer b.registry.mu.Unlock()
+	id, p := b.progress.now()
+	if b.registry.set.Lacks(id) == 0 { // it has everything, or was removed
+		return Progress{}
+	}
+	return p
+}
