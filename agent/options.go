@@ -110,6 +110,8 @@ type Options struct {
 
 	// StoreSize is how many bytes the copies may take; 0 for what the disk's file system has.
 	StoreSize int64
+	// StoreWeight scales the disk's share of the data; 1 if nil. With 0, the disk gets no new copies.
+	StoreWeight *float64
 
 	// StoreListen is the address to serve the copies on, host:port. The default is the host of Listen with DefaultStorePort, or with a free
 	// port if Listen has port 0.

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"net"
 	"net/netip"
 	"os"
@@ -33,12 +34,15 @@ func (o *Options) storeDefaults() {
 
 func (o *Options) validateStore() error {
 	if o.StoreDir == "" {
-		for field, set := range map[string]bool{"StoreSize": o.StoreSize != 0, "StoreListen": o.StoreListen != "", "StoreAdvertise": o.StoreAdvertise != ""} {
+		for field, set := range map[string]bool{"StoreSize": o.StoreSize != 0, "StoreWeight": o.StoreWeight != nil, "StoreListen": o.StoreListen != "", "StoreAdvertise": o.StoreAdvertise != ""} {
 			if set {
 				return bad(field, "can't be set without StoreDir")
 			}
 		}
 		return nil
+	}
+	if w := o.StoreWeight; w != nil && *w != 0 && (math.IsNaN(*w) || *w < 0.01 || *w > 100) {
+		return bad("StoreWeight", "%v must be 0, or 0.01 to 100", *w)
 	}
 	if o.StoreSize < 0 {
 		return bad("StoreSize", "%d must be positive", o.StoreSize)

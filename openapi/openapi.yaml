@@ -1312,6 +1312,37 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/copies/move:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: moveCopy
+      x-roles: [admin]
+      tags: [volumes]
+      summary: Move a copy of a volume to another daemon's disk
+      description: |
+        Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+        is complete. While the task runs, a repeated request returns it.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/MoveCopyRequest'}
+      responses:
+        '202':
+          description: The running task.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/OperatorStatus'}
+              examples: {OperatorStatus: {$ref: '#/components/examples/OperatorStatus'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: Another copy is moving or needs a repair, an API server is older than 0.9.0, or no disk can take the copy.
+          x-problem-types: [conflict, no-placement]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/reconcile:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
@@ -3587,9 +3618,9 @@ components:
       description: |
         `replace`: replace a replica that is lost or unfit. `drain`: move a replica off a draining daemon. `recover`: open and
         close a log without a writer, so that its replicas agree. `remove-replica`: free the space of a condemned replica.
-        `scrub`: read and check a daemon's whole pool.
-      enum: [replace, drain, recover, remove-replica, scrub]
-      x-enum-varnames: [PurposeReplace, PurposeDrain, PurposeRecover, PurposeRemoveReplica, PurposeScrub]
+        `scrub`: read and check a daemon's whole pool. `move-copy`: move a copy of a volume to another store disk.
+      enum: [replace, drain, recover, remove-replica, scrub, move-copy]
+      x-enum-varnames: [PurposeReplace, PurposeDrain, PurposeRecover, PurposeRemoveReplica, PurposeScrub, PurposeMoveCopy]
     OperatorState:
       type: string
       enum: [planned, running, done, failed, cancelled]
@@ -3619,7 +3650,16 @@ components:
           description: The new replica, once a replacement has started.
         to:
           type: string
-          description: The new replica's daemon.
+          description: The daemon of the new replica or copy.
+        volume_id:
+          type: string
+          description: The volume whose copy moves.
+        volume:
+          type: string
+          description: Its name when the task started.
+        copy_id:
+          type: string
+          description: The copy that moves away from `daemon_id`.
         waits_for:
           type: string
           description: Why a planned task has not started yet, as text.
@@ -3639,9 +3679,9 @@ components:
         Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
         `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
         `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
-        `condemned`; the scrub is `due`.
-      enum: [down, lost, missing, damaged, behind, read-only, failure-domain, draining, requested, no-writer, condemned, due]
-      x-enum-varnames: [ReasonDown, ReasonLost, ReasonMissing, ReasonDamaged, ReasonBehind, ReasonReadOnly, ReasonFailureDomain, ReasonDraining, ReasonRequested, ReasonNoWriter, ReasonCondemned, ReasonDue]
+        `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`.
+      enum: [down, lost, missing, damaged, behind, read-only, failure-domain, draining, requested, no-writer, condemned, due, balance]
+      x-enum-varnames: [ReasonDown, ReasonLost, ReasonMissing, ReasonDamaged, ReasonBehind, ReasonReadOnly, ReasonFailureDomain, ReasonDraining, ReasonRequested, ReasonNoWriter, ReasonCondemned, ReasonDue, ReasonBalance]
     ContentFormat:
       type: string
       enum: [raw, diff]
@@ -4085,6 +4125,14 @@ components:
           description: How often the control plane schedules a scrub of each pool; 0 for never. Daemons also scrub on their own.
           minimum: 0
           maximum: 31536000
+        max_imbalance_percent:
+          type: integer
+          format: int32
+          description: |
+            How many percentage points the fill of a store disk or a pool may differ from the mean before copies or replicas move; 100 turns
+            balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
+          minimum: 1
+          maximum: 100
       example: {grace_seconds: 600, timeout_seconds: 900, per_daemon: 2, cluster: 16, max_down_percent: 25, scrub_every_seconds: 72000}
     NewOperatorLimits:
       type: object
@@ -4278,6 +4326,13 @@ components:
           format: int32
           description: How many copies are on the disk, also those that are no longer needed.
           minimum: 0
+        weight: &storeWeight
+          type: number
+          format: double
+          x-go-type-skip-optional-pointer: false
+          description: Scales the disk's share of the data; 1 if absent. With 0, the disk gets no new copies.
+          minimum: 0
+          maximum: 100
         volume_count:
           type: integer
           format: int32
@@ -4327,6 +4382,7 @@ components:
         audits:
           type: boolean
           description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
+        weight: *storeWeight
         few_inodes:
           type: boolean
           description: The file system has so few free inodes that they limit `free_bytes`.
@@ -5442,6 +5498,20 @@ components:
         emptied:
           type: boolean
           description: The store has nothing of the volume any more.
+    MoveCopyRequest:
+      type: object
+      required: [from]
+      additionalProperties: false
+      properties:
+        from:
+          description: The ID of the copy, or of its daemon.
+          allOf:
+            - $ref: '#/components/schemas/ID'
+        to:
+          description: The daemon that gets the copy. By default, the server chooses it.
+          allOf:
+            - $ref: '#/components/schemas/ID'
+      example: {from: d2, to: d4}
     ReconcileVolumeRequest:
       type: object
       additionalProperties: false

@@ -646,6 +646,7 @@ func (e OperatorKind) Valid() bool {
 // Defines values for OperatorPurpose.
 const (
 	PurposeDrain         OperatorPurpose = "drain"
+	PurposeMoveCopy      OperatorPurpose = "move-copy"
 	PurposeRecover       OperatorPurpose = "recover"
 	PurposeRemoveReplica OperatorPurpose = "remove-replica"
 	PurposeReplace       OperatorPurpose = "replace"
@@ -656,6 +657,8 @@ const (
 func (e OperatorPurpose) Valid() bool {
 	switch e {
 	case PurposeDrain:
+		return true
+	case PurposeMoveCopy:
 		return true
 	case PurposeRecover:
 		return true
@@ -699,6 +702,7 @@ func (e OperatorState) Valid() bool {
 
 // Defines values for OperatorStatusReason.
 const (
+	ReasonBalance       OperatorStatusReason = "balance"
 	ReasonBehind        OperatorStatusReason = "behind"
 	ReasonCondemned     OperatorStatusReason = "condemned"
 	ReasonDamaged       OperatorStatusReason = "damaged"
@@ -716,6 +720,8 @@ const (
 // Valid indicates whether the value is a known member of the OperatorStatusReason enum.
 func (e OperatorStatusReason) Valid() bool {
 	switch e {
+	case ReasonBalance:
+		return true
 	case ReasonBehind:
 		return true
 	case ReasonCondemned:
@@ -1755,6 +1761,9 @@ type DaemonStore struct {
 
 	// VolumeCount How many volumes have a registered copy on the disk. Before the daemon can be removed, they get other copies.
 	VolumeCount int32 `json:"volume_count,omitempty,omitzero"`
+
+	// Weight Scales the disk's share of the data; 1 if absent. With 0, the disk gets no new copies.
+	Weight *float64 `json:"weight,omitempty"`
 }
 
 // Difference A fact in which a volume's store contradicts the records of a restored etcd.
@@ -2737,6 +2746,15 @@ type LostGateway struct {
 // system in memory, is `volatile`, too.
 type Media string
 
+// MoveCopyRequest Example: {"from":"d2","to":"d4"}
+type MoveCopyRequest struct {
+	// From The ID of the copy, or of its daemon.
+	From ID `json:"from"`
+
+	// To The daemon that gets the copy. By default, the server chooses it.
+	To ID `json:"to,omitempty,omitzero"`
+}
+
 // NewOperatorLimits The `OperatorLimits` of a request, which take no other members.
 type NewOperatorLimits = OperatorLimits
 
@@ -2977,6 +2995,10 @@ type OperatorLimits struct {
 	// MaxDownPercent Safety limit: no task starts while more than this percentage of the daemons, and more than one daemon, is down.
 	MaxDownPercent int32 `json:"max_down_percent"`
 
+	// MaxImbalancePercent How many percentage points the fill of a store disk or a pool may differ from the mean before copies or replicas move; 100 turns
+	// balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
+	MaxImbalancePercent int32 `json:"max_imbalance_percent,omitempty,omitzero"`
+
 	// PerDaemon Maximum number of running tasks that involve one daemon.
 	PerDaemon int32 `json:"per_daemon"`
 
@@ -2997,7 +3019,7 @@ type OperatorList struct {
 
 // OperatorPurpose `replace`: replace a replica that is lost or unfit. `drain`: move a replica off a draining daemon. `recover`: open and
 // close a log without a writer, so that its replicas agree. `remove-replica`: free the space of a condemned replica.
-// `scrub`: read and check a daemon's whole pool.
+// `scrub`: read and check a daemon's whole pool. `move-copy`: move a copy of a volume to another store disk.
 type OperatorPurpose string
 
 // OperatorResult defines model for OperatorResult.
@@ -3035,7 +3057,10 @@ type OperatorState string
 // OperatorStatus defines model for OperatorStatus.
 type OperatorStatus struct {
 	// Attempts How often the task was started.
-	Attempts  int       `json:"attempts"`
+	Attempts int `json:"attempts"`
+
+	// CopyID The copy that moves away from `daemon_id`.
+	CopyID    string    `json:"copy_id,omitempty,omitzero"`
 	CreatedAt time.Time `json:"created_at"`
 
 	// DaemonID The daemon of that replica, or the one that is scrubbed.
@@ -3064,8 +3089,14 @@ type OperatorStatus struct {
 	StartedAt time.Time     `json:"started_at,omitempty,omitzero"`
 	State     OperatorState `json:"state"`
 
-	// To The new replica's daemon.
+	// To The daemon of the new replica or copy.
 	To string `json:"to,omitempty,omitzero"`
+
+	// Volume Its name when the task started.
+	Volume string `json:"volume,omitempty,omitzero"`
+
+	// VolumeID The volume whose copy moves.
+	VolumeID string `json:"volume_id,omitempty,omitzero"`
 
 	// WaitsFor Why a planned task has not started yet, as text.
 	WaitsFor string `json:"waits_for,omitempty,omitzero"`
@@ -3074,7 +3105,7 @@ type OperatorStatus struct {
 // OperatorStatusReason Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
 // `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
 // `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
-// `condemned`; the scrub is `due`.
+// `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`.
 type OperatorStatusReason string
 
 // OriginCopies A volume from which a clone descends, and its copies.
@@ -3667,6 +3698,9 @@ type ReportStoreRequest struct {
 
 	// Volatile Whether it is lost when the host restarts.
 	Volatile bool `json:"volatile,omitempty,omitzero"`
+
+	// Weight Scales the disk's share of the data; 1 if absent. With 0, the disk gets no new copies.
+	Weight *float64 `json:"weight,omitempty"`
 }
 
 // ReportVolumeRequest defines model for ReportVolumeRequest.
@@ -5254,6 +5288,9 @@ type VolumeArrivedJSONRequestBody = VolumeArrivedRequest
 
 // ChangeCopiesJSONRequestBody defines body for ChangeCopies for application/json ContentType.
 type ChangeCopiesJSONRequestBody = ChangeCopiesRequest
+
+// MoveCopyJSONRequestBody defines body for MoveCopy for application/json ContentType.
+type MoveCopyJSONRequestBody = MoveCopyRequest
 
 // VolumeFlattenedJSONRequestBody defines body for VolumeFlattened for application/json ContentType.
 type VolumeFlattenedJSONRequestBody = VolumeFlattenedRequest

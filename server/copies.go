@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/store"
 )
 
@@ -25,7 +26,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 		Disk: store.Disk{
 			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested, Audits: b.Audits,
 			SizeBytes: b.SizeBytes, UsedBytes: b.UsedBytes, FreeBytes: b.FreeBytes, Error: b.Error,
-			SlowRate: b.SlowBytesPerSecond, FewInodes: b.FewInodes,
+			SlowRate: b.SlowBytesPerSecond, FewInodes: b.FewInodes, Weight: deref(b.Weight), ZeroWeight: b.Weight != nil && *b.Weight == 0,
 		},
 	})
 	if err != nil {
@@ -59,6 +60,15 @@ func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequest
 		Number: got.Number, MinCopies: int32(got.MinCopies), Copies: volumeCopies(got.Copies), Origins: volumeCopies(got.Origins),
 		NoDisk: got.NoDisk, Grant: got.Grant, Retired: retired(s.store.View().KeptFor(r.Volume)),
 	}, nil
+}
+
+// MoveCopy implements volumeops.StrictServerInterface.
+func (s volumeOps) MoveCopy(ctx context.Context, r volumeops.MoveCopyRequestObject) (volumeops.MoveCopyResponseObject, error) {
+	task, err := s.store.MoveCopy(ctx, r.Volume, r.Body.From, r.Body.To)
+	if err != nil {
+		return nil, err
+	}
+	return volumeops.MoveCopy202JSONResponse(operator(task)), nil
 }
 
 func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
@@ -99,9 +109,13 @@ func daemonStore(d *store.DaemonDisk) *openapi.DaemonStore {
 			unlisted = append(unlisted, openapi.UnlistedCopy{CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes})
 		}
 	}
+	var weight *float64
+	if d.Weight != 0 || d.ZeroWeight {
+		weight = &d.Weight
+	}
 	return &openapi.DaemonStore{
 		Unlisted: unlisted, UnlistedCount: int32(len(d.Unlisted)), UnlistedBytes: bytes,
-		DiskID: d.DiskID, Address: d.Address, Dir: d.Dir, Place: d.Place, Volatile: d.Volatile,
+		DiskID: d.DiskID, Address: d.Address, Dir: d.Dir, Place: d.Place, Volatile: d.Volatile, Weight: weight,
 		SizeBytes: d.SizeBytes, UsedBytes: d.UsedBytes, FreeBytes: d.FreeBytes, Error: d.Error, Unreachable: d.Unreachable,
 		CopyCount: int32(d.Copies), VolumeCount: int32(d.Volumes), DamagedCount: int32(d.Damaged), ReportedAt: d.ReportedAt.UTC(),
 	}

@@ -88,7 +88,7 @@ func (s *Server) SetOperatorLimits(ctx context.Context, r openapi.SetOperatorLim
 	b := r.Body
 	limits := store.OperatorLimits{
 		GraceSeconds: b.GraceSeconds, TimeoutSeconds: b.TimeoutSeconds, PerDaemon: int(b.PerDaemon), Cluster: int(b.Cluster),
-		MaxDownPercent: int(b.MaxDownPercent), ScrubEverySeconds: b.ScrubEverySeconds,
+		MaxDownPercent: int(b.MaxDownPercent), ScrubEverySeconds: b.ScrubEverySeconds, MaxImbalancePercent: int(b.MaxImbalancePercent),
 	}
 	var now store.OperatorSettings
 	err := ifMatch(s.generation(), r.Params.IfMatch, func(version *int64) (err error) {
@@ -108,6 +108,7 @@ func operator(o *store.Operator) openapi.OperatorStatus {
 		OperatorID: o.OperatorID, Kind: openapi.OperatorPurpose(o.Kind), State: openapi.OperatorState(o.State),
 		Reason: openapi.OperatorStatusReason(o.Reason), LogID: o.LogID, LogName: o.LogName, ReplicaID: o.ReplicaID,
 		DaemonID: o.DaemonID, LearnerID: o.LearnerID, To: o.To, WaitsFor: o.WaitsFor, Error: o.Error, Attempts: o.Attempts,
+		VolumeID: o.VolumeID, Volume: o.Volume, CopyID: o.CopyID,
 		CreatedAt: o.CreatedAt.UTC(), StartedAt: o.StartedAt.UTC(), EndedAt: o.EndedAt.UTC(),
 	}
 }
@@ -116,7 +117,7 @@ func settings(s *store.OperatorSettings) openapi.OperatorSettings {
 	l := s.Limits
 	return openapi.OperatorSettings{Paused: s.Paused, Limits: openapi.OperatorLimits{
 		GraceSeconds: l.GraceSeconds, TimeoutSeconds: l.TimeoutSeconds, PerDaemon: int32(l.PerDaemon), Cluster: int32(l.Cluster),
-		MaxDownPercent: int32(l.MaxDownPercent), ScrubEverySeconds: l.ScrubEverySeconds,
+		MaxDownPercent: int32(l.MaxDownPercent), ScrubEverySeconds: l.ScrubEverySeconds, MaxImbalancePercent: int32(l.MaxImbalancePercent),
 	}}
 }
 

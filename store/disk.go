@@ -54,6 +54,9 @@ func checkDisk(d *Disk) error {
 			return invalid(f.name, "must have at most %d bytes, not %d", f.most, len(f.text))
 		}
 	}
+	if valid := d.Weight == 0 || d.Weight >= 0.01 && d.Weight <= 100; !valid {
+		return invalid("weight", "must be 0, or 0.01 to 100, not %v", d.Weight)
+	}
 	if d.Address == "" {
 		return invalid("address", "must be the host and port at which gateways reach the disk")
 	}

@@ -39,12 +39,17 @@ func (t *tables) placeDisk(daemonID string) {
 	if row.rec.Volatile {
 		disk.Media = placement.MediaVolatile
 	}
-	free := row.rec.FreeBytes - t.incoming(row)
+	row.incoming = t.incoming(row)
+	free, fill := row.rec.FreeBytes-row.incoming, float64(row.rec.UsedBytes+row.incoming)/float64(max(1, row.rec.SizeBytes))
+	disk.Degraded, disk.FillBias = row.rec.ZeroWeight, fill/cmp.Or(row.rec.Weight, 1)-fill
 	disk.FreeBytes = max(min(1, row.rec.FreeBytes), free-diskReserve(&row.rec.Disk)) // an empty copy fits as long as anything is free
 	t.diskIndex.Put(disk)
 	disk.FreeBytes = max(0, free-t.fullThreshold(&row.rec.Disk))
 	t.notFullIndex.Put(disk)
 }
+
+// ruleZeroWeight is the rule, in the placement indexes, that excludes disks with the weight 0.
+const ruleZeroWeight = placement.RuleDegraded
 
 // mediaDurable is the media type, in the placement indexes, of disks that survive a reboot.
 const mediaDurable = "disk"

@@ -132,6 +132,19 @@ func (s *Store) placeLearner(rec *schema.LogRecord, old *schema.ReplicaRecord, t
 	if to == old.DaemonID {
 		return "", invalid("to", "must be another daemon than %s, which holds the replica to be replaced", to)
 	}
+	r := learnerRequest(rec, old)
+	if to != "" {
+		return to, s.view.CheckPlacement(r, to)
+	}
+	ids, _, err := s.view.Place(r, rand.Uint64())
+	if err != nil {
+		return "", err
+	}
+	return ids[0], nil
+}
+
+// learnerRequest returns the placement request for the successor of a replica.
+func learnerRequest(rec *schema.LogRecord, old *schema.ReplicaRecord) placement.Request {
 	r := placement.Request{
 		Replicas: 1, ReplicaBytes: rec.ReplicaBytes,
 		FailureDomain: placement.FailureDomain(rec.Placement.FailureDomain),
@@ -143,14 +156,7 @@ func (s *Store) placeLearner(rec *schema.LogRecord, old *schema.ReplicaRecord, t
 			r.Beside = append(r.Beside, stays.DaemonID)
 		}
 	}
-	if to != "" {
-		return to, s.view.CheckPlacement(r, to)
-	}
-	ids, _, err := s.view.Place(r, rand.Uint64())
-	if err != nil {
-		return "", err
-	}
-	return ids[0], nil
+	return r
 }
 
 // addLearner returns the change that reserves the learner's bytes and adds it to the log's record.

@@ -20,6 +20,8 @@ const (
 	// jobsLevel is the first level whose servers know jobs, and read schema.LockedVersion. Level 3
 	// is the first that reads schema.GuardedVersion.
 	jobsLevel = 4
+	// spreadLevel is the first level whose servers know moves of copies.
+	spreadLevel = 4
 	// serverLevel is the level of this release.
 	serverLevel = 4
 )

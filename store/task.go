@@ -68,6 +68,9 @@ func (t *tables) setTask(id string, rec *schema.TaskRecord, mod int64) {
 	rec.OperatorID = id
 	t.tasks[id] = &taskRow{rec: rec, mod: mod}
 	t.listTask(id)
+	if rec.Kind == planner.MoveCopy && rec.State == planner.Running {
+		t.copyMoves[rec.CopyID] = rec
+	}
 	if rec.IsAssigned() {
 		t.row(rec.DaemonID).work[id] = rec
 	}
@@ -79,6 +82,7 @@ func (t *tables) removeTask(id string) {
 		return
 	}
 	delete(t.tasks, id)
+	delete(t.copyMoves, o.rec.CopyID)
 	t.listTask(id)
 	if d := t.daemons[o.rec.DaemonID]; d != nil {
 		delete(d.work, id)

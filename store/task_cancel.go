@@ -58,7 +58,7 @@ func (s *Store) tryCancel(ctx context.Context, id string) (bool, error) {
 		return false, err
 	}
 	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
-		Kind: JournalOperatorCancelled, LogID: rec.LogID, LogName: rec.LogName, DaemonID: rec.DaemonID, ReplicaID: rec.ReplicaID,
+		Kind: JournalOperatorCancelled, LogID: rec.LogID, LogName: rec.LogName, Volume: rec.Volume, DaemonID: rec.DaemonID, ReplicaID: rec.ReplicaID,
 		Detail: fmt.Sprintf("task %s was cancelled", id),
 	}))
 	if err != nil {

@@ -91,11 +91,12 @@ func planBackoff(took time.Duration) time.Duration { return min(40*took, 2*time.
 
 // leader runs the background tasks of one term.
 type leader struct {
-	s       *Store
-	term    *term
-	begun   time.Time // when the term began
-	planner *planner.Planner
-	outages outageTracker
+	s        *Store
+	term     *term
+	begun    time.Time // when the term began
+	planner  *planner.Planner
+	outages  outageTracker
+	balancer balancer
 
 	seen    int64            // the view's revision in the last plan
 	mods    map[string]int64 // the ModRevisions of the tasks in that plan
@@ -141,6 +142,7 @@ func (l *leader) planIfDue(ctx context.Context) {
 		l.s.planned(&plan)
 	}
 	l.carryOut(ctx, view, &plan)
+	l.rebalance(ctx, &plan)
 }
 
 // candidate is a server that is, or wants to be, the leader.

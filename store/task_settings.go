@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -53,6 +54,7 @@ func checkLimits(l *OperatorLimits) error {
 		{"cluster", int64(l.Cluster), 1, maxCluster},
 		{"max_down_percent", int64(l.MaxDownPercent), 0, 100},
 		{"scrub_every_seconds", l.ScrubEverySeconds, 0, maxScrubEvery},
+		{"max_imbalance_percent", int64(l.MaxImbalancePercent), 0, balanceOff},
 	} {
 		if f.v < f.least || f.v > f.most {
 			return invalid(f.name, "must be %d to %d, not %d", f.least, f.most, f.v)
@@ -102,9 +104,14 @@ func (s *Store) SetOperatorLimits(ctx context.Context, l OperatorLimits, ifMatch
 	}
 	detail := fmt.Sprintf("grace time %d s, time-out %d s, %d per daemon, %d in total, safety limit %d%% down, scrub every %d s",
 		l.GraceSeconds, l.TimeoutSeconds, l.PerDaemon, l.Cluster, l.MaxDownPercent, l.ScrubEverySeconds)
+	if l.MaxImbalancePercent != 0 {
+		detail += fmt.Sprintf(", imbalance %d%%", l.MaxImbalancePercent)
+	}
 	return s.setPlanner(ctx, ifMatch, JournalOperatorLimits, detail, func(rec *schema.PlannerRecord) bool {
-		changed := rec.Limits != l
-		rec.Limits = l
+		next := l
+		next.MaxImbalancePercent = cmp.Or(l.MaxImbalancePercent, rec.Limits.MaxImbalancePercent) // older clients don't know it
+		changed := rec.Limits != next
+		rec.Limits = next
 		return changed
 	})
 }

@@ -17,6 +17,7 @@ type diskTables struct {
 	unneeded     map[string]map[string]int64      // by daemon ID and copy ID, since which revision
 	auditRound   int64                            // the highest round that any record has had
 	rebuilding   map[string]map[string]bool       // like onDisk, for the copies that the disk has not yet reported as complete
+	copyMoves    map[string]*schema.TaskRecord    // the running moves, by copy ID
 	diskIndex    *placement.Index                 // the daemons, with the space that is available for copies
 	notFullIndex *placement.Index                 // the same, with the space up to the nearly-full threshold
 
@@ -27,13 +28,16 @@ type diskRow struct {
 	rec    *schema.DiskRecord
 	mod    int64
 	copies map[string]*StoredCopy // by ID
+
+	stored   int64 // the bytes of these copies
+	incoming int64 // see tables.incoming
 }
 
 func newDiskTables() diskTables {
 	return diskTables{
 		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*schema.CopySetRecord),
 		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]int64), diskIndex: placement.NewIndex(),
-		rebuilding: make(map[string]map[string]bool), notFullIndex: placement.NewIndex(),
+		rebuilding: make(map[string]map[string]bool), notFullIndex: placement.NewIndex(), copyMoves: make(map[string]*schema.TaskRecord),
 	}
 }
 
@@ -45,6 +49,7 @@ func (t *tables) setDisk(daemonID string, rec *schema.DiskRecord, mod int64) {
 	row := &diskRow{rec: rec, mod: mod, copies: make(map[string]*StoredCopy, len(rec.Copies))}
 	for i := range rec.Copies {
 		row.copies[rec.Copies[i].CopyID] = &rec.Copies[i]
+		row.stored += rec.Copies[i].Bytes
 	}
 	t.disks[daemonID], t.auditRound = row, max(t.auditRound, rec.AuditRound)
 	if other := t.disks[t.diskOwners[rec.DiskID]]; other == nil || other.mod < mod { // the disk may have been moved to this daemon

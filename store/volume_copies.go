@@ -59,7 +59,7 @@ func (t *tables) copyState(c *schema.CopyRecord) (CopyState, string) {
 		return CopyDown, holder
 	case !t.offers(holder) || row.rec.Error != "", isCopyMissing(c, row):
 		return CopyFailed, holder
-	case d.rec.Draining, slices.Contains(row.rec.Leaving, c.CopyID):
+	case d.rec.Draining, slices.Contains(row.rec.Leaving, c.CopyID), t.copyMoves[c.CopyID] != nil:
 		return CopyDraining, holder
 	}
 	return CopyOK, holder

@@ -35,7 +35,11 @@ func (e *NoDiskError) Error() string {
 	}
 	var why []string
 	for _, rule := range slices.Sorted(maps.Keys(e.Err.Removed)) {
-		why = append(why, fmt.Sprintf("%s excludes %d", rule, e.Err.Removed[rule]))
+		name := string(rule)
+		if rule == ruleZeroWeight {
+			name = "a store weight of 0"
+		}
+		why = append(why, fmt.Sprintf("%s excludes %d", name, e.Err.Removed[rule]))
 	}
 	if space := e.Err.Space(); space != "" {
 		why[len(why)-1] += " (" + space + ")"
@@ -98,6 +102,11 @@ func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp,
 // full. The error is a NoDiskError if there are too few.
 func (t *tables) place(set *schema.CopySetRecord, n int, w placementHints) ([]string, error) {
 	r := t.placementRequest(set, n, w)
+	for _, c := range set.Copies {
+		if o := t.copyMoves[c.CopyID]; o != nil && n == 1 && t.diskIndex.Check(r, o.To) == nil {
+			return []string{o.To}, nil
+		}
+	}
 	ids, err := t.notFullIndex.Place(r, rand.Uint64())
 	if err != nil {
 		ids, err = t.diskIndex.Place(r, rand.Uint64())
@@ -111,9 +120,15 @@ func (t *tables) place(set *schema.CopySetRecord, n int, w placementHints) ([]st
 // placementRequest returns the placement request for n more copies. Each needs as much space as the
 // largest existing copy.
 func (t *tables) placementRequest(set *schema.CopySetRecord, n int, w placementHints) placement.Request {
+	w.exclude = slices.Concat(w.exclude, t.unreachableDisks())
+	return t.requestExcluding(set, n, w)
+}
+
+// requestExcluding is placementRequest for a caller that has excluded the unreachable disks.
+func (t *tables) requestExcluding(set *schema.CopySetRecord, n int, w placementHints) placement.Request {
 	r := placement.Request{
 		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
-		Exclude: slices.Concat(w.exclude, t.unreachableDisks()), Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],
+		Exclude: w.exclude, Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],
 	}
 	for i := range set.Copies {
 		if state, daemonID := t.copyState(&set.Copies[i]); state != CopyLost {

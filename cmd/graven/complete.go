@@ -132,7 +132,7 @@ func flagValues(c *cobra.Command, flag string) []string {
 	case "kind":
 		switch c.Parent().Name() {
 		case "operator":
-			return wordsOf(openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub)
+			return wordsOf(openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub, openapi.PurposeMoveCopy)
 		case "events":
 			return wordsOf(
 				openapi.JournalDaemonDeleted, openapi.JournalDaemonDraining, openapi.JournalDaemonLost,

@@ -58,8 +58,13 @@ type LogCapacity = openapi.LogCapacity
 type LogState = openapi.LogState
 type LostGateway = openapi.LostGateway
 type Media = openapi.Media
+type MoveCopyRequest = openapi.MoveCopyRequest
 type Nonce = openapi.Nonce
 type OperatorID = openapi.OperatorID
+type OperatorPurpose = openapi.OperatorPurpose
+type OperatorState = openapi.OperatorState
+type OperatorStatus = openapi.OperatorStatus
+type OperatorStatusReason = openapi.OperatorStatusReason
 type OriginCopies = openapi.OriginCopies
 type PlacementProblem = openapi.PlacementProblem
 type PlacementRules = openapi.PlacementRules
@@ -123,6 +128,7 @@ type ClaimJobJSONRequestBody = openapi.ClaimJobJSONRequestBody
 type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
 type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
 type ClaimTransferJSONRequestBody = openapi.ClaimTransferJSONRequestBody
+type MoveCopyJSONRequestBody = openapi.MoveCopyJSONRequestBody
 type VolumeFlattenedJSONRequestBody = openapi.VolumeFlattenedJSONRequestBody
 type ReconcileVolumeJSONRequestBody = openapi.ReconcileVolumeJSONRequestBody
 
@@ -316,6 +322,26 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MoveCopyWithBody Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopyWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// MoveCopy Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopy(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// VolumeFlattenedWithBody Report that a clone no longer shares objects, and release its origins
 	//
@@ -588,6 +614,46 @@ func (c *Client) ClaimTransferWithBody(ctx context.Context, contentType string, 
 // Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 func (c *Client) ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewClaimTransferRequest(c.Server, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MoveCopyWithBody Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *Client) MoveCopyWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMoveCopyRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// MoveCopy Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *Client) MoveCopy(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewMoveCopyRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1093,6 +1159,53 @@ func NewClaimTransferRequestWithBody(server string, contentType string, body io.
 	return req, nil
 }
 
+// NewMoveCopyRequest calls the generic MoveCopy builder with application/json body
+func NewMoveCopyRequest(server string, volume VolumeRef, body MoveCopyJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewMoveCopyRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewMoveCopyRequestWithBody constructs an http.Request for the MoveCopy method, with any body, and a specified content type
+func NewMoveCopyRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/copies/move", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewVolumeFlattenedRequest calls the generic VolumeFlattened builder with application/json body
 func NewVolumeFlattenedRequest(server string, volume VolumeRef, body VolumeFlattenedJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -1445,6 +1558,26 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransferWithResponse(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error)
+
+	// MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopyWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error)
+
+	// MoveCopyWithResponse Move a copy of a volume to another daemon's disk
+	//
+	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+	// is complete. While the task runs, a repeated request returns it.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+	MoveCopyWithResponse(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error)
 
 	// VolumeFlattenedWithBodyWithResponse Report that a clone no longer shares objects, and release its origins
 	//
@@ -2069,6 +2202,89 @@ func (r ClaimTransferResponse) ContentType() string {
 	return ""
 }
 
+// MoveCopyResponse503Headers the declared response headers of an HTTP 503 response for MoveCopy
+type MoveCopyResponse503Headers struct {
+	RetryAfter int
+}
+
+type MoveCopyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON202 the response for an HTTP 202 `application/json` response
+	JSON202 *OperatorStatus
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *MoveCopyResponse503Headers
+}
+
+// GetJSON202 returns the response for an HTTP 202 `application/json` response
+func (r MoveCopyResponse) GetJSON202() *OperatorStatus {
+	return r.JSON202
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r MoveCopyResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r MoveCopyResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r MoveCopyResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r MoveCopyResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r MoveCopyResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r MoveCopyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r MoveCopyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r MoveCopyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r MoveCopyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // VolumeFlattenedResponse503Headers the declared response headers of an HTTP 503 response for VolumeFlattened
 type VolumeFlattenedResponse503Headers struct {
 	RetryAfter int
@@ -2505,6 +2721,38 @@ func (c *ClientWithResponses) ClaimTransferWithResponse(ctx context.Context, bod
 		return nil, err
 	}
 	return ParseClaimTransferResponse(rsp)
+}
+
+// MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *ClientWithResponses) MoveCopyWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error) {
+	rsp, err := c.MoveCopyWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMoveCopyResponse(rsp)
+}
+
+// MoveCopyWithResponse Move a copy of a volume to another daemon's disk
+//
+// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+// is complete. While the task runs, a repeated request returns it.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
+func (c *ClientWithResponses) MoveCopyWithResponse(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error) {
+	rsp, err := c.MoveCopy(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseMoveCopyResponse(rsp)
 }
 
 // VolumeFlattenedWithBodyWithResponse Report that a clone no longer shares objects, and release its origins
@@ -3099,6 +3347,80 @@ func ParseClaimTransferResponse(rsp *http.Response) (*ClaimTransferResponse, err
 	return response, nil
 }
 
+// ParseMoveCopyResponse parses an HTTP response from a MoveCopyWithResponse call
+func ParseMoveCopyResponse(rsp *http.Response) (*MoveCopyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &MoveCopyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 202:
+		var dest OperatorStatus
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON202 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers MoveCopyResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseVolumeFlattenedResponse parses an HTTP response from a VolumeFlattenedWithResponse call
 func ParseVolumeFlattenedResponse(rsp *http.Response) (*VolumeFlattenedResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -3344,6 +3666,9 @@ type ServerInterface interface {
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(w http.ResponseWriter, r *http.Request)
+	// MoveCopy Move a copy of a volume to another daemon's disk
+	// (POST /v1/volumes/{volume}/copies/move)
+	MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(w http.ResponseWriter, r *http.Request, volume VolumeRef)
@@ -3398,6 +3723,12 @@ func (_ Unimplemented) ReportJob(w http.ResponseWriter, r *http.Request, jobID J
 // ClaimTransfer Wait for a download or an upload, or accept one
 // (POST /v1/transfer-claims)
 func (_ Unimplemented) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// MoveCopy Move a copy of a volume to another daemon's disk
+// (POST /v1/volumes/{volume}/copies/move)
+func (_ Unimplemented) MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -3725,6 +4056,32 @@ func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.
 	handler.ServeHTTP(w, r)
 }
 
+// MoveCopy operation middleware
+func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.MoveCopy(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 // VolumeFlattened operation middleware
 func (siw *ServerInterfaceWrapper) VolumeFlattened(w http.ResponseWriter, r *http.Request) {
 
@@ -3969,6 +4326,9 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/flattened", wrapper.VolumeFlattened)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/copies/move", wrapper.MoveCopy)
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/reconcile", wrapper.ReconcileVolume)
@@ -4711,6 +5071,109 @@ func (response ClaimTransferdefaultApplicationProblemPlusJSONResponse) VisitClai
 	return err
 }
 
+type MoveCopyRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *MoveCopyJSONRequestBody
+}
+
+type MoveCopyResponseObject interface {
+	VisitMoveCopyResponse(w http.ResponseWriter) error
+}
+
+type MoveCopy202JSONResponse OperatorStatus
+
+func (response MoveCopy202JSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(202)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type MoveCopy400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response MoveCopy400ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type MoveCopy404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response MoveCopy404ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type MoveCopy409ApplicationProblemPlusJSONResponse Problem
+
+func (response MoveCopy409ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type MoveCopy503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response MoveCopy503ApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type MoveCopydefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response MoveCopydefaultApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type VolumeFlattenedRequestObject struct {
 	Volume VolumeRef `json:"volume"`
 	Body   *VolumeFlattenedJSONRequestBody
@@ -5044,6 +5507,9 @@ type StrictServerInterface interface {
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(ctx context.Context, request ClaimTransferRequestObject) (ClaimTransferResponseObject, error)
+	// MoveCopy Move a copy of a volume to another daemon's disk
+	// (POST /v1/volumes/{volume}/copies/move)
+	MoveCopy(ctx context.Context, request MoveCopyRequestObject) (MoveCopyResponseObject, error)
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(ctx context.Context, request VolumeFlattenedRequestObject) (VolumeFlattenedResponseObject, error)
@@ -5295,6 +5761,39 @@ func (sh *strictHandler) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(ClaimTransferResponseObject); ok {
 		if err := validResponse.VisitClaimTransferResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// MoveCopy operation middleware
+func (sh *strictHandler) MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request MoveCopyRequestObject
+
+	request.Volume = volume
+
+	var body MoveCopyJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.MoveCopy(ctx, request.(MoveCopyRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "MoveCopy")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(MoveCopyResponseObject); ok {
+		if err := validResponse.VisitMoveCopyResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

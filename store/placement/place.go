@@ -191,5 +191,5 @@ func fill(d *Daemon) float64 {
 	if d.CapacityBytes <= 0 {
 		return 1
 	}
-	return 1 - float64(d.FreeBytes)/float64(d.CapacityBytes)
+	return 1 - float64(d.FreeBytes)/float64(d.CapacityBytes) + d.FillBias
 }

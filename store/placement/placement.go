@@ -45,6 +45,8 @@ type Daemon struct {
 	// Degraded says that the pool is slow or short of space. The daemon keeps its replicas,
 	// but gets no new ones.
 	Degraded bool
+	// FillBias is added to the used share of the capacity when daemons are compared.
+	FillBias float64
 }
 
 // Request describes the daemons to choose.

@@ -28,7 +28,7 @@ func (r *round) stillNeeded(o *Operator) bool {
 		return true
 	}
 	l := r.logs[o.LogID]
-	if l == nil {
+	if l == nil || o.Reason == Balance { // a repair of the replica has the same ID
 		return false
 	}
 	if o.Kind == Recover {

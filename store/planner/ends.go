@@ -52,6 +52,10 @@ func (r *round) endOfReplacement(o *Operator) (State, string) {
 		return Cancelled, "the replica's daemon is up again"
 	case o.Reason == Behind && r.here(old) && !old.Behind:
 		return Cancelled, "the replica has caught up"
+	case o.Reason == Balance && !d.Up:
+		return Failed, "the new replica's daemon is down"
+	case o.Reason == Balance && r.serves(old) && r.serving(l) < l.members():
+		return Cancelled, "another replica needs a repair"
 	case stuck:
 		return Failed, fmt.Sprintf("no progress for %v", r.limits.Timeout)
 	}

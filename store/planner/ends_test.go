@@ -50,10 +50,12 @@ func TestEndsOfReplacements(t *testing.T) {
 		begin  func(v *View) // how it is from the beginning
 		endCase
 	}{
-		"nothing":            {Missing, nil, endCase{nil, 15*Minute - 1, "", ""}},
-		"no progress":        {Missing, nil, endCase{nil, 15 * Minute, Failed, "no progress for 900 s"}},
-		"log deleted":        {Missing, nil, endCase{func(v *View) { v.Logs = nil }, 0, Cancelled, "deleted"}},
-		"given up by others": {Missing, nil, endCase{func(v *View) { v.Logs[0].Replicas = v.Logs[0].Replicas[:3] }, 0, Failed, "was removed from the log"}},
+		"nothing":              {Missing, nil, endCase{nil, 15*Minute - 1, "", ""}},
+		"no progress":          {Missing, nil, endCase{nil, 15 * Minute, Failed, "no progress for 900 s"}},
+		"balance, target down": {Balance, nil, endCase{daemon(3, down), 0, Failed, "is down"}},
+		"balance, other down":  {Balance, nil, endCase{daemon(1, down), 0, Cancelled, "needs a repair"}},
+		"log deleted":          {Missing, nil, endCase{func(v *View) { v.Logs = nil }, 0, Cancelled, "deleted"}},
+		"given up by others":   {Missing, nil, endCase{func(v *View) { v.Logs[0].Replicas = v.Logs[0].Replicas[:3] }, 0, Failed, "was removed from the log"}},
 		"promoted": {Missing, nil, endCase{func(v *View) {
 			v.Logs[0].Replicas = v.Logs[0].Replicas[1:]
 			v.Logs[0].Replicas[2].Learner = false

@@ -20,7 +20,7 @@ func newRoom(r *round) room {
 	known := make(map[string]bool)
 	for i := range r.v.Operators {
 		o := &r.v.Operators[i]
-		if o.State != Running {
+		if o.State != Running || o.Kind == MoveCopy {
 			continue
 		}
 		m.take(r, &Step{Kind: o.Kind, LogID: o.LogID, DaemonID: o.DaemonID, To: o.To})

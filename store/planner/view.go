@@ -15,6 +15,9 @@ const (
 	Scrub   Kind = "scrub"
 )
 
+// MoveCopy is the kind of the tasks that move a copy of a volume. The planner ignores them.
+const MoveCopy Kind = "move-copy"
+
 // Reason is why a task is needed.
 type Reason string
 
@@ -30,6 +33,7 @@ const (
 	Draining      Reason = "draining"       // the daemon is being drained
 	NoWriter      Reason = "no-writer"      // the log has no writer, and its replicas differ
 	Due           Reason = "due"            // of a scrub
+	Balance       Reason = "balance"        // the pools or the store disks are filled unevenly
 )
 
 // State is the state of a task.

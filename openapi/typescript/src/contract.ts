@@ -769,6 +769,33 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/volumes/{volume}/copies/move": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Move a copy of a volume to another daemon's disk
+         * @description Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
+         *     is complete. While the task runs, a repeated request returns it.
+         */
+        post: operations["moveCopy"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/volumes/{volume}/reconcile": {
         parameters: {
             query?: never;
@@ -2145,10 +2172,10 @@ export interface components {
         /**
          * @description `replace`: replace a replica that is lost or unfit. `drain`: move a replica off a draining daemon. `recover`: open and
          *     close a log without a writer, so that its replicas agree. `remove-replica`: free the space of a condemned replica.
-         *     `scrub`: read and check a daemon's whole pool.
+         *     `scrub`: read and check a daemon's whole pool. `move-copy`: move a copy of a volume to another store disk.
          * @enum {string}
          */
-        OperatorPurpose: "replace" | "drain" | "recover" | "remove-replica" | "scrub";
+        OperatorPurpose: "replace" | "drain" | "recover" | "remove-replica" | "scrub" | "move-copy";
         /** @enum {string} */
         OperatorState: "planned" | "running" | "done" | "failed" | "cancelled";
         OperatorStatus: {
@@ -2166,8 +2193,14 @@ export interface components {
             daemon_id?: string;
             /** @description The new replica, once a replacement has started. */
             learner_id?: string;
-            /** @description The new replica's daemon. */
+            /** @description The daemon of the new replica or copy. */
             to?: string;
+            /** @description The volume whose copy moves. */
+            volume_id?: string;
+            /** @description Its name when the task started. */
+            volume?: string;
+            /** @description The copy that moves away from `daemon_id`. */
+            copy_id?: string;
             /** @description Why a planned task has not started yet, as text. */
             waits_for?: string;
             /** @description The last error, as text. */
@@ -2185,10 +2218,10 @@ export interface components {
          * @description Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
          *     `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
          *     `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
-         *     `condemned`; the scrub is `due`.
+         *     `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`.
          * @enum {string}
          */
-        OperatorStatusReason: "down" | "lost" | "missing" | "damaged" | "behind" | "read-only" | "failure-domain" | "draining" | "requested" | "no-writer" | "condemned" | "due";
+        OperatorStatusReason: "down" | "lost" | "missing" | "damaged" | "behind" | "read-only" | "failure-domain" | "draining" | "requested" | "no-writer" | "condemned" | "due" | "balance";
         /** @enum {string} */
         ContentFormat: "raw" | "diff";
         Extent: {
@@ -2662,6 +2695,12 @@ export interface components {
              * @description How often the control plane schedules a scrub of each pool; 0 for never. Daemons also scrub on their own.
              */
             scrub_every_seconds: number;
+            /**
+             * Format: int32
+             * @description How many percentage points the fill of a store disk or a pool may differ from the mean before copies or replicas move; 100 turns
+             *     balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
+             */
+            max_imbalance_percent?: number;
         };
         /** @description The `OperatorLimits` of a request, which take no other members. */
         NewOperatorLimits: {
@@ -2697,6 +2736,12 @@ export interface components {
              * @description How often the control plane schedules a scrub of each pool; 0 for never. Daemons also scrub on their own.
              */
             scrub_every_seconds: number;
+            /**
+             * Format: int32
+             * @description How many percentage points the fill of a store disk or a pool may differ from the mean before copies or replicas move; 100 turns
+             *     balancing off. It is 5, and absent, until it is set. A request without it keeps the present value.
+             */
+            max_imbalance_percent?: number;
         };
         OperatorSettings: {
             paused: boolean;
@@ -2845,6 +2890,11 @@ export interface components {
              */
             copy_count: number;
             /**
+             * Format: double
+             * @description Scales the disk's share of the data; 1 if absent. With 0, the disk gets no new copies.
+             */
+            weight?: number;
+            /**
              * Format: int32
              * @description How many volumes have a registered copy on the disk. Before the daemon can be removed, they get other copies.
              */
@@ -2907,6 +2957,11 @@ export interface components {
             untested?: boolean;
             /** @description The daemon audits copies when an answer asks for it. Daemons of older releases don't. */
             audits?: boolean;
+            /**
+             * Format: double
+             * @description Scales the disk's share of the data; 1 if absent. With 0, the disk gets no new copies.
+             */
+            weight?: number;
             /** @description The file system has so few free inodes that they limit `free_bytes`. */
             few_inodes?: boolean;
             /**
@@ -3787,6 +3842,18 @@ export interface components {
             store_id: components["schemas"]["UUID"];
             /** @description The store has nothing of the volume any more. */
             emptied?: boolean;
+        };
+        /**
+         * @example {
+         *       "from": "d2",
+         *       "to": "d4"
+         *     }
+         */
+        MoveCopyRequest: {
+            /** @description The ID of the copy, or of its daemon. */
+            from: components["schemas"]["ID"];
+            /** @description The daemon that gets the copy. By default, the server chooses it. */
+            to?: components["schemas"]["ID"];
         };
         /**
          * @example {
@@ -6533,6 +6600,49 @@ export interface operations {
                 };
             };
             /** @description Another writer has opened the volume since (superseded). The checkpoint is not registered, the volume has clones, or other clones need the emptied origin (conflict). */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    moveCopy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["MoveCopyRequest"];
+            };
+        };
+        responses: {
+            /** @description The running task. */
+            202: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["OperatorStatus"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description Another copy is moving or needs a repair, an API server is older than 0.9.0, or no disk can take the copy. */
             409: {
                 headers: {
                     [name: string]: unknown;

@@ -57,6 +57,9 @@ type Disk struct {
 	Untested bool `json:"untested,omitempty"`
 	// Audits says that the daemon supports audits of copies; see store.CopyAudit.
 	Audits bool `json:"audits,omitempty"`
+	// Weight scales the disk's share of the data; 0 means 1. With ZeroWeight, the disk gets no new copies.
+	Weight     float64 `json:"weight,omitempty"`
+	ZeroWeight bool    `json:"zero_weight,omitempty"`
 
 	SizeBytes int64 `json:"size_bytes"`
 	UsedBytes int64 `json:"used_bytes"`

@@ -45,6 +45,10 @@ type Operator struct {
 	// LearnerID is the new replica, and To its daemon.
 	LearnerID string `json:"learner_id,omitempty"`
 	To        string `json:"to,omitempty"`
+	// VolumeID, Volume and CopyID name the copy that moves from DaemonID to To.
+	VolumeID string `json:"volume_id,omitempty"`
+	Volume   string `json:"volume,omitempty"`
+	CopyID   string `json:"copy_id,omitempty"`
 	// WaitsFor and Error are texts for users.
 	WaitsFor string `json:"waits_for,omitempty"`
 	Error    string `json:"error,omitempty"`
@@ -72,4 +76,7 @@ type OperatorLimits struct {
 	MaxDownPercent int   `json:"max_down_percent"`
 	// ScrubEverySeconds is 0 to turn scrubs off.
 	ScrubEverySeconds int64 `json:"scrub_every_seconds"`
+	// MaxImbalancePercent is how far the fill of a disk or a pool may differ from the mean. 0 means
+	// the default, and 100 turns balancing off.
+	MaxImbalancePercent int `json:"max_imbalance_percent,omitempty"`
 }

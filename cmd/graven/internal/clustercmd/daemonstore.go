@@ -38,6 +38,9 @@ func storeDiskRows(t *ui.Table, s *openapi.DaemonStore) {
 	}
 	t.Row("store size", words.Size(s.SizeBytes))
 	t.Row("store free", words.Size(s.FreeBytes))
+	if s.Weight != nil {
+		t.Row("store weight", fmt.Sprint(*s.Weight))
+	}
 	t.Row("copies", fmt.Sprintf("%d, %s", s.CopyCount, words.Size(s.UsedBytes)))
 	if s.UnlistedCount > 0 {
 		t.Row("unlisted copies", fmt.Sprintf("%d, %s, which no volume lists", s.UnlistedCount, words.Size(s.UnlistedBytes)))

@@ -38,14 +38,14 @@ func newTaskLs(a *ui.App) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&state, "state", "", "only tasks in this `STATE`: planned, running, done, failed or cancelled")
-	f.StringVar(&kind, "kind", "", "only tasks of this `KIND`: replace, drain, recover, remove-replica or scrub")
+	f.StringVar(&kind, "kind", "", "only tasks of this `KIND`: replace, drain, recover, remove-replica, scrub or move-copy")
 	f.StringVar(&daemon, "daemon", "", "only tasks that involve this `DAEMON`")
 	f.StringVar(&log, "log", "", "only tasks of this log: its `NAME` or ID")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := ui.OneOf("state", state, openapi.OperatorPlanned, openapi.OperatorRunning, openapi.OperatorDone, openapi.OperatorFailed, openapi.OperatorCancelled); err != nil {
 			return err
 		}
-		if err := ui.OneOf("kind", kind, openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub); err != nil {
+		if err := ui.OneOf("kind", kind, openapi.PurposeReplace, openapi.PurposeDrain, openapi.PurposeRecover, openapi.PurposeRemoveReplica, openapi.PurposeScrub, openapi.PurposeMoveCopy); err != nil {
 			return err
 		}
 		api, err := a.Client()
@@ -73,7 +73,7 @@ func newTaskLs(a *ui.App) *cobra.Command {
 func taskRows(t *ui.Table, ops []openapi.OperatorStatus) {
 	t.Row("TASK", "STATE", "REASON", "LOG", "DAEMON", "TO", "TRIES", "NOTE")
 	for _, o := range ops {
-		t.Row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID), o.DaemonID, o.To, o.Attempts, taskNote(&o))
+		t.Row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID, o.Volume), o.DaemonID, o.To, o.Attempts, taskNote(&o))
 	}
 }
 
@@ -91,7 +91,7 @@ func taskNote(o *openapi.OperatorStatus) string {
 // taskLine formats a task as one line.
 func taskLine(o *openapi.OperatorStatus) string {
 	text := fmt.Sprintf("task %s %s (%s)", o.OperatorID, o.State, o.Reason)
-	for _, f := range [][2]string{{" of log ", cmp.Or(o.LogName, o.LogID)}, {" on ", o.DaemonID}, {" to ", o.To}, {": ", taskNote(o)}} {
+	for _, f := range [][2]string{{" of log ", cmp.Or(o.LogName, o.LogID)}, {" of volume ", o.Volume}, {" on ", o.DaemonID}, {" to ", o.To}, {": ", taskNote(o)}} {
 		if f[1] != "" {
 			text += f[0] + f[1]
 		}
@@ -135,6 +135,8 @@ func taskDetails(t *ui.Table, o *openapi.OperatorStatus) {
 	for _, f := range [][2]string{
 		{"log", o.LogName},
 		{"log ID", o.LogID},
+		{"volume", o.Volume},
+		{"copy", o.CopyID},
 		{"replica", o.ReplicaID},
 		{"daemon", o.DaemonID},
 		{"new replica", o.LearnerID},
@@ -225,11 +227,15 @@ func newTaskSwitch(a *ui.App, use, short, long string, call func(context.Context
 	}
 }
 
+// defaultImbalance applies while the API leaves max_imbalance_percent out.
+const defaultImbalance = 5
+
 // limitFlags are the limits on the command line.
 type limitFlags struct {
 	set                         *pflag.FlagSet
 	grace, stuck, scrub         time.Duration
 	perDaemon, cluster, maxDown int32
+	imbalance                   int32
 }
 
 func newTaskLimits(a *ui.App) *cobra.Command {
@@ -248,6 +254,7 @@ at once, but not to running tasks.`,
 	f.set.Int32Var(&f.perDaemon, "per-daemon", 0, "maximum number of tasks that involve one daemon")
 	f.set.Int32Var(&f.cluster, "cluster", 0, "maximum number of tasks in the cluster")
 	f.set.Int32Var(&f.maxDown, "max-down", 0, "safety limit: start no tasks while more than this `PERCENT` of daemons are down")
+	f.set.Int32Var(&f.imbalance, "max-imbalance", 0, "move copies and replicas when the fill of a disk or a pool differs from the mean by more than this `PERCENT`; 100 for never")
 	ui.DurationVar(f.set, &f.scrub, "scrub-every", 0, "interval between scrubs of each daemon's pool; 0 for never")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := f.check(); err != nil {
@@ -289,8 +296,11 @@ func unchangedSince(rsp *openapi.GetOperatorSettingsResponse) *openapi.SetOperat
 	return &openapi.SetOperatorLimitsParams{IfMatch: &rsp.Headers200.ETag}
 }
 
-// check refuses durations that the API does not accept.
+// check refuses values that the API does not accept.
 func (f *limitFlags) check() error {
+	if f.set.Changed("max-imbalance") && (f.imbalance < 1 || f.imbalance > 100) {
+		return fault.Invalidf("--max-imbalance is %d: must be 1 to 100; 100 turns balancing off", f.imbalance)
+	}
 	for _, d := range []struct {
 		flag  string
 		value time.Duration
@@ -315,6 +325,7 @@ func (f *limitFlags) named() bool {
 
 // apply changes the limits that the command line sets.
 func (f *limitFlags) apply(l openapi.OperatorLimits) openapi.OperatorLimits {
+	l.MaxImbalancePercent = 0 // the server keeps it, and an older server would refuse it
 	for flag, set := range f.setters(&l) {
 		if f.set.Changed(flag) {
 			set()
@@ -325,12 +336,13 @@ func (f *limitFlags) apply(l openapi.OperatorLimits) openapi.OperatorLimits {
 
 func (f *limitFlags) setters(l *openapi.OperatorLimits) map[string]func() {
 	return map[string]func(){
-		"grace":       func() { l.GraceSeconds = int64(f.grace / time.Second) },
-		"stuck-after": func() { l.TimeoutSeconds = int64(f.stuck / time.Second) },
-		"per-daemon":  func() { l.PerDaemon = f.perDaemon },
-		"cluster":     func() { l.Cluster = f.cluster },
-		"max-down":    func() { l.MaxDownPercent = f.maxDown },
-		"scrub-every": func() { l.ScrubEverySeconds = int64(f.scrub / time.Second) },
+		"grace":         func() { l.GraceSeconds = int64(f.grace / time.Second) },
+		"stuck-after":   func() { l.TimeoutSeconds = int64(f.stuck / time.Second) },
+		"per-daemon":    func() { l.PerDaemon = f.perDaemon },
+		"cluster":       func() { l.Cluster = f.cluster },
+		"max-down":      func() { l.MaxDownPercent = f.maxDown },
+		"max-imbalance": func() { l.MaxImbalancePercent = f.imbalance },
+		"scrub-every":   func() { l.ScrubEverySeconds = int64(f.scrub / time.Second) },
 	}
 }
 
@@ -347,6 +359,7 @@ func showTaskSettings(a *ui.App, body []byte) error {
 		t.Row("cluster", s.Limits.Cluster)
 		t.Row("max down", strconv.Itoa(int(s.Limits.MaxDownPercent))+"%")
 		t.Row("scrub every", everySeconds(s.Limits.ScrubEverySeconds))
+		t.Row("max imbalance", fmt.Sprintf("%d%%", cmp.Or(s.Limits.MaxImbalancePercent, defaultImbalance)))
 	})
 }
 

@@ -128,7 +128,7 @@ clones and rollbacks. It uses a folder or a bucket only if --job-store names it.
 var optionFlags = map[string]string{
 	"ID": "id", "Listen": "listen", "MetricsListen": "metrics-listen", "Advertise": "advertise", "Labels": ui.LabelName,
 	"RDMAAddr": "rdma-addr", "PoolSize": "pool-size",
-	"StoreDir": "store-dir", "StoreSize": "store-size", "StoreListen": "store-listen", "StoreAdvertise": "store-advertise",
+	"StoreDir": "store-dir", "StoreSize": "store-size", "StoreWeight": "store-weight", "StoreListen": "store-listen", "StoreAdvertise": "store-advertise",
 }
 
 // asFlag turns an error about a field of agent.Options into a usage error about the field's flag.

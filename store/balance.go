@@ -1,0 +1,84 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/planner"
+)
+
+// DefaultImbalancePercent is the default of the limit MaxImbalancePercent.
+const DefaultImbalancePercent = 5
+
+// balanceOff is the MaxImbalancePercent that turns balancing off.
+const balanceOff = 100
+
+// balancer is the leader's state for moving copies and replicas.
+type balancer struct {
+	disks balance.Balancer
+	pools map[poolClass]*balance.Balancer
+	moves moveWatch
+	next  time.Time // of the next round
+}
+
+// rebalance ends finished moves, and starts the moves that even out store disks and pools. repairs is the plan that was just carried out.
+func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
+	b, v, begun := &l.balancer, l.s.view, time.Now()
+	if begun.Before(b.next) {
+		return
+	}
+	now := begun.Sub(l.begun)
+	v.mu.RLock()
+	l.mods = v.t.taskMods()
+	plan := planner.Plan{Ends: b.moves.ends(v.t, now)}
+	copies, replicas := b.plan(v.t, len(repairs.Start) > 0, planner.Duration(now))
+	v.mu.RUnlock()
+	b.next = time.Now().Add(40 * time.Since(begun)) // the view's lock delays all changes
+	for _, m := range replicas {
+		plan.Start = append(plan.Start, planner.Step{
+			ID: replacingTask(planner.Balance, m.Item), Kind: planner.Replace, Reason: planner.Balance, LogID: m.Owner, ReplicaID: m.Item, DaemonID: m.From, To: m.To,
+		})
+	}
+	l.carryOut(ctx, &planner.View{}, &plan)
+	for _, m := range copies {
+		if _, err := l.s.startCopyMove(ctx, m, planner.Balance, append(l.term.holds(), l.asPlanned(copyMoveID(m.Item)))); err != nil {
+			l.s.log.Debug("the move of a copy could not begin; the next plan retries", "copy", m.Item, "error", err)
+		}
+	}
+}
+
+// plan returns the moves to start. Moves of copies take hours, so they have a limit of their own and delay no repair of a log.
+func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies, replicas []balance.Move) {
+	percent, limits := cmp.Or(t.planner.Limits.MaxImbalancePercent, DefaultImbalancePercent), plannerLimits(&t.planner.Limits, 0)
+	if percent == balanceOff || t.planner.Paused || t.liveness.Brake(limits) != "" || len(t.serversBelow(spreadLevel)) > 0 {
+		b.disks, b.pools = balance.Balancer{}, nil // the delay begins anew
+		return nil, nil
+	}
+	most := max(1, limits.Cluster/4)
+	l := balance.Limits{Tolerance: float64(percent) / 100, Delay: limits.Grace, Moves: most - len(t.copyMoves)}
+	copies = b.disks.Plan(t.diskBins(), t.movableCopies, l, now)
+
+	busy, running := t.logTasks()
+	if repairing {
+		running = most
+	}
+	before := b.pools
+	b.pools = map[poolClass]*balance.Balancer{}
+	for class, bins := range t.poolBins(busy) {
+		b.pools[class], l.Moves = cmp.Or(before[class], &balance.Balancer{}), most-running-len(replicas)
+		replicas = append(replicas, b.pools[class].Plan(bins, t.movableReplicas, l, now)...)
+	}
+	return copies, replicas
+}
+
+// isUndisturbedByMove reports whether a log has a writer that carries out a move, or was closed. A writer that has lost
+// its lease may still write, and an agent would fence it.
+func (l *logRow) isUndisturbedByMove() bool {
+	const agentsLoad = 1 << 30 // by default, agents open no larger log
+	if l.writer != nil {
+		return !l.writer.rec.Recovering
+	}
+	return l.rec.ClosedEpoch == l.rec.Epoch && l.rec.CapacityBytes <= agentsLoad
+}

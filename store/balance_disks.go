@@ -1,0 +1,116 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// diskBins returns the store disks that are balanced, as they will be when all moves and rebuilds have ended.
+func (t *tables) diskBins() (bins []balance.Bin) {
+	busy, change := t.rebuildingDisks(), map[string]int64{}
+	for copyID, o := range t.copyMoves {
+		set := t.sets[o.VolumeID]
+		if set == nil || set.Find(copyID) == nil {
+			continue
+		}
+		holders := t.holdersOf(set)
+		change[o.DaemonID] -= t.reported(set.Find(copyID)).Bytes
+		if !slices.Contains(holders, o.To) {
+			change[o.To] += t.largest(set)
+		}
+		for _, id := range append(holders, o.To) {
+			busy[id] = true
+		}
+	}
+	for id, row := range t.disks {
+		d, disk := t.daemons[id], &row.rec.Disk
+		if !t.offers(id) || d.rec == nil || d.rec.Draining || disk.Error != "" || disk.ZeroWeight || disk.UsedBytes+disk.FreeBytes == 0 {
+			continue
+		}
+		used := row.stored + row.incoming + change[id]
+		for copyID := range t.unneeded[id] {
+			if c := row.copies[copyID]; c != nil {
+				used -= c.Bytes
+			}
+		}
+		bins = append(bins, balance.Bin{
+			ID: id, Used: used, Capacity: disk.UsedBytes + disk.FreeBytes, Weight: cmp.Or(disk.Weight, 1), Busy: busy[id] || len(row.rec.Leaving) > 0,
+		})
+	}
+	return bins
+}
+
+// rebuildingDisks returns the daemons whose disks a rebuild reads or writes.
+func (t *tables) rebuildingDisks() map[string]bool {
+	busy := map[string]bool{}
+	for diskID, ids := range t.rebuilding {
+		for id := range ids {
+			set := t.sets[id]
+			rebuilt := slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool { return c.DiskID == diskID && !c.Complete })
+			if rebuilt && set.CompleteCopies() > 0 && t.offers(t.diskOwners[diskID]) {
+				for _, holder := range t.holdersOf(set) {
+					busy[holder] = true
+				}
+			}
+		}
+	}
+	return busy
+}
+
+// holdersOf returns the daemon of each copy.
+func (t *tables) holdersOf(set *schema.CopySetRecord) []string {
+	ids := make([]string, len(set.Copies))
+	for i := range set.Copies {
+		ids[i] = cmp.Or(t.diskOwners[set.Copies[i].DiskID], set.Copies[i].DaemonID)
+	}
+	return ids
+}
+
+// movableCopies returns the copies that the balancer may take from a daemon's disk. A copy whose move has failed or was
+// cancelled stays as long as that task is listed.
+func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
+	row, unreachable := t.disks[daemonID], t.unreachableDisks()
+	for _, c := range row.rec.Copies {
+		set, l := t.sets[c.VolumeID], t.logOfVolume(c.VolumeID)
+		if set == nil || set.Find(c.CopyID) == nil || t.tasks[copyMoveID(c.CopyID)] != nil || t.whyImmovable(c.VolumeID) != "" || l != nil && !l.isUndisturbedByMove() {
+			continue
+		}
+		r := t.requestExcluding(set, 1, placementHints{exclude: unreachable})
+		items = append(items, balance.Item{
+			ID: c.CopyID, Owner: c.VolumeID, Bytes: c.Bytes, Partners: r.Beside,
+			Cost: func(to string) (int, bool) {
+				if t.notFullIndex.Check(r, to) != nil || t.disks[to].rec.SlowRate > 0 {
+					return 0, false
+				}
+				return t.affinity(l, daemonID) - t.affinity(l, to), true
+			},
+		})
+	}
+	return items
+}
+
+// logOfVolume returns nil for a deleted volume.
+func (t *tables) logOfVolume(id string) *logRow {
+	if v := t.volumes[id]; v != nil && v.rec != nil {
+		return t.logs[v.rec.LogID]
+	}
+	return nil
+}
+
+// affinity rates a daemon's disk for the volume of a log, which may be nil. The gateway reads a copy on its own host
+// without the network, and sends no data to a host that has a replica of the log.
+func (t *tables) affinity(l *logRow, daemonID string) (n int) {
+	if l == nil {
+		return 0
+	}
+	if l.writer != nil && l.writer.rec.Host != "" && l.writer.rec.Host == t.daemons[daemonID].rec.Labels["host"] {
+		n += 4
+	}
+	if l.rec.Member(daemonID) != nil {
+		n++
+	}
+	return n
+}

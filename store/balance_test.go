@@ -1,0 +1,93 @@
+package store
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/planner"
+)
+
+// addHost adds a daemon with a pool of 1 GiB and an empty disk.
+func (t *tables) addHost(id string, diskBytes int64, labels map[string]string) {
+	d := t.row(id)
+	d.rec, d.live = &schema.DaemonRecord{CapacityBytes: 1 << 30, Media: "file", Labels: labels}, &liveRow{rec: &schema.LiveRecord{FreeBytes: 1 << 30}}
+	t.setDisk(id, &schema.DiskRecord{Disk: Disk{DiskID: id, SizeBytes: diskBytes, FreeBytes: diskBytes}}, 1)
+}
+
+// unevenCluster has four volumes with their copies and replicas on a and b, and none on c.
+func unevenCluster() *tables {
+	t := newTables()
+	for _, id := range []string{"a", "b", "c"} {
+		t.addHost(id, 100<<30, map[string]string{"host": id})
+	}
+	for i := range 4 {
+		id := strconv.Itoa(i)
+		set, log := &schema.CopySetRecord{}, &schema.LogRecord{Name: id, AckQuorum: 2, ReplicaBytes: 100 << 20}
+		for _, on := range []string{"a", "b"} {
+			set.Copies = append(set.Copies, schema.CopyRecord{CopyID: on + id, DaemonID: on, DiskID: on, Complete: true})
+			log.Replicas = append(log.Replicas, schema.ReplicaRecord{ReplicaID: on + id, DaemonID: on})
+			disk := t.disks[on].rec
+			disk.Copies = append(disk.Copies, StoredCopy{CopyID: on + id, VolumeID: id, Bytes: 10 << 30})
+			disk.UsedBytes, disk.FreeBytes = disk.UsedBytes+10<<30, disk.FreeBytes-10<<30
+			t.daemons[on].reserved += log.ReplicaBytes
+			t.setDisk(on, disk, 1)
+		}
+		t.setLog(id, log, 1)
+		t.setVolume(id, &schema.VolumeRecord{Name: id, LogID: id}, 1)
+		t.setCopies(id, set, 1)
+	}
+	return t
+}
+
+func TestWhatTheBalancerMoves(t *testing.T) {
+	t.Parallel()
+	task := func(o Operator) func(*tables) {
+		return func(t *tables) { t.setTask(o.OperatorID, &schema.TaskRecord{Operator: o}, 2) }
+	}
+	for name, c := range map[string]struct {
+		change           func(*tables)
+		copies, replicas string
+	}{
+		"all is well":      {func(*tables) {}, "a0", "a0"},
+		"paused":           {func(t *tables) { t.planner.Paused = true }, "", ""},
+		"a wide tolerance": {func(t *tables) { t.planner.Limits.MaxImbalancePercent = 30 }, "", ""},
+		"an older server":  {func(t *tables) { t.candidates["old"] = candidate{name: "old"} }, "", ""},
+		"a host is down":   {func(t *tables) { t.daemons["b"].live = nil }, "", ""},
+		"a drained target": {func(t *tables) { t.daemons["c"].rec.Draining = true }, "", ""},
+		"weight 0":         {func(t *tables) { t.disks["c"].rec.ZeroWeight = true }, "", "a0"},
+		"a low weight":     {func(t *tables) { t.disks["c"].rec.Weight = 0.1 }, "", "a0"},
+		"a slow disk":      {func(t *tables) { t.disks["c"].rec.SlowRate = 1 }, "", "a0"},
+		"a rebuild":        {func(t *tables) { t.sets["3"].Copies[1].Complete = false }, "", "a0"},
+		"another medium":   {func(t *tables) { t.daemons["c"].rec.Media = "pmem" }, "a0", ""},
+		"a thin pool":      {func(t *tables) { t.daemons["c"].rec.CapacityBytes = 2 << 40 }, "a0", ""},
+		"a damaged copy":   {func(t *tables) { t.disks["b"].copies["b0"].Damaged = 1 }, "a1", "a0"},
+		"labels":           {func(t *tables) { t.sets["0"].Labels = map[string]string{"ssd": "yes"} }, "a1", "a0"},
+		"a lost lease":     {func(t *tables) { t.logs["0"].rec.Epoch = 1 }, "a1", "a1"},
+		"a local gateway": {func(t *tables) {
+			t.logs["0"].writer = &writerRow{rec: &schema.WriterRecord{Writer: Writer{Host: "a"}}}
+		}, "a1", "a0"},
+		"a cancelled move": {task(Operator{OperatorID: copyMoveID("a0"), State: planner.Cancelled}), "a1", "a0"},
+		"a running move":   {task(Operator{OperatorID: "m", Kind: planner.MoveCopy, State: planner.Running, VolumeID: "3", CopyID: "b3", DaemonID: "b", To: "c"}), "", "a0"},
+		"a log's repair":   {task(Operator{OperatorID: "r", Kind: planner.Recover, State: planner.Running, LogID: "3", DaemonID: "b"}), "a0", ""},
+	} {
+		all, b := unevenCluster(), balancer{}
+		c.change(all)
+		for _, now := range []planner.Duration{0, 10 * planner.Minute} {
+			var got, want [2]string
+			copies, replicas := b.plan(all, false, now)
+			for _, m := range copies {
+				got[0] += m.Item
+			}
+			for _, m := range replicas {
+				got[1] += m.Item
+			}
+			if now > 0 {
+				want = [2]string{c.copies, c.replicas}
+			}
+			if got != want {
+				t.Errorf("%s, at %v: %q move, want %q", name, now, got, want)
+			}
+		}
+	}
+}

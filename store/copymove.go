@@ -1,0 +1,209 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/placement"
+	"github.com/gravenio/graven/store/planner"
+)
+
+// While the task that moves a copy runs, the copy counts as draining, and the set's next copy is placed on the task's
+// target. The task changes no copy set: the gateway adds, rebuilds and removes by its own rules. So a move can end at
+// any time, and works with the gateways of every release.
+
+func copyMoveID(copyID string) string { return string(planner.MoveCopy) + "-" + copyID }
+
+// MoveCopy starts a task that moves a copy of a volume to another daemon's disk. from is the ID of the copy or of its
+// daemon. If to is "", MoveCopy chooses the target. If that move runs already, MoveCopy returns its task.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrConflict if the volume's copies are not all healthy; NoDiskError;
+// placement.RefusedError; ErrOlderServers; ErrUnavailable.
+func (s *Store) MoveCopy(ctx context.Context, idOrName, from, to string) (*Operator, error) {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	var task *Operator
+	err := etcd.Retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		_, seen, err := s.read(ctx, schema.PrefixCopies+v.id)
+		if err == nil {
+			err = s.view.WaitRevision(ctx, seen)
+		}
+		if err != nil {
+			return false, err
+		}
+		var m balance.Move
+		if m, task, err = s.view.requestedMove(v, from, to); task == nil && err == nil {
+			task, err = s.startCopyMove(ctx, m, ReasonRequested, []clientv3.Cmp{nothingNewer(schema.PrefixTasks+copyMoveID(""), seen)})
+		}
+		return task != nil, err
+	})
+	return task, err
+}
+
+// requestedMove checks a user's request. It returns the move to start, or the task that makes this move already.
+func (v *View) requestedMove(vol *volumeEntries, from, to string) (m balance.Move, running *Operator, err error) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	t, name := v.t, vol.rec.Name
+	if err := t.requireSpreadLevel(); err != nil {
+		return m, nil, err
+	}
+	set := t.sets[vol.id]
+	if set == nil {
+		return m, nil, &messageError{ErrConflict, fmt.Sprintf("volume %s has no copies on the cluster's own disks; `graven volume move` changes its store", name)}
+	}
+	holders := t.holdersOf(set)
+	i := max(slices.Index(holders, from), slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.CopyID == from }))
+	if i < 0 {
+		return m, nil, invalid("from", "must be a daemon with a copy of volume %s (%s), not %q", name, listNames(holders), clip(from))
+	}
+	m = balance.Move{Item: set.Copies[i].CopyID, Owner: vol.id, From: holders[i]}
+	if o := t.copyMoves[m.Item]; o != nil && (to == "" || to == o.To) {
+		return m, new(o.Operator), nil
+	}
+	if why := t.whyImmovable(vol.id); why != "" {
+		return m, nil, &messageError{ErrConflict, fmt.Sprintf("no copy of volume %s can move now: %s; see `graven volume show %s`", name, why, name)}
+	}
+	m.To, err = t.moveTarget(set, to)
+	return m, nil, err
+}
+
+// moveTarget checks the daemon that a user has named, or chooses a daemon.
+func (t *tables) moveTarget(set *schema.CopySetRecord, to string) (string, error) {
+	if to == "" {
+		ids, err := t.place(set, 1, placementHints{})
+		if err != nil {
+			return "", err
+		}
+		return ids[0], nil
+	}
+	err := t.diskIndex.Check(t.placementRequest(set, 1, placementHints{}), to)
+	if e, ok := errors.AsType[*placement.RefusedError](err); ok {
+		return "", &messageError{e, fmt.Sprintf("daemon %s can't take the copy: %s; see `graven daemon ls`", clip(to), diskRefusal(e))}
+	}
+	return to, err
+}
+
+// diskRefusal says what a placement rule means for a store disk.
+func diskRefusal(e *placement.RefusedError) string {
+	switch e.Rule {
+	case placement.RuleUnknown:
+		return "no such daemon has a store disk"
+	case placement.RuleFailureDomain:
+		return "its failure domain has a copy already, on " + e.Shares
+	case placement.RuleSpace:
+		return "its disk has too little free space"
+	case ruleZeroWeight:
+		return "its store weight is 0"
+	case placement.RuleReadOnly:
+		return "its disk has failed"
+	case placement.RuleExclude:
+		return "other daemons can't connect to its disk"
+	case placement.RuleMedia:
+		return "its disk is volatile"
+	case placement.RuleLabel, placement.RuleDomainLabel:
+		return "it lacks a label that the volume requires"
+	}
+	return "it is " + string(e.Rule)
+}
+
+// whyBusy says which work on a volume a move would disturb; "" if none.
+func (t *tables) whyBusy(volumeID string) string {
+	switch v := t.volumes[volumeID]; {
+	case v == nil || v.rec == nil:
+	case !v.rec.DeletingSince.IsZero():
+		return "the volume is being deleted"
+	case v.rec.IsMoving():
+		return "the volume is moving to another store"
+	case t.reconciliation(v).due:
+		return "the volume has not been checked since etcd was restored"
+	}
+	return ""
+}
+
+// whyImmovable says why no move of a set's copy may start; "" if a move may.
+func (t *tables) whyImmovable(volumeID string) string {
+	set := t.sets[volumeID]
+	for i := range set.Copies {
+		if o := t.copyMoves[set.Copies[i].CopyID]; o != nil {
+			return fmt.Sprintf("the copy on %s is moving to %s", o.DaemonID, o.To)
+		}
+		if why := t.whyUnhealthy(volumeID, set, &set.Copies[i]); why != "" {
+			return why
+		}
+	}
+	if len(set.Copies) != newCopies {
+		return "a copy is being added or removed"
+	}
+	return t.whyBusy(volumeID)
+}
+
+// whyUnhealthy says why a copy needs a repair or has to leave its disk anyway; "" if not.
+func (t *tables) whyUnhealthy(volumeID string, set *schema.CopySetRecord, c *schema.CopyRecord) string {
+	state, daemonID := t.copyState(c)
+	isNew := set.CompleteCopies() == 0 && t.reported(c).Bytes == 0 && t.retired[volumeID] == nil
+	switch {
+	case state != CopyOK && (state != CopyDraining || t.copyMoves[c.CopyID] == nil):
+	case set.Generation < t.generation, !c.Complete && !isNew:
+		state = "incomplete"
+	case t.reported(c).Damaged > 0:
+		state = "damaged"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("the copy on %s is %s", daemonID, state)
+}
+
+// startCopyMove records the task of a move if the comparisons hold, and otherwise returns nil.
+func (s *Store) startCopyMove(ctx context.Context, m balance.Move, reason planner.Reason, cmps []clientv3.Cmp) (*Operator, error) {
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	rec := schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
+		OperatorID: copyMoveID(m.Item), Kind: planner.MoveCopy, Reason: reason, State: planner.Running,
+		VolumeID: m.Owner, Volume: s.view.nameOfVolume(m.Owner), CopyID: m.Item, DaemonID: m.From, To: m.To,
+	}}
+	es, _, err := s.read(ctx, schema.PrefixTasks+rec.OperatorID)
+	if err != nil {
+		return nil, err
+	}
+	if err := beginTask(&rec, es[0]); err != nil {
+		return nil, err
+	}
+	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
+		Kind: JournalVolumeCopies, Volume: rec.Volume, DaemonID: m.From, Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", reason, m.From, m.Item, m.To),
+	}))
+	if err != nil {
+		return nil, err
+	}
+	if _, ok, err := s.commit(ctx, append(cmps, es[0].Unchanged()), []clientv3.Op{put(es[0].Key, rec), entry}); err != nil || !ok {
+		return nil, err
+	}
+	return &rec.Operator, nil
+}
+
+// nameOfVolume also knows the volumes that were deleted before their clones.
+func (v *View) nameOfVolume(id string) string {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return v.t.volumeName(id, "")
+}
+
+// requireSpreadLevel returns an error that names the API servers below spreadLevel, if there are any.
+func (t *tables) requireSpreadLevel() error {
+	if older := t.serversBelow(spreadLevel); len(older) > 0 {
+		return fmt.Errorf("%w: %s; upgrade them first, to 0.9.0 or later", ErrOlderServers, strings.Join(older, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/planner"
+)
+
+// moveWatch finds the moves of copies that have ended.
+type moveWatch struct {
+	seen map[moveProgress]time.Duration // since when each move has been at its point
+}
+
+type moveProgress struct {
+	task    string
+	attempt int
+	bytes   int64
+}
+
+// ends returns the running moves that are done, have failed, or must make way for a repair. now is the reading of a monotonic clock.
+func (w *moveWatch) ends(t *tables, now time.Duration) (ends []planner.End) {
+	before, timeout := w.seen, time.Duration(t.planner.Limits.TimeoutSeconds)*time.Second
+	w.seen = map[moveProgress]time.Duration{}
+	var all int64
+	for _, o := range t.copyMoves {
+		all += t.movedBytes(o)
+	}
+	for _, o := range t.copyMoves {
+		at := moveProgress{o.OperatorID, o.Attempts, cmp.Or(t.movedBytes(o), -all)} // an agent moves one idle volume at a time
+		since, known := before[at]
+		if !known {
+			since = now
+		}
+		w.seen[at] = since
+		e := planner.End{ID: o.OperatorID}
+		if e.State, e.Why = t.endOfMove(o); e.State == "" && now-since >= timeout {
+			e.State, e.Why = planner.Failed, fmt.Sprintf("no progress for %v", timeout)
+		}
+		if e.State != "" {
+			ends = append(ends, e)
+		}
+	}
+	return ends
+}
+
+// movedBytes returns the size of a move's new copy.
+func (t *tables) movedBytes(o *schema.TaskRecord) int64 {
+	if set := t.sets[o.VolumeID]; set != nil {
+		if i := slices.Index(t.holdersOf(set), o.To); i >= 0 {
+			return t.reported(&set.Copies[i]).Bytes
+		}
+	}
+	return 0
+}
+
+// endOfMove returns the final state of a move, and why; "" if the move goes on.
+func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
+	set := t.sets[o.VolumeID]
+	if set == nil {
+		return planner.Cancelled, "the volume was deleted, or has moved to another store"
+	}
+	target := slices.Index(t.holdersOf(set), o.To)
+	switch {
+	case set.Find(o.CopyID) == nil && target >= 0:
+		return planner.Done, ""
+	case set.Find(o.CopyID) == nil:
+		return planner.Cancelled, "the copy was replaced on another daemon"
+	case t.requireSpreadLevel() != nil:
+		return planner.Cancelled, "an API server older than 0.9.0 is running"
+	case target < 0:
+		if _, err := t.moveTarget(set, o.To); err != nil {
+			return planner.Failed, err.Error()
+		}
+	default:
+		if state, _ := t.copyState(&set.Copies[target]); state != CopyOK {
+			return planner.Failed, fmt.Sprintf("the new copy on %s is %s", o.To, state)
+		}
+	}
+	for i := range set.Copies {
+		if why := cmp.Or(t.whyBusy(o.VolumeID), t.whyUnhealthy(o.VolumeID, set, &set.Copies[i])); i != target && why != "" {
+			return planner.Cancelled, why
+		}
+	}
+	return "", ""
+}
