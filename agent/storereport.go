@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -99,7 +100,7 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	d.mu.Unlock()
 	out := openapi.ReportStoreRequest{
 		Incarnation: int64(d.a.Incarnation()), Address: d.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
-		Untested: d.a.opts.AdvertiseUntried, Audits: true, Describes: true, SlowBytesPerSecond: int64(s.SlowRate), FewInodes: s.FewInodes, Weight: d.a.opts.StoreWeight,
+		Untested: d.a.opts.AdvertiseUntried, ClientLevel: release.ClientLevel, Audits: true, Describes: true, SlowBytesPerSecond: int64(s.SlowRate), FewInodes: s.FewInodes, Weight: d.a.opts.StoreWeight,
 		DiskID: cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
 	}
 	if err != nil {

@@ -26,10 +26,10 @@ type UploadOptions struct {
 	OwnBase bool
 
 	// Create creates the volume. The other fields need Create, and are as in openapi.JobRequest.
-	Create                                         bool
-	Store                                          string
-	SizeBytes, LogCapacityBytes                    int64
-	BlockSizeBytes, MinCopies, Replicas, AckQuorum int32
+	Create                                                 bool
+	Store                                                  string
+	SizeBytes, LogCapacityBytes                            int64
+	BlockSizeBytes, Copies, MinCopies, Replicas, AckQuorum int32
 }
 
 // Upload copies a raw image or a diff to an idle volume, or creates a volume from it. Unlike other
@@ -47,7 +47,7 @@ func (v *Volumes) Upload(ctx context.Context, volume string, from io.Reader, o U
 	}
 	for name, n := range map[string]int64{
 		"size_bytes": o.SizeBytes, "log_capacity_bytes": o.LogCapacityBytes, "block_size_bytes": int64(o.BlockSizeBytes),
-		"min_copies": int64(o.MinCopies), "replicas": int64(o.Replicas), "ack_quorum": int64(o.AckQuorum),
+		"copies": int64(o.Copies), "min_copies": int64(o.MinCopies), "replicas": int64(o.Replicas), "ack_quorum": int64(o.AckQuorum),
 	} {
 		setQuery(query, name, n)
 	}

@@ -55,13 +55,13 @@ func (c *Controller) capacity(ctx context.Context, o *manage.CreateOptions) (int
 	} else if err != nil {
 		return 0, err
 	}
-	store := o.Store
+	defaults, err := checked(c.API.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Limit: new(int32(1))}))
+	if err != nil {
+		return 0, err
+	}
+	store := cmp.Or(o.Store, defaults.JSON200.DefaultStore)
 	if store == "" {
-		rsp, err := checked(c.API.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Limit: new(int32(1))}))
-		if err != nil || rsp.JSON200.DefaultStore == "" {
-			return 0, err
-		}
-		store = rsp.JSON200.DefaultStore
+		return 0, nil
 	}
 	if !strings.EqualFold(store, apicall.ClusterStore) {
 		return c.MaxSize, nil
@@ -70,7 +70,7 @@ func (c *Controller) capacity(ctx context.Context, o *manage.CreateOptions) (int
 	if err != nil || rsp.JSON200.StoreBytes == nil {
 		return 0, err
 	}
-	return rsp.JSON200.StoreBytes.Free / 2, nil // a volume has two copies
+	return rsp.JSON200.StoreBytes.Free / int64(cmp.Or(o.Copies, defaults.JSON200.DefaultCopies, 2)), nil
 }
 
 // placementOf asks for the daemons of a new volume's log.

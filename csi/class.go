@@ -21,7 +21,7 @@ import (
 
 // parameters are what a StorageClass can set. They have the names and the values of the flags of
 // `graven volume create`.
-const parameters = "ack block-size capacity failure-domain label media min-copies replicas store transport"
+const parameters = "ack block-size capacity copies failure-domain label media min-copies replicas store transport"
 
 // classOf returns the parameters that apply to a request.
 func classOf(r *spec.CreateVolumeRequest) (map[string]string, error) {
@@ -58,6 +58,10 @@ func setOption(o *manage.CreateOptions, key, text string) (err error) {
 		o.AckQuorum, err = countOf(text, 7)
 	case "replicas":
 		o.Replicas, err = countOf(text, 7)
+	case "copies":
+		if o.Copies, err = countOf(text, 3); err != nil || o.Copies < 2 {
+			err = errors.New("must be 2 or 3")
+		}
 	case "min-copies":
 		o.MinCopies, err = countOf(text, 2)
 	case "capacity":

@@ -35,7 +35,7 @@ func (j jobs) create(ctx context.Context, name string, size int64, from manage.S
 		return nil, err
 	}
 	r := openapi.JobRequest{
-		Kind: openapi.JobCreate, Volume: name, SizeBytes: size, BlockSizeBytes: o.BlockSize, MinCopies: o.MinCopies,
+		Kind: openapi.JobCreate, Volume: name, SizeBytes: size, BlockSizeBytes: o.BlockSize, Copies: o.Copies, MinCopies: o.MinCopies,
 		Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity, Placement: o.Placement,
 	}
 	if r.Store, err = storeURL(o.Store); err != nil {

@@ -656,6 +656,8 @@ type ClientInterface interface {
 
 	// ListHostWithBody Put a host into a volume's list
 	//
+	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
+	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
@@ -665,6 +667,8 @@ type ClientInterface interface {
 	ListHostWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ListHost Put a host into a volume's list
+	//
+	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
@@ -2095,6 +2099,8 @@ func (c *Client) GetVolumeHosts(ctx context.Context, volume VolumeRef, params *G
 
 // ListHostWithBody Put a host into a volume's list
 //
+// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
+//
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
@@ -2114,6 +2120,8 @@ func (c *Client) ListHostWithBody(ctx context.Context, volume VolumeRef, content
 }
 
 // ListHost Put a host into a volume's list
+//
+// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.
@@ -6525,6 +6533,8 @@ type ClientWithResponsesInterface interface {
 
 	// ListHostWithBodyWithResponse Put a host into a volume's list
 	//
+	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
+	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
 	//
@@ -6534,6 +6544,8 @@ type ClientWithResponsesInterface interface {
 	ListHostWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ListHostResponse, error)
 
 	// ListHostWithResponse Put a host into a volume's list
+	//
+	// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 	//
 	// Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 	// guest's first write. If it has had no gateway for a minute, another host can join in its place.
@@ -12406,6 +12418,8 @@ func (c *ClientWithResponses) GetVolumeHostsWithResponse(ctx context.Context, vo
 
 // ListHostWithBodyWithResponse Put a host into a volume's list
 //
+// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
+//
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.
 //
@@ -12421,6 +12435,8 @@ func (c *ClientWithResponses) ListHostWithBodyWithResponse(ctx context.Context, 
 }
 
 // ListHostWithResponse Put a host into a volume's list
+//
+// For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
 //
 // Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
 // guest's first write. If it has had no gateway for a minute, another host can join in its place.

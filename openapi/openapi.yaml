@@ -1312,6 +1312,32 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/copies/count:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    put:
+      operationId: setCopyCount
+      x-roles: [client]
+      tags: [volumes]
+      summary: Change how many copies a volume has
+      description: |
+        The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SetCopyCountRequest'}
+      responses:
+        '204':
+          description: The volume's `wanted_copies` has this number.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: No disk can take a third copy, the volume's guest is migrating, or its gateway or an API server is older than 0.9.0.
+          x-problem-types: [conflict, no-placement]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/copies/move:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
@@ -1465,6 +1491,8 @@ paths:
       tags: [volumes]
       summary: Put a host into a volume's list
       description: |
+        For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
+
         Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
         guest's first write. If it has had no gateway for a minute, another host can join in its place.
       requestBody:
@@ -1751,6 +1779,7 @@ paths:
         - {name: size_bytes, in: query, description: The size of the image if absent., schema: {$ref: '#/components/schemas/VolumeSize'}}
         - {name: store, in: query, schema: {type: string, minLength: 1, maxLength: 2048}}
         - {name: block_size_bytes, in: query, schema: {$ref: '#/components/schemas/BlockSize'}}
+        - {name: copies, in: query, schema: {$ref: '#/components/schemas/CopyCount'}}
         - {name: min_copies, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 2}}
         - {name: replicas, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 7}}
         - {name: ack_quorum, in: query, schema: {type: integer, format: int32, minimum: 1, maximum: 7}}
@@ -3764,7 +3793,7 @@ components:
       description: |
         | kind | needs, besides `volume` | takes |
         | --- | --- | --- |
-        | `create` | `size_bytes` | `store`, `block_size_bytes`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
+        | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
         | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
         | `snapshot` | `snapshot` | `deadline_seconds` |
         | `delete_snapshot`, `rollback` | `snapshot` | |
@@ -3808,6 +3837,7 @@ components:
           minLength: 1
           maxLength: 2048
         block_size_bytes: {$ref: '#/components/schemas/BlockSize'}
+        copies: {$ref: '#/components/schemas/CopyCount'}
         min_copies: {type: integer, format: int32, minimum: 1, maximum: 2, description: As in `CreateVolumeRequest`.}
         replicas: {type: integer, format: int32, minimum: 1, maximum: 7, description: As in `CreateVolumeRequest`.}
         ack_quorum: {type: integer, format: int32, minimum: 1, maximum: 7, description: As in `CreateVolumeRequest`.}
@@ -4383,6 +4413,7 @@ components:
           type: boolean
           description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
         weight: *storeWeight
+        client_level: {$ref: '#/components/schemas/ClientLevel'}
         few_inodes:
           type: boolean
           description: The file system has so few free inodes that they limit `free_bytes`.
@@ -4832,6 +4863,7 @@ components:
           maximum: 1099511627776
           multipleOf: 4096
         placement: {$ref: '#/components/schemas/PlacementRules'}
+        copies: {$ref: '#/components/schemas/CopyCount'}
         min_copies:
           type: integer
           format: int32
@@ -4926,6 +4958,7 @@ components:
       required: [volume_id, snapshot_id, volume, snapshot]
       additionalProperties: false
       properties:
+        copies: {$ref: '#/components/schemas/CopyCount'}
         volume_id: {$ref: '#/components/schemas/UUID'}
         snapshot_id: {$ref: '#/components/schemas/UUID'}
         volume: {$ref: '#/components/schemas/ID'}
@@ -4998,6 +5031,7 @@ components:
         volume_id: {$ref: '#/components/schemas/UUID'}
         name: {$ref: '#/components/schemas/ID'}
         state: {x-go-type: VolumeState, anyOf: [{$ref: '#/components/schemas/VolumeState'}, {type: string}]}
+        wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
         block_size_bytes:
           description: Absent from servers of older releases.
@@ -5193,6 +5227,7 @@ components:
       required: [action, entry_id, host]
       additionalProperties: false
       properties:
+        client_level: {$ref: '#/components/schemas/ClientLevel'}
         action: {$ref: '#/components/schemas/HostAction'}
         entry_id:
           description: A new random ID for the entry. A request that is repeated with it changes nothing.
@@ -5214,6 +5249,7 @@ components:
       type: object
       additionalProperties: false
       properties:
+        client_level: {$ref: '#/components/schemas/ClientLevel'}
         address: *gatewayAddress
         key: *gatewayKey
         ending:
@@ -5299,29 +5335,30 @@ components:
           format: int64
           description: The number of the list that the change is for.
           minimum: 0
+        client_level: {$ref: '#/components/schemas/ClientLevel'}
         incomplete:
           type: array
           description: |
             Copies to register as incomplete. Each such change gives the list a new number, even if the copies are already incomplete, so that a
             delayed request to register a copy as complete can't take effect.
-          maxItems: 3
+          maxItems: 5
           items: {$ref: '#/components/schemas/UUID'}
         complete:
           type: array
           description: Copies that lack nothing.
-          maxItems: 3
+          maxItems: 5
           items: {$ref: '#/components/schemas/UUID'}
         remove:
           type: array
           description: Copies that are no longer needed. The last complete one is never removed.
-          maxItems: 3
+          maxItems: 5
           items: {$ref: '#/components/schemas/UUID'}
         adopt:
           type: array
           description: |
             Copies that the volume's log names, and that are not in the list, since etcd was restored to an earlier state. Those that a daemon
             has reported are added as incomplete.
-          maxItems: 3
+          maxItems: 5
           items: {$ref: '#/components/schemas/UUID'}
         unlisted:
           type: boolean
@@ -5338,6 +5375,7 @@ components:
           format: int64
           description: Each change of the list gives it another one.
           minimum: 0
+        wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.}
         min_copies:
           type: integer
           format: int32
@@ -5498,6 +5536,26 @@ components:
         emptied:
           type: boolean
           description: The store has nothing of the volume any more.
+    ClientLevel:
+      type: integer
+      format: int32
+      description: Which volumes the caller can maintain. Level 1 knows three copies.
+      minimum: 0
+    CopyCount:
+      type: integer
+      format: int32
+      description: |
+        How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+        origin, and another volume has the `default_copies` of the list of volumes.
+      minimum: 2
+      maximum: 3
+    SetCopyCountRequest:
+      type: object
+      required: [copies]
+      additionalProperties: false
+      properties:
+        copies: {$ref: '#/components/schemas/CopyCount'}
+      example: {copies: 3}
     MoveCopyRequest:
       type: object
       required: [from]
@@ -5516,6 +5574,7 @@ components:
       type: object
       additionalProperties: false
       properties:
+        copies: {$ref: '#/components/schemas/CopyCount'}
         moved:
           type: boolean
           description: The volume's log names another store than its record. The other members are ignored, and the volume stays `unreconciled`.
@@ -5792,6 +5851,7 @@ components:
           type: array
           description: With the parameter `unlisted`. The deleted volumes whose objects are kept for clones.
           items: {$ref: '#/components/schemas/UUID'}
+        default_copies: {type: integer, format: int32, description: How many copies a new volume gets on the cluster's own disks; 2 if absent.}
         default_store:
           type: string
           description: |
@@ -5848,6 +5908,7 @@ components:
             begun a tenure since.
           minimum: 0
           maximum: 9007199254740991
+        client_level: {$ref: '#/components/schemas/ClientLevel'}
         rewrites:
           type: boolean
           description: Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts.

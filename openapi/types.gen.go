@@ -1164,6 +1164,10 @@ type AdoptedOrigin struct {
 	// Checkpoint Only for a deleted volume. Its last checkpoint, which keeps the snapshot for the clone.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
 
+	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+	// origin, and another volume has the `default_copies` of the list of volumes.
+	Copies CopyCount `json:"copies,omitempty,omitzero"`
+
 	// Groups Groups whose members have the owner's rights.
 	Groups []string `json:"groups,omitempty,omitzero"`
 
@@ -1241,6 +1245,9 @@ type AnnounceGatewayRequest struct {
 	// Example: 10.0.0.1:7100
 	Address string `json:"address,omitempty,omitzero"`
 
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
+
 	// Ending The gateway is stopping while it has clients, which wait for the next gateway on this host.
 	Ending bool `json:"ending,omitempty,omitzero"`
 
@@ -1272,6 +1279,9 @@ type ChangeCopiesRequest struct {
 	// grant names the key of the certificate with which the client has connected to this API. If there is no such
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
+
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Complete Copies that lack nothing.
 	Complete []UUID `json:"complete,omitempty,omitzero"`
@@ -1407,6 +1417,9 @@ type ClaimTransferRequest struct {
 // certificate, the grant names no key, and only daemons that serve without TLS accept it.
 type ClientKey = string
 
+// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+type ClientLevel = int32
+
 // Clone defines model for Clone.
 type Clone struct {
 	// Held Whether the volume's gateway keeps the snapshot for it.
@@ -1499,6 +1512,10 @@ type CopyAudit struct {
 	Round int64 `json:"round"`
 }
 
+// CopyCount How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+// origin, and another volume has the `default_copies` of the list of volumes.
+type CopyCount = int32
+
 // CopyDescription What is needed besides a copy's objects to adopt its volume when etcd is lost.
 type CopyDescription struct {
 	// CopyID A UUID in lower-case hexadecimal with dashes.
@@ -1531,6 +1548,9 @@ type CopySet struct {
 
 	// Retired Only for a deleted volume. Clones that are being deleted are left out.
 	Retired *RetiredVolume `json:"retired,omitempty"`
+
+	// WantedCopies How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+	WantedCopies int32 `json:"wanted_copies,omitempty,omitzero"`
 }
 
 // CreateLogRequest Example: {"ack_quorum":2,"capacity_bytes":268435456,"name":"l1","replicas":3}
@@ -1575,6 +1595,10 @@ type CreateVolumeRequest struct {
 
 	// BlockSizeBytes If absent, a clone has that of its origin. Another volume has 512, or 4096 while servers of an older release run.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
+
+	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+	// origin, and another volume has the `default_copies` of the list of volumes.
+	Copies CopyCount `json:"copies,omitempty,omitzero"`
 
 	// ForImport The client is about to import an image. The volume has an `unfinished_import` from the start, until an import has ended.
 	ForImport bool `json:"for_import,omitempty,omitzero"`
@@ -2316,7 +2340,7 @@ type JobReport struct {
 
 // JobRequest | kind | needs, besides `volume` | takes |
 // | --- | --- | --- |
-// | `create` | `size_bytes` | `store`, `block_size_bytes`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
+// | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
 // | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
 // | `snapshot` | `snapshot` | `deadline_seconds` |
 // | `delete_snapshot`, `rollback` | `snapshot` | |
@@ -2349,6 +2373,10 @@ type JobRequest struct {
 	// Confirms A `recover` without this member changes nothing, and reports `losses`. A second `recover` names the first job here, and
 	// accepts these losses.
 	Confirms UUID `json:"confirms,omitempty,omitzero"`
+
+	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+	// origin, and another volume has the `default_copies` of the list of volumes.
+	Copies CopyCount `json:"copies,omitempty,omitzero"`
 
 	// DeadlineSeconds The job fails unless the snapshot is begun within this time, since the caller will have thawed its file system; 60 if absent. Owners round the remaining time down to whole seconds.
 	DeadlineSeconds int32 `json:"deadline_seconds,omitempty,omitzero"`
@@ -2649,6 +2677,9 @@ type ListHostRequest struct {
 	// another host uses the volume.
 	Action HostAction `json:"action"`
 
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
+
 	// EntryID A new random ID for the entry. A request that is repeated with it changes nothing.
 	EntryID UUID `json:"entry_id"`
 
@@ -2844,6 +2875,9 @@ type OpenLogRequest struct {
 	// grant names the key of the certificate with which the client has connected to this API. If there is no such
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
+
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Clone Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
 	// of an older release would serve an empty disk.
@@ -3281,6 +3315,10 @@ type ReconcileVolumeRequest struct {
 	// Checkpoint The newest checkpoint in the store, from a client that has not opened the volume.
 	Checkpoint string `json:"checkpoint,omitempty,omitzero"`
 
+	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+	// origin, and another volume has the `default_copies` of the list of volumes.
+	Copies CopyCount `json:"copies,omitempty,omitzero"`
+
 	// Deleted The description says that the volume was deleted before its clones.
 	Deleted bool     `json:"deleted,omitempty,omitzero"`
 	Groups  []string `json:"groups,omitempty,omitzero"`
@@ -3650,6 +3688,9 @@ type ReportStoreRequest struct {
 	// Audits The daemon audits copies when an answer asks for it. Daemons of older releases don't.
 	Audits bool `json:"audits,omitempty,omitzero"`
 
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
+
 	// Copies All copies on the disk.
 	Copies []StoredCopy `json:"copies"`
 
@@ -3830,6 +3871,13 @@ type RetiredVolume struct {
 
 	// Clones The IDs of the clones that are left.
 	Clones []UUID `json:"clones"`
+}
+
+// SetCopyCountRequest Example: {"copies":3}
+type SetCopyCountRequest struct {
+	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+	// origin, and another volume has the `default_copies` of the list of volumes.
+	Copies CopyCount `json:"copies"`
 }
 
 // SetLogOwnerRequest What is absent stays as it is.
@@ -4354,6 +4402,9 @@ type Volume struct {
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	VolumeID UUID `json:"volume_id"`
+
+	// WantedCopies How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+	WantedCopies int32 `json:"wanted_copies,omitempty,omitzero"`
 }
 
 // VolumeArrivedRequest defines model for VolumeArrivedRequest.
@@ -4531,6 +4582,9 @@ type VolumeHosts struct {
 type VolumeList struct {
 	// Continue Absent on the last page.
 	Continue string `json:"continue,omitempty,omitzero"`
+
+	// DefaultCopies How many copies a new volume gets on the cluster's own disks; 2 if absent.
+	DefaultCopies int32 `json:"default_copies,omitempty,omitzero"`
 
 	// DefaultStore Where clients should create volumes when the user names no store, as a store's `url`; absent if the servers' operator
 	// has set none.
@@ -5151,6 +5205,7 @@ type UploadVolumeParams struct {
 	SizeBytes        VolumeSize `form:"size_bytes,omitempty" json:"size_bytes,omitempty,omitzero"`
 	Store            string     `form:"store,omitempty" json:"store,omitempty,omitzero"`
 	BlockSizeBytes   BlockSize  `form:"block_size_bytes,omitempty" json:"block_size_bytes,omitempty,omitzero"`
+	Copies           CopyCount  `form:"copies,omitempty" json:"copies,omitempty,omitzero"`
 	MinCopies        int32      `form:"min_copies,omitempty" json:"min_copies,omitempty,omitzero"`
 	Replicas         int32      `form:"replicas,omitempty" json:"replicas,omitempty,omitzero"`
 	AckQuorum        int32      `form:"ack_quorum,omitempty" json:"ack_quorum,omitempty,omitzero"`
@@ -5288,6 +5343,9 @@ type VolumeArrivedJSONRequestBody = VolumeArrivedRequest
 
 // ChangeCopiesJSONRequestBody defines body for ChangeCopies for application/json ContentType.
 type ChangeCopiesJSONRequestBody = ChangeCopiesRequest
+
+// SetCopyCountJSONRequestBody defines body for SetCopyCount for application/json ContentType.
+type SetCopyCountJSONRequestBody = SetCopyCountRequest
 
 // MoveCopyJSONRequestBody defines body for MoveCopy for application/json ContentType.
 type MoveCopyJSONRequestBody = MoveCopyRequest

@@ -24,7 +24,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	got, err := s.store.ReportDisk(ctx, store.ReportDiskRequest{
 		DaemonID: r.DaemonID, Incarnation: uint64(b.Incarnation), Copies: copies, Unreachable: unreachable,
 		Disk: store.Disk{
-			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested, Audits: b.Audits,
+			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested, Audits: b.Audits, ClientLevel: int(b.ClientLevel),
 			SizeBytes: b.SizeBytes, UsedBytes: b.UsedBytes, FreeBytes: b.FreeBytes, Error: b.Error,
 			SlowRate: b.SlowBytesPerSecond, FewInodes: b.FewInodes, Weight: deref(b.Weight), ZeroWeight: b.Weight != nil && *b.Weight == 0,
 		},
@@ -52,12 +52,13 @@ func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequest
 	got, err := s.store.ChangeCopies(ctx, r.Volume, store.ChangeCopiesRequest{
 		Writer: store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: clientKey(ctx, b.ClientKey)},
 		Number: b.Number, Adopt: b.Adopt, Incomplete: b.Incomplete, Complete: b.Complete, Remove: b.Remove, Add: b.Add, Unlisted: b.Unlisted,
+		ClientLevel: int(b.ClientLevel),
 	})
 	if err != nil {
 		return nil, err
 	}
 	return openapi.ChangeCopies200JSONResponse{
-		Number: got.Number, MinCopies: int32(got.MinCopies), Copies: volumeCopies(got.Copies), Origins: volumeCopies(got.Origins),
+		Number: got.Number, WantedCopies: int32(got.Wanted), MinCopies: int32(got.MinCopies), Copies: volumeCopies(got.Copies), Origins: volumeCopies(got.Origins),
 		NoDisk: got.NoDisk, Grant: got.Grant, Retired: retired(s.store.View().KeptFor(r.Volume)),
 	}, nil
 }
@@ -69,6 +70,14 @@ func (s volumeOps) MoveCopy(ctx context.Context, r volumeops.MoveCopyRequestObje
 		return nil, err
 	}
 	return volumeops.MoveCopy202JSONResponse(operator(task)), nil
+}
+
+// SetCopyCount implements volumeops.StrictServerInterface.
+func (s volumeOps) SetCopyCount(ctx context.Context, r volumeops.SetCopyCountRequestObject) (volumeops.SetCopyCountResponseObject, error) {
+	if err := s.store.SetCopyCount(ctx, r.Volume, int(r.Body.Copies)); err != nil {
+		return nil, err
+	}
+	return volumeops.SetCopyCount204Response{}, nil
 }
 
 func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {

@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
-// copyAlarms returns the alarms about volumes with fewer than two complete copies on the cluster's own disks: unavailable has those without any.
+// copyAlarms returns the alarms about volumes with too few complete copies on the cluster's own disks: unavailable has those without any.
 func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 	all := view.WeakCopies()
 	for _, w := range all {
@@ -38,12 +38,12 @@ func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 			detail = fmt.Sprintf("%s: no copy that can be read has all its objects (%s): each object is repaired from any copy that has it, so start the agents that are down, "+
 				"and do not give their disks up; `graven volume check` lists the objects that no copy has", w.Title, why)
 		case lacking:
-			detail = fmt.Sprintf("%s has only one complete copy, on %s (%s): the missing objects are being copied", w.Title, at[0], why)
+			detail = fmt.Sprintf("%s has only %s (%s): the missing objects are being copied", w.Title, completeText(at, w.Wanted), why)
 		case len(at) == 0:
 			kind = openapi.AlarmVolumeUnavailable
 			detail = fmt.Sprintf("%s: no complete copy can be read (%s): start these agents again, or let others have their disks (`graven store release`)", w.Title, why)
 		default:
-			detail = fmt.Sprintf("%s has only one complete copy, on %s%s: %s", w.Title, at[0], prefixed(" (", why, ")"), copyRemedy(&w, filling))
+			detail = fmt.Sprintf("%s has only %s%s: %s", w.Title, completeText(at, w.Wanted), prefixed(" (", why, ")"), copyRemedy(&w, filling))
 		}
 		a := newAlarm(kind, detail)
 		a.VolumeID, a.Volume, a.LogID, a.causes, a.inUse = w.VolumeID, w.Name, w.LogID, causes, w.Served
@@ -56,7 +56,15 @@ func copyAlarms(view *store.View) (unavailable, weak []alarm) {
 	return withClones(unavailable, all), withClones(weak, all)
 }
 
-// copyRemedy says what gives the volume a second copy.
+// completeText says which daemons have the complete copies of a degraded volume.
+func completeText(at []string, wanted int) string {
+	if len(at) == 1 {
+		return "one complete copy, on " + at[0]
+	}
+	return fmt.Sprintf("%d of %d complete copies, on %s", len(at), wanted, strings.Join(at, " and "))
+}
+
+// copyRemedy says what gives the volume another copy.
 func copyRemedy(w *store.WeakCopies, filling bool) string {
 	switch {
 	case w.LogID == "":
@@ -65,6 +73,8 @@ func copyRemedy(w *store.WeakCopies, filling bool) string {
 		return "another one is being filled"
 	case w.NoDisk != "":
 		return "start the other agent again, or make room for another copy: " + w.NoDisk
+	case w.Wanted > 2 && len(w.Copies) < w.Wanted:
+		return "its gateway, or an agent of 0.9.0 or later with a copy, adds another one"
 	}
 	return "its gateway adds another one if the other agent does not return"
 }

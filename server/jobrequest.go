@@ -18,7 +18,7 @@ const defaultDeadline = 60
 
 // membersOf returns the members of a request that a kind of job needs, and those that it takes besides.
 func membersOf(kind openapi.JobKind) (needs, takes []string, known bool) {
-	const ofNewVolumes = "block_size_bytes min_copies replicas ack_quorum log_capacity_bytes placement"
+	const ofNewVolumes = "block_size_bytes copies min_copies replicas ack_quorum log_capacity_bytes placement"
 	m, known := map[openapi.JobKind][2]string{
 		openapi.JobCreate:         {"size_bytes", "store " + ofNewVolumes},
 		openapi.JobClone:          {"from", "size_bytes " + ofNewVolumes},

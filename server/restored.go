@@ -16,6 +16,7 @@ func (s volumeOps) ReconcileVolume(ctx context.Context, r volumeops.ReconcileVol
 	b := r.Body
 	found := store.StoredVolume{
 		Moved: b.Moved, Name: b.Name, BlockSize: int(b.BlockSizeBytes), Ownership: store.Ownership{Owner: b.Owner, Groups: b.Groups}, IsClone: b.IsClone, Deleted: b.Deleted, Checkpoint: b.Checkpoint,
+		Copies: int(b.Copies),
 	}
 	for _, h := range b.Holds {
 		found.Holds = append(found.Holds, store.Hold{CloneID: h.CloneID, SnapshotID: h.SnapshotID, Snapshot: h.Snapshot, OriginID: h.OriginID})

@@ -54,6 +54,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes/{volume}/report", api.ReportVolume)
 	r.Post("/v1/volumes/{volume}/copies", api.ChangeCopies)
 	r.Post("/v1/volumes/{volume}/copies/move", volumeAPI.MoveCopy)
+	r.Put("/v1/volumes/{volume}/copies/count", volumeAPI.SetCopyCount)
 	r.Post("/v1/volumes/{volume}/move", api.MoveVolume)
 	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)
 	r.Post("/v1/volumes/{volume}/flattened", volumeAPI.VolumeFlattened)

@@ -43,7 +43,7 @@ func adoption(a *openapi.Adoption) *store.Adoption {
 	for _, o := range a.Origins {
 		out.Origins = append(out.Origins, store.AdoptedOrigin{
 			VolumeOrigin: store.VolumeOrigin{VolumeID: o.VolumeID, SnapshotID: o.SnapshotID, Volume: o.Volume, Snapshot: o.Snapshot},
-			Checkpoint:   o.Checkpoint, Ownership: store.Ownership{Owner: o.Owner, Groups: o.Groups},
+			Checkpoint:   o.Checkpoint, Copies: int(o.Copies), Ownership: store.Ownership{Owner: o.Owner, Groups: o.Groups},
 		})
 	}
 	return out

@@ -20,7 +20,7 @@ func (s *Server) ListVolumes(_ context.Context, r openapi.ListVolumesRequestObje
 	}
 	items, rev := s.store.View().VolumesWhere(last, n+1, s.narrowing(r.Params.Search, r.Params.Troubled).volume)
 	items, next := cut(items, n, func(v *store.Volume) string { return v.Name })
-	body := openapi.VolumeList{Items: make([]openapi.Volume, len(items)), Continue: next, DefaultStore: s.defaultStore()}
+	body := openapi.VolumeList{Items: make([]openapi.Volume, len(items)), Continue: next, DefaultStore: s.defaultStore(), DefaultCopies: int32(s.store.DefaultCopies())}
 	for i := range items {
 		body.Items[i] = volume(&items[i])
 	}
@@ -82,7 +82,7 @@ func (s *Server) CreateVolume(ctx context.Context, r openapi.CreateVolumeRequest
 	if err == nil && v == nil {
 		v, err = create(ctx, s, log, func(l store.CreateLogRequest) (*store.Volume, error) {
 			return s.store.CreateVolume(ctx, store.CreateVolumeRequest{
-				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
+				Name: b.Name, From: snapshotOf(b.From), SizeBytes: b.SizeBytes, Stores: storeStores(b.Stores), Copies: int(b.Copies), MinCopies: int(b.MinCopies), Exclude: b.Placement.Exclude, Log: l,
 				BlockSize: int(b.BlockSizeBytes),
 				Adopt:     adoption(b.Adopt),
 				ForImport: b.ForImport,
@@ -215,7 +215,7 @@ func volume(v *store.Volume) openapi.Volume {
 		}
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
-	out.Copies, out.Hosts = volumeCopies(v.Copies), hostEntries(v.Hosts, nil)
+	out.Copies, out.WantedCopies, out.Hosts = volumeCopies(v.Copies), int32(v.WantedCopies), hostEntries(v.Hosts, nil)
 	out.Unreconciled, out.Differences = v.Unreconciled, differences(v.Differences)
 	out.Adopting, out.Origins = v.Adopting, originCopies(v.Origins)
 	for i, st := range v.Stores {

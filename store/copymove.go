@@ -144,7 +144,7 @@ func (t *tables) whyImmovable(volumeID string) string {
 			return why
 		}
 	}
-	if len(set.Copies) != newCopies {
+	if len(set.Copies) != set.Wanted() {
 		return "a copy is being added or removed"
 	}
 	return t.whyBusy(volumeID)

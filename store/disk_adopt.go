@@ -73,7 +73,7 @@ func (v *View) CopyVolume(volumeID, copyID string) (vol Volume, minCopies int, o
 		return vol, 0, false
 	}
 	if retired := v.t.retired[volumeID]; retired != nil {
-		vol = Volume{VolumeID: volumeID, Name: retired.Name, State: VolumeDeleting, ClonedFrom: v.t.clonedFrom(volumeID, retired.Origin)}
+		vol = Volume{VolumeID: volumeID, Name: retired.Name, State: VolumeDeleting, WantedCopies: set.Wanted(), ClonedFrom: v.t.clonedFrom(volumeID, retired.Origin)}
 		vol.Log.Owner, vol.Log.Groups = set.Owner, set.Groups
 		return vol, set.MinCopies, true
 	}

@@ -29,7 +29,7 @@ func (v *View) copiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 			if _, removed := t.unneeded[r.DaemonID][c.CopyID]; removed {
 				lacking -= c.Bytes
 			}
-		case slices.Contains(before, c.CopyID) && len(set.Copies) > newCopies && !t.yields(set, c.CopyID):
+		case slices.Contains(before, c.CopyID) && len(set.Copies) > set.Wanted() && !t.yields(set, c.CopyID):
 			ids, lacking = append(ids, c.CopyID), lacking-c.Bytes
 		case c.Bytes > 0:
 			others = append(others, c)
@@ -92,5 +92,5 @@ func (t *tables) canEvict(stored StoredCopy) bool {
 	r := t.placementRequest(&set, 1, placementHints{})
 	r.ReplicaBytes = max(r.ReplicaBytes, stored.Bytes)
 	_, err := t.notFullIndex.Place(r, 0)
-	return len(set.Copies) == newCopies && err == nil
+	return len(set.Copies) == set.Wanted() && err == nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -151,6 +152,7 @@ type opening struct {
 	keepsClones bool           // see protectWaitingClones
 	clonesIf    []clientv3.Cmp // see protectWaitingClones
 	lockIf      []clientv3.Cmp // see passLock
+	copiesIf    []clientv3.Cmp // see protectCopies
 }
 
 func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
@@ -168,7 +170,7 @@ func (s *Store) tryOpen(ctx context.Context, o *opening) (*OpenAnswer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := o.req.mayOpen(l, owner); err != nil {
+	if err := cmp.Or(o.req.mayOpen(l, owner), s.protectCopies(ctx, o, owner)); err != nil {
 		return nil, err
 	}
 	if o.ident, err = s.identityIn(ctx, l.asOf); err != nil {
@@ -251,7 +253,7 @@ func (s *Store) commitOpen(ctx context.Context, o *opening, l *logEntries, owner
 		return nil, err
 	}
 	_, ok, err := s.commit(ctx,
-		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, o.lockIf, rememberIf),
+		slices.Concat(o.unchanged(l), owner.unchanged(), hostsIf, o.clonesIf, o.lockIf, o.copiesIf, rememberIf),
 		slices.Concat([]clientv3.Op{journalOp, put(l.log.Key, rec), put(l.writer.Key, writer, clientv3.WithLease(o.lease))}, hostsOps, rememberOp))
 	if errors.Is(err, etcd.ErrLeaseLost) {
 		s.etcd.RevokeLease(ctx, o.lease) // it may be the lost one
@@ -292,7 +294,7 @@ func (o *opening) next(l *logEntries) (schema.LogRecord, schema.WriterRecord, er
 	if rec.TakesJobs = o.req.TakesJobs; o.host == nil {
 		rec.LostGateway, rec.Rewritten = unclosedGateway(&l.rec), o.rewrites() || l.rec.RewrittenIn(o.ident.generation)
 	}
-	rec.Writer, rec.TTLSeconds = &w, int64(o.ttl/time.Second)
+	rec.Writer, rec.WriterLevel, rec.TTLSeconds = &w, o.req.ClientLevel, int64(o.ttl/time.Second)
 	o.beginTenure(l, &rec)
 	return rec, schema.WriterRecord{Header: schema.NewHeader(), Writer: w, TTLSeconds: rec.TTLSeconds, KeepsClones: o.keepsClones}, nil
 }

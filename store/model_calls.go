@@ -159,6 +159,8 @@ type OpenLogRequest struct {
 	// Rewrites is set by a command that changes the contents of the volume's disk; see
 	// VolumeHosts.Rewritten.
 	Rewrites bool `json:"rewrites,omitempty"`
+	// ClientLevel says which volumes the caller can maintain. Level 1 knows three copies.
+	ClientLevel int `json:"client_level,omitempty"`
 	// TakesJobs has the kinds of jobs that a gateway claims, separated by commas.
 	TakesJobs string `json:"takes_jobs,omitempty"`
 	// Recovering is set by an agent that opens the log to recover it. A client can open the log

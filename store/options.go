@@ -86,6 +86,8 @@ type Options struct {
 	// FullPercent is the usage above which a store disk is nearly full. Such a disk raises an
 	// alarm, and copies move to other disks. 1 to 100; [DefaultFullPercent] if zero.
 	FullPercent int
+	// VolumeCopies is how many copies new volumes have on store disks: 2 or 3; 2 if zero.
+	VolumeCopies int
 	// AllowDowngrade keeps etcd readable for servers of the previous release, so that one of them
 	// can start when no server of this release runs. Servers of still older releases, which destroy
 	// clones, are then not refused either.
@@ -154,6 +156,9 @@ func (o Options) validate() error {
 	}
 	if o.JournalEntries < 1 {
 		return invalid("JournalEntries", "must be positive")
+	}
+	if err := checkCopyCount("VolumeCopies", o.VolumeCopies); err != nil {
+		return err
 	}
 	if o.FullPercent < 0 || o.FullPercent > 100 {
 		return invalid("FullPercent", "must be 1 to 100, not %d", o.FullPercent)

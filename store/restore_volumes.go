@@ -23,6 +23,8 @@ type StoredVolume struct {
 	IsClone bool
 	// Deleted says that only its clones need the volume's objects.
 	Deleted bool
+	// Copies is the number of copies in the description; 0 for two.
+	Copies int
 	// Holds has the clones for which the volume keeps snapshots.
 	Holds []Hold
 	// Checkpoint names the newest checkpoint of a volume that can't be opened; otherwise it is "".
@@ -30,7 +32,7 @@ type StoredVolume struct {
 }
 
 func (f *StoredVolume) check() error {
-	var errs []error
+	errs := []error{checkCopyCount("copies", f.Copies)}
 	if f.Name != "" {
 		errs = append(errs, checkLogName(f.Name), f.checkIfSet())
 	}
@@ -170,7 +172,11 @@ func (s *Store) tryReconcile(ctx context.Context, v *volumeEntries, l *logEntrie
 	}
 	rec := found.compare(&v.rec, &l.rec, blockSize)
 	rec.Generation = id.generation
-	c := setChange{[]clientv3.Cmp{v.volume.Unchanged(), r.entry.Unchanged()}, []clientv3.Op{put(r.entry.Key, rec)}}
+	c, err := s.restoreCopyCount(ctx, v, found.Copies)
+	if err != nil {
+		return false, err
+	}
+	c.cmps, c.ops = append(c.cmps, v.volume.Unchanged(), r.entry.Unchanged()), append(c.ops, put(r.entry.Key, rec))
 	if found.Checkpoint != "" && !found.Moved && l.writerRec == nil {
 		report, err := decodeIf[schema.VolumeReportRecord](l.extra[0])
 		if err != nil {

@@ -20,7 +20,7 @@ const (
 	// jobsLevel is the first level whose servers know jobs, and read schema.LockedVersion. Level 3
 	// is the first that reads schema.GuardedVersion.
 	jobsLevel = 4
-	// spreadLevel is the first level whose servers know moves of copies.
+	// spreadLevel is the first level whose servers know moves of copies, and read schema.SpreadVersion.
 	spreadLevel = 4
 	// serverLevel is the level of this release.
 	serverLevel = 4

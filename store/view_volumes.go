@@ -84,6 +84,9 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out := publicVolume(id, v.rec, t.log(v.rec.LogID, l))
 	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
+	if set := t.sets[id]; set != nil {
+		out.WantedCopies = set.Wanted()
+	}
 	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.InGeneration(t.generation).Entries
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)

@@ -62,6 +62,8 @@ type Volume struct {
 	Import *UnfinishedImport
 	// Copies are the volume's copies on store disks; nil if the volume uses another object store.
 	Copies []VolumeCopy
+	// WantedCopies is how many such copies the volume shall have.
+	WantedCopies int
 	// Origins are the volumes from which this volume descends, and whose copies it also reads.
 	Origins []OriginCopies
 	// Hosts has the host that serves the volume, or two hosts during a live migration.

@@ -36,6 +36,8 @@ type AdoptedOrigin struct {
 	// Checkpoint is the last checkpoint of a deleted volume, and Ownership has its last owners.
 	Checkpoint string
 	Ownership
+	// Copies is the number of a deleted volume's copies; 0 for two.
+	Copies int
 }
 
 // etcd allows a transaction 128 comparisons and 128 writes. A nested transaction counts as one
@@ -210,6 +212,7 @@ func (s *Store) adoptOrigins(ctx context.Context, c *adoptionChange, v *volumeCr
 		}
 		set := v.copies.InGeneration(generation)
 		set.Owner, set.Groups = o.Owner, o.Groups
+		set.Want(min(o.Copies, schema.MaxWanted))
 		if err := s.adoptObjects(ctx, c, v, o.VolumeID, set); err != nil {
 			return err
 		}
@@ -226,15 +229,18 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 	if !v.rec.UsesStoreDisks() {
 		return nil
 	}
+	if err := s.view.checkServersFor(&set); err != nil {
+		return err
+	}
 	daemons, found, err := s.remaining(ctx, s.view.unlistedOf(id))
 	switch {
 	case err != nil:
 		return err
 	case len(found) == 0:
 		return fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
-	case len(found) > maxCopies:
+	case len(found) > set.Most():
 		return &messageError{ErrConflict, fmt.Sprintf("volume %s has %d copies, %s, and can be adopted with %d at most: remove the oldest with `graven store remove`",
-			id, len(found), describeCopies(found), maxCopies)}
+			id, len(found), describeCopies(found), set.Most())}
 	}
 	for _, d := range daemons { // origins share daemons
 		if len(c.cmps) < maxComparedDaemons && !slices.ContainsFunc(c.cmps, func(have clientv3.Cmp) bool { return bytes.Equal(have.KeyBytes(), d.KeyBytes()) }) {

@@ -21,7 +21,7 @@ func TestAdoptCloneOfManyDeletedOrigins(t *testing.T) {
 			}
 			if name == "disks" {
 				r.Stores[0].URL = ClusterStore
-				for _, d := range withDisks(t, s, maxCopies) {
+				for _, d := range withDisks(t, s, newCopies+1) {
 					for _, id := range ids {
 						d.Copies = append(d.Copies, StoredCopy{CopyID: uuid.NewString(), VolumeID: id})
 					}

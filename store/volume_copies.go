@@ -12,9 +12,9 @@ import (
 const ClusterStore = schema.ClusterStore
 
 const (
-	newCopies = 2 // of a new volume
-	// maxCopies is the maximum number of copies of a volume, including a copy that is being added.
-	maxCopies = 3
+	newCopies = schema.DefaultCopies
+	// maxCopies is the maximum number of copies of any volume, including copies that are being added.
+	maxCopies = 2*schema.MaxWanted - 1
 )
 
 // CopyState says whether a copy can be used.

@@ -14,6 +14,7 @@ import (
 // CopySet answers ChangeCopies.
 type CopySet struct {
 	Number    int64
+	Wanted    int
 	MinCopies int
 	Copies    []VolumeCopy
 	// Origins has the copies of the volumes from which this one was cloned.
@@ -117,7 +118,7 @@ func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &CopySet{Number: c.set.Number, MinCopies: c.set.MinCopies, NoDisk: c.noDisk}
+	out := &CopySet{Number: c.set.Number, Wanted: c.set.Wanted(), MinCopies: c.set.MinCopies, NoDisk: c.noDisk}
 	var snapshots map[string]string
 	out.Copies, out.Origins, snapshots = s.view.copiesWithOrigins(use.volumeID, c.set, use.origin)
 	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), Owners: use.owners, ClientKey: use.key}
@@ -170,13 +171,13 @@ func (v *View) copiesWithOrigins(id string, set *schema.CopySetRecord, o *Volume
 	return own, origins[:min(len(origins), grant.MaxCopies-len(own))], snapshots
 }
 
-// maxOrigins is the maximum depth of a chain of clones. A grant must name one copy of each origin,
+// maxOrigins is the maximum depth of a chain of clones with two copies. A grant must name one copy of each origin,
 // and all copies of the volume itself.
-const maxOrigins = grant.MaxCopies - maxCopies - 1
+const maxOrigins = grant.MaxCopies - 2*newCopies
 
 // checkOrigins returns an error if a clone's gateway could not read all volumes from which it was
 // cloned.
-func (v *View) checkOrigins(o *VolumeOrigin) error {
+func (v *View) checkOrigins(o *VolumeOrigin, set *schema.CopySetRecord) error {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	n := 0
@@ -185,8 +186,8 @@ func (v *View) checkOrigins(o *VolumeOrigin) error {
 		seen[at.VolumeID] = true
 		n++
 	}
-	if n > maxOrigins {
-		return invalid("from", "must not be a clone of a clone, and so on, over more than %d volumes: copy the snapshot (`graven volume export %s@%s | graven volume create NAME --from -`)", maxOrigins, o.Volume, o.Snapshot)
+	if most := grant.MaxCopies - set.Most() - 1; n > most {
+		return invalid("from", "must not be a clone of a clone, and so on, over more than %d volumes: copy the snapshot (`graven volume export %s@%s | graven volume create NAME --from -`)", most, o.Volume, o.Snapshot)
 	}
 	return nil
 }

@@ -27,6 +27,8 @@ type ChangeCopiesRequest struct {
 	// Unlisted asks for the copies that daemons have reported, if the cluster does not know the
 	// volume.
 	Unlisted bool
+	// ClientLevel is as in [OpenLogRequest].
+	ClientLevel int
 }
 
 func (r *ChangeCopiesRequest) changes() bool {
@@ -100,6 +102,9 @@ func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []schema.CopyRecord) 
 
 // tryChangeCopies makes the change, and returns nil if it has to be tried again.
 func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEntries, set *schema.CopySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
+	if err := checkClientLevel(r.ClientLevel, v.rec.Name, set); err != nil {
+		return nil, err
+	}
 	if r.Number != set.Number {
 		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.rec.Name, set.Number, r.Number, ErrConflict)
 	}
@@ -151,7 +156,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	if !r.Add {
 		return nil
 	}
-	if n := len(c.set.Copies); n >= maxCopies {
+	if n := len(c.set.Copies); n >= c.set.Most() {
 		c.noDisk = fmt.Sprintf("the volume has %d copies: remove one first", n)
 		return nil
 	}

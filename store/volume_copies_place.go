@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,14 +21,20 @@ import (
 type NoDiskError struct {
 	Disks  []string // the daemons that offer a disk
 	CutOff []string // the daemons whose disks are unreachable
+	Wanted int      // the volume's number of copies; two if zero
 	Err    *placement.NoPlacementError
 }
 
 func (e *NoDiskError) Error() string {
-	const wanted = "a volume on the cluster's own disks has two copies on different hosts"
+	wanted := "a volume on the cluster's own disks has two copies on different hosts"
+	if e.Wanted > newCopies {
+		wanted = fmt.Sprintf("the volume needs %d copies on different hosts", e.Wanted)
+	}
 	switch {
 	case len(e.Disks) == 0:
 		return wanted + ", and no agent offers a disk: start agents with --store-dir"
+	case e.Err.Rule == placement.RuleDaemons && len(e.Disks) > 1:
+		return fmt.Sprintf("%s, and only the agents %s offer a disk: start one on another host with --store-dir", wanted, listNames(e.Disks))
 	case e.Err.Rule == placement.RuleDaemons:
 		return fmt.Sprintf("%s, and only the agent %s offers a disk: start one on another host with --store-dir", wanted, e.Disks[0])
 	case e.Err.Rule == placement.RuleFailureDomain:
@@ -112,7 +119,7 @@ func (t *tables) place(set *schema.CopySetRecord, n int, w placementHints) ([]st
 		ids, err = t.diskIndex.Place(r, rand.Uint64())
 	}
 	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
-		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disks)), CutOff: t.unreachableDisks(), Err: e}
+		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disks)), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e}
 	}
 	return ids, err
 }
@@ -171,14 +178,16 @@ func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, generation u
 	if err := s.view.noOlderServers(); err != nil {
 		return nil, clientv3.Op{}, err
 	}
-	if err := s.view.checkOrigins(v.rec.Origin); err != nil {
+	usual, set := schema.CopySetRecord{MinCopies: 1, WantedCopies: s.DefaultCopies()}, v.copies
+	if v.rec.Origin != nil {
+		usual = s.view.copySetOf(v.rec.Origin.VolumeID)
+	}
+	set.MinCopies, set.WantedCopies = cmp.Or(set.MinCopies, usual.MinCopies), cmp.Or(set.WantedCopies, usual.WantedCopies)
+	set = set.InGeneration(generation)
+	if err := cmp.Or(s.view.checkServersFor(&set), s.view.checkOrigins(v.rec.Origin, &set)); err != nil {
 		return nil, clientv3.Op{}, err
 	}
-	set := v.copies.InGeneration(generation)
-	if v.rec.Origin != nil && v.copies.MinCopies == 0 {
-		set.MinCopies = s.view.minCopies(v.rec.Origin.VolumeID)
-	}
-	added, _, err := s.view.placeCopies(&set, newCopies, v.placementHints) // they are empty
+	added, _, err := s.view.placeCopies(&set, set.Wanted(), v.placementHints) // they are empty
 	if err != nil {
 		return nil, clientv3.Op{}, err
 	}
@@ -190,11 +199,11 @@ func (s *Store) firstCopies(ctx context.Context, v *volumeCreation, generation u
 	return cmps, put(schema.PrefixCopies+v.id, set), err
 }
 
-func (v *View) minCopies(volumeID string) int {
+func (v *View) copySetOf(volumeID string) schema.CopySetRecord {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	if set := v.t.sets[volumeID]; set != nil {
-		return max(1, set.MinCopies)
+		return *set
 	}
-	return 1
+	return schema.CopySetRecord{}
 }

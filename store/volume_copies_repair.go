@@ -48,7 +48,7 @@ func (t *tables) originNeedsGateway(id string) bool {
 		}
 		seen[o.VolumeID] = true
 		retired, rec := t.retired[o.VolumeID], t.sets[o.VolumeID]
-		if retired != nil && rec != nil && len(retired.Clones) > 0 && slices.Min(retired.Clones) == id {
+		if retired != nil && rec != nil && len(retired.Clones) > 0 && slices.Min(retired.Clones) == id && rec.ClientLevel() == 0 {
 			if set := rec.InGeneration(t.generation); t.needsGateway(&set, false) {
 				return true
 			}
@@ -59,13 +59,13 @@ func (t *tables) originNeedsGateway(id string) bool {
 
 // repairDaemon returns the daemon that repairs a copy set: the first by ID that has an available
 // complete copy, or any available copy if no copy is known to be complete. Draining daemons come
-// last.
+// last. A daemon of an older release may be unable to.
 func (t *tables) repairDaemon(set *schema.CopySetRecord) string {
 	complete, best, draining := set.CompleteCopies(), "", true
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, daemonID := t.copyState(c)
-		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete {
+		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete || t.disks[daemonID].rec.ClientLevel < set.ClientLevel() {
 			continue
 		}
 		late := state == CopyDraining
@@ -76,7 +76,7 @@ func (t *tables) repairDaemon(set *schema.CopySetRecord) string {
 	return best
 }
 
-// needsGateway reports whether a gateway could bring the volume closer to two complete, available
+// needsGateway reports whether a gateway could bring the volume closer to its number of complete, available
 // copies. A volume that was never opened has no objects, so its copies are complete.
 func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
 	good, wanted := 0, false
@@ -94,10 +94,10 @@ func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool 
 			wanted = true
 		}
 	}
-	if good >= newCopies {
+	if good >= set.Wanted() {
 		return len(set.Copies) > good // the others can be removed
 	}
-	if !wanted && len(set.Copies) >= newCopies {
+	if !wanted && len(set.Copies) >= set.Wanted() {
 		return false
 	}
 	_, err := t.place(set, 1, placementHints{})

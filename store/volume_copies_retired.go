@@ -50,7 +50,7 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 		if len(found) == 0 {
 			return &copyChange{set: &set}, nil
 		}
-		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: found}
+		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: found, ClientLevel: set.ClientLevel()}
 	}
 	l.extra = es[1:]
 	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: retired.Name}}, l, &set, r)
@@ -73,7 +73,7 @@ func (v *View) movedCopies(id string, set *schema.CopySetRecord) (ids []string) 
 		}
 	}
 	slices.Sort(ids)
-	return ids[:min(len(ids), maxCopies)]
+	return ids[:min(len(ids), set.Most())]
 }
 
 // cloneServedBy returns the log of the volume that this writer serves, if that volume descends from

@@ -7,7 +7,7 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// WeakCopies is a degraded volume: fewer than two of its copies are complete and available.
+// WeakCopies is a degraded volume: too few of its copies are complete and available.
 type WeakCopies struct {
 	VolumeID string
 	// Title names the volume, which may have been deleted before its clones.
@@ -16,6 +16,7 @@ type WeakCopies struct {
 	Name, LogID string
 	Served      bool
 	Copies      []VolumeCopy
+	Wanted      int
 	// Known says whether any copy is known to be complete. After a restore of etcd, a gateway has
 	// to find out.
 	Known bool
@@ -29,7 +30,7 @@ type WeakCopies struct {
 // AtHand reports whether the copy is available.
 func (c *VolumeCopy) AtHand() bool { return c.State == CopyOK || c.State == CopyDraining }
 
-// WeakCopies returns the volumes that have fewer than two complete, available copies, sorted by
+// WeakCopies returns the volumes that have too few complete, available copies, sorted by
 // title. A copy with missing objects does not count. Volumes that no gateway has opened are
 // omitted, because they have no objects yet.
 func (v *View) WeakCopies() []WeakCopies {
@@ -38,10 +39,10 @@ func (v *View) WeakCopies() []WeakCopies {
 	var out []WeakCopies
 	for id, rec := range v.t.sets {
 		set := rec.InGeneration(v.t.generation)
-		if v.t.completeAndAvailable(&set) >= newCopies {
+		if v.t.completeAndAvailable(&set) >= set.Wanted() {
 			continue
 		}
-		weak := WeakCopies{VolumeID: id, Title: v.t.titleOfVolume(id), Known: set.CompleteCopies() > 0}
+		weak := WeakCopies{VolumeID: id, Title: v.t.titleOfVolume(id), Wanted: set.Wanted(), Known: set.CompleteCopies() > 0}
 		if vol := v.t.volumes[id]; vol != nil && vol.rec != nil {
 			weak.LogID = vol.rec.LogID
 			l := v.t.logs[weak.LogID]

@@ -27,6 +27,9 @@ type CreateVolumeRequest struct {
 	// MinCopies is how many copies on store disks must have a write before the log is trimmed. With
 	// 0, a clone inherits its origin's value, and any other volume gets 1.
 	MinCopies int
+	// Copies is how many copies the volume has on store disks. With 0, a clone has as many as its origin, and
+	// another volume has [Store.DefaultCopies].
+	Copies int `json:",omitempty"`
 	// ForImport marks the new volume as having an unfinished import.
 	ForImport bool
 	// Exclude has the daemons on which the initial copies must not be placed.
@@ -56,7 +59,7 @@ func (s *Store) CreateVolume(ctx context.Context, r CreateVolumeRequest) (*Volum
 	v := volumeCreation{id: cmp.Or(id, uuid.NewString()), from: r.From, blockSize: r.BlockSize, rec: schema.VolumeRecord{
 		Header: schema.NewHeader(), Name: r.Name, SizeBytes: r.SizeBytes, Stores: r.Stores, CreatedAt: time.Now().UTC(),
 		InitialFormat: NewVolumeFormat, ForImport: r.ForImport && r.From == nil,
-	}, copies: schema.CopySetRecord{MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, placementHints: placementHints{exclude: r.Exclude}}
+	}, copies: schema.CopySetRecord{WantedCopies: r.Copies, MinCopies: r.MinCopies, FailureDomain: r.Log.Placement.FailureDomain, Labels: r.Log.Placement.Labels}, placementHints: placementHints{exclude: r.Exclude}}
 	if r.Adopt != nil {
 		if err := s.beginAdoption(ctx, &v, r.Adopt); err != nil {
 			return nil, err
@@ -94,6 +97,12 @@ func (r *CreateVolumeRequest) check() error {
 	}
 	if len(r.Stores) != 1 {
 		return invalid("stores", "must be one store, not %d", len(r.Stores))
+	}
+	if err := checkCopyCount("copies", r.Copies); err != nil {
+		return err
+	}
+	if r.Copies != 0 && r.Stores[0].URL != ClusterStore {
+		return invalid("copies", "is only for volumes with the store %s", ClusterStore)
 	}
 	if r.MinCopies != 0 && r.Stores[0].URL != ClusterStore {
 		return invalid("min_copies", "is only for volumes with the store %s", ClusterStore)
@@ -178,6 +187,9 @@ func (s *Store) volumeOf(ctx context.Context, log *Log) (*Volume, error) {
 	}
 	out := publicVolume(v.id, &v.rec, *log)
 	out.ModRevision, out.Copies = v.volume.ModRevision, s.view.volumeCopies(v.id)
+	if set := s.view.copySetOf(v.id); out.Copies != nil {
+		out.WantedCopies = set.Wanted()
+	}
 	out.BlockSize, err = s.readBlockSize(ctx, v.id)
 	return &out, err
 }

@@ -188,6 +188,9 @@ func (s *Store) beginMove(ctx context.Context, v *volumeEntries, l *logEntries, 
 	for _, r := range l.rec.Replicas {
 		copies.prefer = append(copies.prefer, r.DaemonID)
 	}
+	if err := l.checkWriterLevel(v, &schema.CopySetRecord{WantedCopies: s.DefaultCopies()}); err != nil {
+		return nil, err
+	}
 	moreCmps, placed, err := s.firstCopies(ctx, copies, ident.generation)
 	change.cmps, change.ops = append(change.cmps, moreCmps...), append(change.ops, placed)
 	return change, err

@@ -73,7 +73,7 @@ func TestNewHostGetsItsShare(t *testing.T) {
 	}
 	t.Logf("disks %.3f, pools %.3f\n%s", disks, pools, h.graven("operator", "ls"))
 	for i := range volumes {
-		h.graven("volume", "snapshot", "create", fmt.Sprint("v", i), "s")
+		h.graven("volume", "snapshot", "create", fmt.Sprint("v", i, "@s"))
 		if !strings.HasPrefix(h.graven("volume", "export", fmt.Sprint("v", i, "@s"), "--format", "raw"), string(data)) {
 			t.Errorf("volume v%d has changed", i)
 		}

@@ -179,6 +179,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 		BlockSizeBytes: cmp.Or(v.about.BlockSize, format.BlockSize), // the only one of releases without descriptions
 		Replicas:       v.about.Replicas, AckQuorum: v.about.AckQuorum, LogCapacityBytes: v.about.LogBytes,
 	}}
+	s.Request.Copies = v.about.Copies
 	if v.about.MinCopies > 1 {
 		s.Request.MinCopies = v.about.MinCopies
 	}
@@ -196,7 +197,7 @@ func (p *planner) step(v *Volume) (*Step, error) {
 			a.Origins = append(a.Origins, one)
 			return s, p.plan(origin)
 		}
-		one.Checkpoint, one.Owner, one.Groups = origin.Checkpoint, origin.about.Owner, origin.about.Groups
+		one.Checkpoint, one.Copies, one.Owner, one.Groups = origin.Checkpoint, origin.about.Copies, origin.about.Owner, origin.about.Groups
 		a.Origins, o = append(a.Origins, one), origin.Origin
 		s.Doubts, s.Guesses = append(s.Doubts, origin.doubts()...), append(s.Guesses, p.guesses(origin)...)
 		p.noteClones(origin)

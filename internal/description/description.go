@@ -26,6 +26,7 @@ type Description struct {
 	Groups []string `json:"groups,omitempty"`
 
 	InitialFormat int32 `json:"initial_format,omitempty"`
+	Copies        int32 `json:"copies,omitempty"` // 0 for two
 	MinCopies     int32 `json:"min_copies,omitempty"`
 	Replicas      int32 `json:"replicas,omitempty"`
 	AckQuorum     int32 `json:"ack_quorum,omitempty"`
@@ -45,6 +46,9 @@ func Of(v *openapi.Volume) *Description {
 	d := &Description{
 		VolumeID: v.VolumeID, Name: v.Name, SizeBytes: v.SizeBytes, Deleted: v.State == openapi.VolumeDeleting, Owner: v.Log.Owner, Groups: v.Log.Groups,
 		BlockSize: v.BlockSizeBytes, InitialFormat: v.InitialFormat, AckQuorum: v.Log.AckQuorum, LogBytes: v.Log.CapacityBytes,
+	}
+	if v.WantedCopies > 2 {
+		d.Copies = v.WantedCopies
 	}
 	if c := v.ClonedFrom; c != nil {
 		d.Origin = &Origin{VolumeID: c.VolumeID, SnapshotID: c.SnapshotID, Volume: c.Volume, Snapshot: c.Snapshot}

@@ -102,18 +102,9 @@ func Table() []Package {
 		{Path: "internal/soak", Imports: []string{
 			"openapi", "pmemlog", "pmemlog/format", "replog", "replog/control", "internal/fleet", "apiclient",
 		}, Harness: true},
-		{Path: "agent", Imports: []string{
-			"openapi", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "rdmaio/card", "pmemlog", "pmemlog/format", "pmemlog/media", "replog", "replog/control", "grant", "apiclient", "internal/httplog", "volume/copies",
-		}, Tests: []string{"server", "store", "store/placement", "identity"}},
-		{Path: "csi", Imports: []string{
-			"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/limits", "internal/wait", "internal/words", "openapi", "volume/manage", "volume/objects",
-		}, Tests: []string{"."}},
-		{Path: "volume/manage", Imports: []string{
-			"apiclient", "internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/hostname",
-			"internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/socket", "internal/transfer", "internal/wait", "internal/words",
-			"openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback",
-			"volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving",
-		}, Tests: []string{".", "pmemlog/format"}},
+		{Path: "agent", Imports: []string{"apiclient", "grant", "internal/httplog", "internal/release", "openapi", "pmemlog", "pmemlog/format", "pmemlog/media", "rdmaio", "rdmaio/card", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/copies"}, Tests: []string{"server", "store", "store/placement", "identity"}},
+		{Path: "csi", Imports: []string{"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/limits", "internal/release", "internal/wait", "internal/words", "openapi", "volume/manage", "volume/objects"}, Tests: []string{"."}},
+		{Path: "volume/manage", Imports: []string{"apiclient", "internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/hostname", "internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/release", "internal/socket", "internal/transfer", "internal/wait", "internal/words", "openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving"}, Tests: []string{".", "pmemlog/format"}},
 		{Path: "internal/adoption", Imports: []string{"internal/description", "openapi", "volume/copies", "volume/format", "volume/objects"}},
 		{Path: "volume/internal/image", Imports: []string{
 			"internal/diskimage", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume", "volume/format",
@@ -137,7 +128,7 @@ func Table() []Package {
 		{Path: "internal/wait"},
 		{Path: "internal/fault"},
 		{Path: "volume/kernel", Imports: []string{"volume/nbd"}},
-		{Path: "volume/control", Imports: []string{"apiclient", "internal/idle", "openapi", "volume", "volume/format", "volume/hostlist", "volume/mirror", "volume/serving"}},
+		{Path: "volume/control", Imports: []string{"apiclient", "internal/idle", "internal/release", "openapi", "volume", "volume/format", "volume/hostlist", "volume/mirror", "volume/serving"}},
 		{Path: "volume/serving", Imports: []string{"volume/hostlist", "volume/internal/fastread", "volume/nbd", "volume/relay"}, Tests: []string{"rdmaio/tcp"}},
 		{Path: "volume/relay", Imports: []string{"grant", "internal/httplog"}, Tests: []string{"rdmaio/tcp"}},
 		{
@@ -160,7 +151,7 @@ func Table() []Package {
 		{Path: "volume/nbd", Imports: []string{"internal/burst", "internal/rawsock", "volume/internal/fastread"}},
 		{Path: "volume/internal/fastread"},
 		{Path: "volume/rbddiff", Pure: true},
-		{Path: "replog/control", Imports: []string{"apiclient", "openapi", "replog", "replog/core", "pmemlog/format"}},
+		{Path: "replog/control", Imports: []string{"apiclient", "internal/release", "openapi", "pmemlog/format", "replog", "replog/core"}},
 		{
 			Path: "replog", Imports: []string{"internal/burst", "rdmaio/card", "rdmaio", "rdmaio/tcp", "rdmaio/verbs", "pmemlog/format", "replog/core"},
 			Tests: []string{"pmemlog"},

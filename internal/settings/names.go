@@ -12,5 +12,5 @@ func Names() []string {
 		media metrics-listen migration-listen origins output pool pool-size rate-limit rdma-addr rdma-spin read-cache
 		read-cache-size recover-bytes replace-after scrub-every scrub-rate socket socket-user store-advertise store-dir
 		store-full store-listen store-size store-weight tcp-spin thin tls tls-ca tls-cert tls-key token-file tokens transfer-listen ttl via
-		volume-store`)
+		volume-copies volume-store`)
 }

@@ -26,6 +26,7 @@ type ClientKey = openapi.ClientKey
 type Clone = openapi.Clone
 type CloneHold = openapi.CloneHold
 type ClonedFrom = openapi.ClonedFrom
+type CopyCount = openapi.CopyCount
 type DaemonState = openapi.DaemonState
 type Difference = openapi.Difference
 type DifferenceKind = openapi.DifferenceKind
@@ -77,6 +78,7 @@ type ReplicaLacks = openapi.ReplicaLacks
 type ReplicaState = openapi.ReplicaState
 type ReplicaSummary = openapi.ReplicaSummary
 type RetiredVolume = openapi.RetiredVolume
+type SetCopyCountRequest = openapi.SetCopyCountRequest
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type SnapshotOf = openapi.SnapshotOf
@@ -128,6 +130,7 @@ type ClaimJobJSONRequestBody = openapi.ClaimJobJSONRequestBody
 type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
 type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
 type ClaimTransferJSONRequestBody = openapi.ClaimTransferJSONRequestBody
+type SetCopyCountJSONRequestBody = openapi.SetCopyCountJSONRequestBody
 type MoveCopyJSONRequestBody = openapi.MoveCopyJSONRequestBody
 type VolumeFlattenedJSONRequestBody = openapi.VolumeFlattenedJSONRequestBody
 type ReconcileVolumeJSONRequestBody = openapi.ReconcileVolumeJSONRequestBody
@@ -322,6 +325,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetCopyCountWithBody Change how many copies a volume has
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+	SetCopyCountWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetCopyCount Change how many copies a volume has
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+	SetCopyCount(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// MoveCopyWithBody Move a copy of a volume to another daemon's disk
 	//
@@ -614,6 +635,44 @@ func (c *Client) ClaimTransferWithBody(ctx context.Context, contentType string, 
 // Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 func (c *Client) ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewClaimTransferRequest(c.Server, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetCopyCountWithBody Change how many copies a volume has
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+func (c *Client) SetCopyCountWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetCopyCountRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetCopyCount Change how many copies a volume has
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+func (c *Client) SetCopyCount(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetCopyCountRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1159,6 +1218,53 @@ func NewClaimTransferRequestWithBody(server string, contentType string, body io.
 	return req, nil
 }
 
+// NewSetCopyCountRequest calls the generic SetCopyCount builder with application/json body
+func NewSetCopyCountRequest(server string, volume VolumeRef, body SetCopyCountJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewSetCopyCountRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewSetCopyCountRequestWithBody constructs an http.Request for the SetCopyCount method, with any body, and a specified content type
+func NewSetCopyCountRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/copies/count", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewMoveCopyRequest calls the generic MoveCopy builder with application/json body
 func NewMoveCopyRequest(server string, volume VolumeRef, body MoveCopyJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -1558,6 +1664,24 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransferWithResponse(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error)
+
+	// SetCopyCountWithBodyWithResponse Change how many copies a volume has
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+	SetCopyCountWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error)
+
+	// SetCopyCountWithResponse Change how many copies a volume has
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+	SetCopyCountWithResponse(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error)
 
 	// MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
 	//
@@ -2202,6 +2326,82 @@ func (r ClaimTransferResponse) ContentType() string {
 	return ""
 }
 
+// SetCopyCountResponse503Headers the declared response headers of an HTTP 503 response for SetCopyCount
+type SetCopyCountResponse503Headers struct {
+	RetryAfter int
+}
+
+type SetCopyCountResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *SetCopyCountResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r SetCopyCountResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r SetCopyCountResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r SetCopyCountResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r SetCopyCountResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r SetCopyCountResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r SetCopyCountResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r SetCopyCountResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r SetCopyCountResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r SetCopyCountResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // MoveCopyResponse503Headers the declared response headers of an HTTP 503 response for MoveCopy
 type MoveCopyResponse503Headers struct {
 	RetryAfter int
@@ -2721,6 +2921,36 @@ func (c *ClientWithResponses) ClaimTransferWithResponse(ctx context.Context, bod
 		return nil, err
 	}
 	return ParseClaimTransferResponse(rsp)
+}
+
+// SetCopyCountWithBodyWithResponse Change how many copies a volume has
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+func (c *ClientWithResponses) SetCopyCountWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error) {
+	rsp, err := c.SetCopyCountWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetCopyCountResponse(rsp)
+}
+
+// SetCopyCountWithResponse Change how many copies a volume has
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
+func (c *ClientWithResponses) SetCopyCountWithResponse(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error) {
+	rsp, err := c.SetCopyCount(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetCopyCountResponse(rsp)
 }
 
 // MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
@@ -3347,6 +3577,76 @@ func ParseClaimTransferResponse(rsp *http.Response) (*ClaimTransferResponse, err
 	return response, nil
 }
 
+// ParseSetCopyCountResponse parses an HTTP response from a SetCopyCountWithResponse call
+func ParseSetCopyCountResponse(rsp *http.Response) (*SetCopyCountResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &SetCopyCountResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers SetCopyCountResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseMoveCopyResponse parses an HTTP response from a MoveCopyWithResponse call
 func ParseMoveCopyResponse(rsp *http.Response) (*MoveCopyResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -3666,6 +3966,9 @@ type ServerInterface interface {
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(w http.ResponseWriter, r *http.Request)
+	// SetCopyCount Change how many copies a volume has
+	// (PUT /v1/volumes/{volume}/copies/count)
+	SetCopyCount(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// MoveCopy Move a copy of a volume to another daemon's disk
 	// (POST /v1/volumes/{volume}/copies/move)
 	MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef)
@@ -3723,6 +4026,12 @@ func (_ Unimplemented) ReportJob(w http.ResponseWriter, r *http.Request, jobID J
 // ClaimTransfer Wait for a download or an upload, or accept one
 // (POST /v1/transfer-claims)
 func (_ Unimplemented) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// SetCopyCount Change how many copies a volume has
+// (PUT /v1/volumes/{volume}/copies/count)
+func (_ Unimplemented) SetCopyCount(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -4056,6 +4365,32 @@ func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.
 	handler.ServeHTTP(w, r)
 }
 
+// SetCopyCount operation middleware
+func (siw *ServerInterfaceWrapper) SetCopyCount(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.SetCopyCount(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 // MoveCopy operation middleware
 func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Request) {
 
@@ -4326,6 +4661,9 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/flattened", wrapper.VolumeFlattened)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/copies/count", wrapper.SetCopyCount)
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/copies/move", wrapper.MoveCopy)
@@ -5071,6 +5409,103 @@ func (response ClaimTransferdefaultApplicationProblemPlusJSONResponse) VisitClai
 	return err
 }
 
+type SetCopyCountRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *SetCopyCountJSONRequestBody
+}
+
+type SetCopyCountResponseObject interface {
+	VisitSetCopyCountResponse(w http.ResponseWriter) error
+}
+
+type SetCopyCount204Response struct {
+}
+
+func (response SetCopyCount204Response) VisitSetCopyCountResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type SetCopyCount400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response SetCopyCount400ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyCount404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response SetCopyCount404ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyCount409ApplicationProblemPlusJSONResponse Problem
+
+func (response SetCopyCount409ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyCount503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response SetCopyCount503ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyCountdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response SetCopyCountdefaultApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type MoveCopyRequestObject struct {
 	Volume VolumeRef `json:"volume"`
 	Body   *MoveCopyJSONRequestBody
@@ -5507,6 +5942,9 @@ type StrictServerInterface interface {
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(ctx context.Context, request ClaimTransferRequestObject) (ClaimTransferResponseObject, error)
+	// SetCopyCount Change how many copies a volume has
+	// (PUT /v1/volumes/{volume}/copies/count)
+	SetCopyCount(ctx context.Context, request SetCopyCountRequestObject) (SetCopyCountResponseObject, error)
 	// MoveCopy Move a copy of a volume to another daemon's disk
 	// (POST /v1/volumes/{volume}/copies/move)
 	MoveCopy(ctx context.Context, request MoveCopyRequestObject) (MoveCopyResponseObject, error)
@@ -5761,6 +6199,39 @@ func (sh *strictHandler) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(ClaimTransferResponseObject); ok {
 		if err := validResponse.VisitClaimTransferResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// SetCopyCount operation middleware
+func (sh *strictHandler) SetCopyCount(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request SetCopyCountRequestObject
+
+	request.Volume = volume
+
+	var body SetCopyCountJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.SetCopyCount(ctx, request.(SetCopyCountRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "SetCopyCount")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(SetCopyCountResponseObject); ok {
+		if err := validResponse.VisitSetCopyCountResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -90,7 +91,10 @@ func (c *Client) Open(ctx context.Context, r replog.OpenRequest) (replog.Grant, 
 		ClientKey:       c.key,
 		Writer:          openapi.WriterInfo{Host: cmp.Or(r.Host, host), PID: int32(os.Getpid()), Name: c.name},
 	}
-	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
+	if r.Volume {
+		body.ClientLevel = release.ClientLevel
+	}
+	res, err := c.api.OpenLogWithResponse(apiclient.Optional(ctx, "clone", "keeps_clones", "host_entry", "writes", "socket", "rewrites", "client_level"), r.Log, &openapi.OpenLogParams{IdempotencyKey: &key}, body)
 	if err != nil {
 		return replog.Grant{}, err
 	}

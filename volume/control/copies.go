@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
@@ -45,7 +46,7 @@ func (c *Copies) Change(ctx context.Context, change mirror.Change) (*mirror.Stat
 		req.WriterID, req.Epoch, req.Nonce = g.WriterID, int64(g.Epoch), g.Nonce
 	}
 	if changes {
-		req.Number = int64(change.Number)
+		req.Number, req.ClientLevel = int64(change.Number), release.ClientLevel
 	} else {
 		ctx = apiclient.Repeatable(ctx)
 	}
@@ -72,7 +73,7 @@ func texts(ids []format.ID) (out []string) {
 }
 
 func stateOf(s *openapi.CopySet) (*mirror.State, error) {
-	out := &mirror.State{Number: uint64(s.Number), MinCopies: int(s.MinCopies), NoDisk: s.NoDisk, Grant: s.Grant}
+	out := &mirror.State{Number: uint64(s.Number), Wanted: int(s.WantedCopies), MinCopies: int(s.MinCopies), NoDisk: s.NoDisk, Grant: s.Grant}
 	var err error
 	if out.Copies, err = copiesOf(s.Copies); err == nil {
 		out.Origins, err = copiesOf(s.Origins)

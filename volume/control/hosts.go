@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/serving"
@@ -78,14 +79,14 @@ func (h Hosts) TakeOver(ctx context.Context) error {
 }
 
 func (h Hosts) list(ctx context.Context, r openapi.ListHostRequest) error {
-	r.EntryID, r.Host = uuid.NewString(), h.Host
-	rsp, err := h.API.ListHostWithResponse(apiclient.Repeatable(ctx), h.VolumeID, r)
+	r.EntryID, r.Host, r.ClientLevel = uuid.NewString(), h.Host, release.ClientLevel
+	rsp, err := h.API.ListHostWithResponse(apiclient.Optional(apiclient.Repeatable(ctx), "client_level"), h.VolumeID, r)
 	return h.check(ctx, rsp, err)
 }
 
 // Announce implements serving.Control.
 func (h Hosts) Announce(ctx context.Context, entry string, p serving.Peer) error {
-	rsp, err := h.API.AnnounceGatewayWithResponse(ctx, h.VolumeID, entry, openapi.AnnounceGatewayRequest{Address: p.Address, Key: p.Key})
+	rsp, err := h.API.AnnounceGatewayWithResponse(ctx, h.VolumeID, entry, openapi.AnnounceGatewayRequest{Address: p.Address, Key: p.Key, ClientLevel: release.ClientLevel})
 	return h.check(ctx, rsp, err)
 }
 

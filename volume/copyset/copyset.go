@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// Wanted is how many copies a volume has, if there are enough disks.
+	// Wanted is how many copies a volume has by default, and how many a PUT needs if there are enough disks.
 	Wanted = 2
-	// Most is how many a set can have: a head names no more.
+	// Most is how many copies such a set can have; see [Set.Most].
 	Most = format.MaxStores - 1
 )
 
@@ -25,13 +25,17 @@ type Copy struct {
 type Record struct {
 	Number uint64
 	Copies []Copy
+	// Wanted is how many copies the volume shall have; [Wanted] if zero.
+	Wanted int
 }
 
 // Set is what a gateway knows about the copies of its volume. Make it with New.
 type Set struct {
 	number uint64
+	wanted int // as in the record
 	copies map[format.ID]*member
 	puts   map[format.Name]*put
+	named  int         // how many copies the newest head names
 	found  int         // how often a copy was found to lack an object
 	known  []format.ID // the copies that were complete when the record last had any
 }
@@ -60,7 +64,7 @@ func New(r Record) *Set {
 // Learn takes the record as it is now.
 func (s *Set) Learn(r Record) {
 	old, same := s.copies, s.number == r.Number
-	s.number, s.copies = r.Number, map[format.ID]*member{}
+	s.number, s.wanted, s.copies = r.Number, r.Wanted, map[format.ID]*member{}
 	for _, c := range r.Copies {
 		m := old[c.ID]
 		if m == nil {
@@ -73,6 +77,15 @@ func (s *Set) Learn(r Record) {
 		s.known = all
 	}
 }
+
+// Wanted returns how many copies the volume shall have.
+func (s *Set) Wanted() int { return max(s.wanted, Wanted) }
+
+// Most returns how many copies the set can have: all but one can be replaced at once, before any is removed.
+func (s *Set) Most() int { return 2*s.Wanted() - 1 }
+
+// mostNamed returns how many copies the next head can name. After the wanted number was lowered, copies stay named until they are removed.
+func (s *Set) mostNamed() int { return max(s.Most(), s.named) }
 
 // Believed returns the copies that are complete if the record says that none is: those that this gateway knows, or else those that the newest head names. That
 // head can be older than the last object that was stored.
@@ -91,7 +104,7 @@ func (s *Set) Believed(named []format.ID) []format.ID {
 
 // Record returns the set as it was last learned. Its copies are sorted.
 func (s *Set) Record() Record {
-	r := Record{Number: s.number}
+	r := Record{Number: s.number, Wanted: s.wanted}
 	for _, id := range s.IDs() {
 		r.Copies = append(r.Copies, s.copies[id].Copy)
 	}
@@ -156,6 +169,7 @@ func (s *Set) Naming(ids []format.ID) {
 
 // Named says that a head has been committed that names these copies: the complete ones.
 func (s *Set) Named(ids []format.ID) {
+	s.named = len(ids)
 	for id, m := range s.copies {
 		m.named = slices.Contains(ids, id)
 	}
@@ -176,7 +190,7 @@ func (s *Set) Complete() (all []format.ID) {
 func (s *Set) ToName() (all []format.ID) {
 	if len(s.Complete()) == 0 && len(s.known) > 0 {
 		all = s.Believed(nil)
-		return all[:min(len(all), Most)]
+		return all[:min(len(all), s.mostNamed())]
 	}
 	var others []format.ID
 	for _, id := range s.IDs() {
@@ -189,7 +203,7 @@ func (s *Set) ToName() (all []format.ID) {
 		}
 	}
 	all = append(all, others...)
-	return all[:min(len(all), Most)]
+	return all[:min(len(all), s.mostNamed())]
 }
 
 // IsNamed reports whether the newest head names these copies.

@@ -108,13 +108,13 @@ func (s *Set) Claimed(id format.ID) {
 
 // IsSpare reports whether a copy may be removed, with the number of the record. intact reports whether another one is at hand, without damage.
 func (s *Set) IsSpare(id format.ID, intact func(format.ID) bool) bool {
-	return s.copies[id] != nil && s.others(id, intact) >= Wanted
+	return s.copies[id] != nil && s.others(id, intact) >= s.Wanted()
 }
 
 // IsHindrance reports whether an incomplete copy that does not come back may be removed: the set can't have another one before.
 func (s *Set) IsHindrance(id format.ID, intact func(format.ID) bool) bool {
 	m := s.copies[id]
-	return m != nil && !m.Complete && !m.claimed && !m.named && len(s.copies) >= Most && s.others(id, intact) > 0
+	return m != nil && !m.Complete && !m.claimed && !m.named && len(s.copies) >= s.Most() && s.others(id, intact) > 0
 }
 
 // others returns how many other copies are complete for certain, also after a restore of etcd.

@@ -28,3 +28,13 @@ func TestMoreCopiesThanAHeadNames(t *testing.T) {
 		}
 	}
 }
+
+func TestThirdCopyIsNoSpare(t *testing.T) {
+	t.Parallel()
+	for wanted, spare := range map[int]bool{0: true, 2: true, 3: false} {
+		s := New(Record{Wanted: wanted, Copies: []Copy{{id(1), true}, {id(2), true}, {id(3), true}}})
+		if s.Named(s.ToName()); s.IsSpare(id(1), func(format.ID) bool { return true }) != spare {
+			t.Errorf("with %d wanted copies, spare is not %v", wanted, spare)
+		}
+	}
+}

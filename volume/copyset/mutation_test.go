@@ -34,6 +34,7 @@ func rareMutations() []mutate.Mutation {
 		one("a copy that the next head leaves out is not complete", "fill.go", "m.named && !m.left", "m.named"),
 		one("a copy goes only when a head names enough others", "fill.go", "m.Complete && m.named && len(m.lacks) == 0", "m.Complete && len(m.lacks) == 0"),
 		one("a copy goes only when the others lack nothing", "fill.go", "m.named && len(m.lacks) == 0 && intact(o)", "m.named && intact(o)"),
+		one("a copy goes only when as many others remain as are wanted", "fill.go", ">= s.Wanted()", ">= Wanted"),
 		one("a head names the copies that a restored record lacks", "copyset.go", "len(s.Complete()) == 0 && len(s.known) > 0", "false"),
 	}
 }

@@ -36,12 +36,12 @@
 // head has no range, nor has the change of a snapshot, see [SnapshotChange]. A head's payload says what in the store belongs to the disk:
 //
 //	0    u32  magic "GVHD"
-//	4    u32  version; 3 is version 2 with changes of snapshots
+//	4    u32  version; 3 is version 2 with changes of snapshots; plus 256 with more than 4 stores
 //	8    u64  size of the disk in bytes
 //	16   u64  upto: the store holds all records below this LSN
 //	24   u64  number of the last segment
 //	32   the checkpoint's number, epoch and nonce, u64 each; zeroes without one
-//	56   u32  number of stores, 1 to 4
+//	56   u32  number of stores, 1 to 6
 //	60   u32  number of writers, 0 to 32
 //	64   the stores' UUIDs, 16 bytes each
 //	     writers of the segments behind the checkpoint: u64 their first segment, u64 epoch,

@@ -499,3 +499,15 @@ func TestRun(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadWithManyStores(t *testing.T) {
+	t.Parallel()
+	for _, version := range []uint32{Version1, Version2} {
+		for n := MaxStores; n <= maxWideStores; n++ {
+			b := (&Head{Version: version, Size: 4096, Stores: make([]ID, n)}).Encode()
+			if got, err := DecodeHead(b); err != nil || got.Version != version || len(got.Stores) != n || (b[5] == 0) != (n == MaxStores) {
+				t.Errorf("%d stores: %+v, %v, from % x", n, got, err, b[:8])
+			}
+		}
+	}
+}

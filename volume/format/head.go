@@ -15,8 +15,13 @@ const (
 	// headSnapshots is the version of a head that names changes of snapshots.
 	headSnapshots = 3
 
-	// MaxStores is the maximum number of stores in a head.
+	// wideHeadVersion is added to the version of a head with more than MaxStores stores.
+	wideHeadVersion = 0x100
+
+	// MaxStores is the maximum number of stores in a head that releases before 0.9.0 read.
 	MaxStores = 4
+	// maxWideStores is the maximum number of stores in any head.
+	maxWideStores = 6
 	// MaxRecords is the maximum number of changes of snapshots in a head.
 	MaxRecords = 128
 	// MaxWriters is the maximum number of writers in a head: of the segments behind its
@@ -69,7 +74,7 @@ func (n Number) append(b []byte) []byte {
 
 // Encode returns the payload of the log record.
 func (h *Head) Encode() []byte {
-	if len(h.Stores) > MaxStores || len(h.Writers) > MaxWriters || len(h.Records) > MaxRecords {
+	if len(h.Stores) > maxWideStores || len(h.Writers) > MaxWriters || len(h.Records) > MaxRecords {
 		panic(fmt.Sprintf("volume format: a head with %d stores, %d writers and %d changes of snapshots", len(h.Stores), len(h.Writers), len(h.Records)))
 	}
 	b := make([]byte, headFixed, headFixed+len(h.Stores)*len(ID{})+len(h.Writers)*writerSize+headEnd)
@@ -78,6 +83,9 @@ func (h *Head) Encode() []byte {
 	le.PutUint32(b[4:], max(Version1, h.Version))
 	if len(h.Records) > 0 {
 		le.PutUint32(b[4:], headSnapshots)
+	}
+	if len(h.Stores) > MaxStores {
+		le.PutUint32(b[4:], le.Uint32(b[4:])|wideHeadVersion)
 	}
 	le.PutUint64(b[8:], h.Size)
 	le.PutUint64(b[16:], h.Upto)
@@ -127,7 +135,7 @@ func DecodeHead(b []byte) (*Head, error) {
 	if len(b) < headFixed || le.Uint32(b) != headMagic {
 		return nil, fmt.Errorf("%w: head of %d bytes", ErrCorrupt, len(b))
 	}
-	version, end, snapshots := le.Uint32(b[4:]), 0, false
+	version, end, snapshots := le.Uint32(b[4:])&^wideHeadVersion, 0, false
 	switch version {
 	case Version1:
 	case headSnapshots:
@@ -136,10 +144,10 @@ func DecodeHead(b []byte) (*Head, error) {
 	case Version2:
 		end = headEnd
 	default:
-		return nil, fmt.Errorf("%w: head of version %d", ErrVersion, version)
+		return nil, fmt.Errorf("%w: head of version %d", ErrVersion, le.Uint32(b[4:]))
 	}
 	stores, writers := le.Uint32(b[56:]), le.Uint32(b[60:])
-	if stores > MaxStores || writers > MaxWriters || len(b) < headFixed+int(stores)*len(ID{})+int(writers)*writerSize+end {
+	if !allowsStores(le.Uint32(b[4:]), stores) || writers > MaxWriters || len(b) < headFixed+int(stores)*len(ID{})+int(writers)*writerSize+end {
 		return nil, fmt.Errorf("%w: head of %d bytes with %d stores and %d writers", ErrCorrupt, len(b), stores, writers)
 	}
 	h := &Head{
@@ -181,6 +189,11 @@ func DecodeHead(b []byte) (*Head, error) {
 		return nil, fmt.Errorf("%w: head with %d bytes too many", ErrCorrupt, len(b))
 	}
 	return h, nil
+}
+
+// allowsStores reports whether a head of this version can have so many stores.
+func allowsStores(version, stores uint32) bool {
+	return stores <= maxWideStores && (stores > MaxStores) == (version&wideHeadVersion != 0)
 }
 
 // decodeRecord reads the next change of a snapshot, and returns what follows it.

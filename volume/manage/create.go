@@ -31,6 +31,9 @@ type CreateOptions struct {
 	// BlockSize is the logical block size of the attached disk, 512 or 4096. The default is 512, or
 	// the block size of a clone's origin or of a checked export.
 	BlockSize int32
+	// Copies is how many copies the volume has on the daemons' disks, 2 or 3. By default, a clone has as
+	// many as its origin, and the API server decides for another volume.
+	Copies int32
 	// MinCopies is how many copies on the daemons' disks a write needs, 1 (the default) or 2.
 	MinCopies int32
 
@@ -67,6 +70,8 @@ func (o *CreateOptions) check() error {
 		return fault.Invalidf("a clone can't have a store of its own: it is in the store of its origin")
 	case o.LogCapacity != 0 && o.LogCapacity < limits.MinLogCapacity:
 		return fault.Invalidf("the capacity of the log is %s: must be 64MiB or more", words.Size(o.LogCapacity))
+	case o.Copies != 0 && o.Copies != 2 && o.Copies != 3:
+		return fault.Invalidf("the number of copies is %d: must be 2 or 3", o.Copies)
 	case o.MinCopies < 0 || o.MinCopies > 2:
 		return fault.Invalidf("the minimum number of copies is %d: must be 1 or 2", o.MinCopies)
 	case o.Size == 0 && (o.isClone() || o.Image != nil):
@@ -86,6 +91,7 @@ func (m *Manager) Create(ctx context.Context, name string, o CreateOptions) (_ *
 		Name: name, Replicas: cmp.Or(o.Replicas, limits.DefaultReplicas), AckQuorum: o.AckQuorum, Placement: o.Placement,
 		LogCapacityBytes: cmp.Or(o.LogCapacity, limits.DefaultLogCapacity), BlockSizeBytes: o.BlockSize,
 	}}
+	c.request.Copies = o.Copies
 	if o.MinCopies > 1 { // servers of older releases refuse the member
 		c.request.MinCopies = o.MinCopies
 	}
@@ -116,7 +122,7 @@ type creation struct {
 func (c *creation) jobRequest() openapi.JobRequest {
 	q, o := &c.request, &c.o
 	r := openapi.JobRequest{
-		Kind: openapi.JobCreate, Volume: q.Name, SizeBytes: o.Size, BlockSizeBytes: q.BlockSizeBytes, MinCopies: q.MinCopies,
+		Kind: openapi.JobCreate, Volume: q.Name, SizeBytes: o.Size, BlockSizeBytes: q.BlockSizeBytes, Copies: q.Copies, MinCopies: q.MinCopies,
 		Replicas: q.Replicas, AckQuorum: q.AckQuorum, LogCapacityBytes: q.LogCapacityBytes, Placement: q.Placement,
 	}
 	switch {
@@ -150,6 +156,7 @@ func (c *creation) work(ctx context.Context, _ *openapi.Job) (_ *openapi.JobResu
 	if err != nil {
 		return nil, err
 	}
+	explainRedundancy(c.Cluster, &c.made)
 	return created(&c.made, nil), nil
 }
 

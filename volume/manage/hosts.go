@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -32,8 +33,8 @@ func (m *Manager) AddHost(ctx context.Context, name, host string, action openapi
 	if err != nil {
 		return nil, err
 	}
-	r := openapi.ListHostRequest{Action: action, EntryID: uuid.NewString(), Host: cmp.Or(host, c.Hostname), Pin: true, Wanted: true}
-	rsp, err := apicall.Checked(c.API.ListHostWithResponse(apiclient.Repeatable(ctx), v.VolumeID, r))
+	r := openapi.ListHostRequest{Action: action, EntryID: uuid.NewString(), Host: cmp.Or(host, c.Hostname), Pin: true, ClientLevel: release.ClientLevel, Wanted: true}
+	rsp, err := apicall.Checked(c.API.ListHostWithResponse(apiclient.Optional(apiclient.Repeatable(ctx), "client_level"), v.VolumeID, r))
 	switch {
 	case action == openapi.HostJoin && openapi.IsProblem(err, openapi.ProblemOtherHost):
 		return nil, fault.WithHint(err, "wait until the migration has ended; then stop the gateway on the host that the guest is not on, and run `graven volume release %s` there", v.Name)

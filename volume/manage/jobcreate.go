@@ -10,7 +10,7 @@ import (
 func (j *job) createOptions() CreateOptions {
 	q := &j.request
 	return CreateOptions{
-		Size: q.SizeBytes, Store: q.Store, BlockSize: q.BlockSizeBytes, MinCopies: q.MinCopies,
+		Size: q.SizeBytes, Store: q.Store, BlockSize: q.BlockSizeBytes, Copies: q.Copies, MinCopies: q.MinCopies,
 		Replicas: q.Replicas, AckQuorum: q.AckQuorum, LogCapacity: q.LogCapacityBytes, Placement: q.Placement, holdOnly: true,
 	}
 }

@@ -54,12 +54,12 @@ func roomOnDisks(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, own
 		return storeRoom{}, false
 	}
 	list, _ := apicall.Decoded[openapi.DaemonList](body) // an empty list tells nothing
-	return roomAmong(list.Items, v.Copies, own)
+	return roomAmong(list.Items, v.Copies, max(2, int(v.WantedCopies)), own)
 }
 
-// roomAmong returns the room on the second best disk, since each of two disks has all of the volume.
-func roomAmong(daemons []openapi.Daemon, copies []openapi.VolumeCopy, own uint64) (storeRoom, bool) {
-	r, all := storeRoom{free: math.MaxUint64, place: "each of two copies on the daemons' disks"}, []uint64{}
+// roomAmong returns the room on the worst of the best disks, since each copy has all of the volume.
+func roomAmong(daemons []openapi.Daemon, copies []openapi.VolumeCopy, wanted int, own uint64) (storeRoom, bool) {
+	r, all := storeRoom{free: math.MaxUint64, place: "each copy on the daemons' disks"}, []uint64{}
 	for i := range daemons {
 		d := &daemons[i]
 		if d.Store == nil || d.Store.SizeBytes == 0 {
@@ -76,6 +76,6 @@ func roomAmong(daemons []openapi.Daemon, copies []openapi.VolumeCopy, own uint64
 		return r, false
 	}
 	slices.Sort(all)
-	r.most = all[max(0, len(all)-2)]
+	r.most = all[max(0, len(all)-wanted)]
 	return r, true
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
@@ -21,6 +22,9 @@ type SetOptions struct {
 	Store string
 	// BlockSize is the logical block size of the attached disk, 512 or 4096.
 	BlockSize int32
+	// Copies is how many copies the volume has on the daemons' disks, 2 or 3. A copy is added or
+	// removed in the background.
+	Copies int32
 	// Owner names the client and the groups that may use the volume.
 	Owner *openapi.SetLogOwnerRequest
 }
@@ -45,6 +49,9 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	}
 	if err == nil && o.Store != "" {
 		err = setStore(ctx, c, &v, o.Store)
+	}
+	if err == nil && o.Copies != 0 {
+		err = setCopies(ctx, c, &v, o.Copies)
 	}
 	if err == nil && o.Owner != nil {
 		v.Log, err = apicall.SetOwner(ctx, c.API, v.Log.LogID, o.Owner)
@@ -72,6 +79,33 @@ func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to
 	}
 	v.BlockSizeBytes = to
 	return nil
+}
+
+func setCopies(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, n int32) error {
+	if _, err := apicall.Checked(apiclient.VolumeOps(c.API).SetCopyCountWithResponse(ctx, v.VolumeID, openapi.SetCopyCountRequest{Copies: n})); err != nil {
+		return apicall.OlderServer(err)
+	}
+	if n > v.WantedCopies {
+		c.Feedback.Infof("The new copy is built in the background; `graven volume show %s` says when it is complete.", v.Name)
+	}
+	v.WantedCopies = n
+	explainRedundancy(c, v)
+	return nil
+}
+
+// explainRedundancy says what keeps a volume with three copies from surviving the loss of two hosts.
+func explainRedundancy(c *gateway.Cluster, v *openapi.Volume) {
+	if v.WantedCopies < 3 {
+		return
+	}
+	if v.Log.AckQuorum < v.WantedCopies {
+		c.Feedback.Infof("The log's ack quorum is %d, so the loss of two hosts can still lose the newest writes. A volume with --replicas 5 keeps them.", v.Log.AckQuorum)
+	}
+	for _, o := range v.Origins {
+		if len(o.Copies) < int(v.WantedCopies) {
+			c.Feedback.Infof("The data that %s shares with its origin %s has only %d copies, until `graven volume flatten %s`.", v.Name, o.Volume, len(o.Copies), v.Name)
+		}
+	}
 }
 
 // setStore records the place to which the volume's store has moved.

@@ -29,6 +29,8 @@ type Change struct {
 // State is a copy set on record, with what is needed to use it.
 type State struct {
 	Number uint64
+	// Wanted is how many copies the volume shall have; two if zero.
+	Wanted int
 	// MinCopies is how many copies must have an object, also while no other host has room.
 	MinCopies int
 	Copies    []Copy
@@ -73,7 +75,7 @@ type Copy struct {
 }
 
 func (s *State) record() copyset.Record {
-	r := copyset.Record{Number: s.Number}
+	r := copyset.Record{Number: s.Number, Wanted: s.Wanted}
 	for i := range s.Copies {
 		r.Copies = append(r.Copies, copyset.Copy{ID: s.Copies[i].ID, Complete: s.Copies[i].Complete})
 	}

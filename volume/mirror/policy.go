@@ -25,7 +25,7 @@ func (p *policy) nextChange() (what string, c Change, wanted bool) {
 	if id, ok := p.removable(); ok {
 		return "remove", Change{Remove: []format.ID{id}}, true
 	}
-	if p.wantsCopy() && len(p.members) < copyset.Most && (p.noDisk.IsZero() || time.Since(p.noDisk) > time.Minute) {
+	if p.wantsCopy() && len(p.members) < p.set.Most() && (p.noDisk.IsZero() || time.Since(p.noDisk) > time.Minute) {
 		return "add", Change{Add: true}, true
 	}
 	return "", c, false
@@ -46,7 +46,7 @@ func (p *policy) wantsCopy() bool {
 			good++
 		}
 	}
-	return good < copyset.Wanted
+	return good < p.set.Wanted()
 }
 
 // canStay reports whether a copy can stay.
@@ -73,15 +73,17 @@ func (p *policy) removable() (worst format.ID, found bool) {
 		// Only if its place is needed: until the new copy has read each object, this one may have the only intact instance.
 		hinders := p.wantsCopy() && !p.canStay(m) && p.set.IsHindrance(id, stays)
 		// Two copies that have to move leave one after the other, and the second counts until then.
-		makesWay := p.wantsCopy() && !p.canStay(m) && len(p.members) >= copyset.Most && p.set.IsSpare(id, answers)
+		makesWay := p.wantsCopy() && !p.canStay(m) && len(p.members) >= p.set.Most() && p.set.IsSpare(id, answers)
 		if !hinders && !makesWay && !p.set.IsSpare(id, stays) {
 			continue
 		}
 		w := 1
 		switch {
 		case !c.Complete:
-			w = 3
+			w = 4
 		case !p.canStay(m):
+			w = 3
+		case m.folder.Load() == nil:
 			w = 2
 		}
 		if w > worth {
@@ -121,12 +123,12 @@ func (p *policy) hasEnoughWithout(without []format.ID) bool {
 			n++
 		}
 	}
-	return n >= copyset.Wanted
+	return n >= p.set.Wanted()
 }
 
 // acceptsOneCopy reports whether one copy is enough, since no other host has room, or the set can't have more. The lock is held.
 func (p *policy) acceptsOneCopy() bool {
-	return p.state.MinCopies < copyset.Wanted && (len(p.members) >= copyset.Most || !p.noDisk.IsZero() && time.Since(p.noDisk) < time.Minute)
+	return p.state.MinCopies < copyset.Wanted && (len(p.members) >= p.set.Most() || !p.noDisk.IsZero() && time.Since(p.noDisk) < time.Minute)
 }
 
 // isMoving reports whether a disk with room is getting a copy, or has got it, and a copy on a full disk is about to go. The lock is held.
@@ -140,7 +142,7 @@ func (p *policy) isMoving() bool {
 			arrived, whole = arrived || roomy, whole+1
 		}
 	}
-	return filling || arrived && whole > copyset.Wanted
+	return filling || arrived && whole > p.set.Wanted()
 }
 
 // nextRebuild returns the copy that is to get what it lacks, or nil. The one that lacks least comes first, but copies for which that fails take turns. While an
@@ -167,9 +169,10 @@ func (p *policy) nextRebuild() (best *member) {
 	return best
 }
 
-// mayComplete reports whether an incomplete copy other than this one lacks nothing, and the next head will say so, or has been away for less than the grace
-// time. The lock is held.
+// mayComplete reports whether enough copies will probably be complete without this copy. An incomplete copy counts if it lacks nothing, and the next head will
+// say so, or if it has been away for less than the grace time. The lock is held.
 func (p *policy) mayComplete(but format.ID) bool {
+	soon := 0
 	for id, m := range p.members {
 		c := m.registered()
 		if id == but || c.Complete {
@@ -177,8 +180,8 @@ func (p *policy) mayComplete(but format.ID) bool {
 		}
 		away := c.Condition == Down || m.silence() > 0
 		if away && max(c.Away, m.silence()) < p.opts.Grace || !away && c.Condition == OK && p.set.IsCompared(id) && p.set.Lacks(id) == 0 {
-			return true
+			soon++
 		}
 	}
-	return false
+	return soon > 0 && soon+max(1, len(p.set.Complete())) >= p.set.Wanted()
 }

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/idle"
-	"github.com/gravenio/graven/volume/copyset"
 	"github.com/gravenio/graven/volume/format"
 )
+
+// maxChanges is how many changes of the set one round makes.
+const maxChanges = 3
 
 // idleTurns is how much more rarely the copies are looked at while nothing is to be done about them.
 const idleTurns = 4
@@ -134,7 +136,7 @@ func (r *reconciler) markLost(ctx context.Context, m *member, why error) {
 // successor.
 func (r *reconciler) applyChanges() {
 	r.heads.requestIfOutdated()
-	for range copyset.Most {
+	for range maxChanges {
 		what, changed, audited := "", false, r.auditBeforeRemoval()
 		err := r.registry.change(r.ctx, func() (c Change, wanted bool) {
 			what, c, wanted = r.policy.nextChange()

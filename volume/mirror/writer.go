@@ -81,7 +81,7 @@ func (w *writer) delete(ctx context.Context, text string) error {
 func (w *writer) addCopy(ctx context.Context) error {
 	most := false
 	err := w.registry.change(ctx, func() (Change, bool) {
-		most = len(w.registry.members) >= copyset.Most
+		most = len(w.registry.members) >= w.registry.set.Most()
 		return Change{Add: true}, !most && (w.registry.noDisk.IsZero() || time.Since(w.registry.noDisk) > time.Minute)
 	})
 	if errors.Is(err, ErrChanged) {

@@ -60,7 +60,7 @@ func newCluster(c *chance, origin format.ID, needs func() map[string]bool) *clus
 		dir:    dir, origin: origin, needs: needs, registry: registry{map[format.ID]*copySet{}, map[copyRecord]bool{}}, rotten: map[string]*rot{},
 		was: map[format.ID]map[string]bool{}, vanished: map[string]string{}, changed: make(chan struct{}),
 	}
-	for i := range 2 + c.n(3) {
+	for i := range 2 + c.n(4) {
 		h := &host{name: fmt.Sprint("d", i+1), near: i == 0 && c.oneIn(2)}
 		cl.hosts = append(cl.hosts, h)
 		cl.replace(h)
@@ -81,11 +81,14 @@ func (c *cluster) close() {
 func (c *cluster) fence(volume format.ID, epoch uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := copySet{number: 1, life: c.life}
+	s := copySet{number: 1, wanted: 2, life: c.life}
 	if c.sets[volume] != nil {
 		s = *c.sets[volume]
 	} else {
-		for len(s.copies) < 2 { // it is placed on agents that are up
+		if len(c.hosts) > 3 {
+			s.wanted += c.n(2)
+		}
+		for len(s.copies) < s.wanted { // it is placed on agents that are up
 			for _, h := range c.hosts {
 				c.start(h)
 				h.draining = false

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/volume/copyset"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )
@@ -21,7 +20,8 @@ type copyRecord struct {
 type copySet struct {
 	number, epoch uint64
 	former        uint64 // the epoch of a fenced gateway that a restored etcd takes for the present one; 0 for none
-	life          int    // the cluster generation of the last change
+	wanted        int
+	life          int // the cluster generation of the last change
 	copies        []copyRecord
 }
 
@@ -94,6 +94,9 @@ func (c *cluster) change(volume format.ID, epoch uint64, ch mirror.Change) (*mir
 			s.life = c.life
 			c.sets[volume] = &s
 			if len(removed) > 0 {
+				if s.complete() < min(s.wanted, before.complete()) {
+					c.fails("a complete copy was removed, and %d of %d remain", s.complete(), s.wanted)
+				}
 				c.heal()
 			}
 			for _, r := range removed {
@@ -110,6 +113,17 @@ func (c *cluster) change(volume format.ID, epoch uint64, ch mirror.Change) (*mir
 		}
 	}
 	return c.state(volume, &s, noDisk), nil
+}
+
+// want changes the number of the origin's copies.
+func (c *cluster) want(n int) {
+	if c.sets[c.origin] == nil {
+		return
+	}
+	s := *c.sets[c.origin]
+	s.wanted, s.number = n, s.number+1
+	c.sets[c.origin] = &s
+	c.note("%d copies are wanted", n)
 }
 
 // remember notes what copies have of which the origin's gateway has just learned that they are incomplete. They must not lose it.
@@ -185,7 +199,7 @@ func (c *cluster) place(s *copySet) bool {
 			free = append(free, h)
 		}
 	}
-	if len(free) == 0 || len(s.copies) >= copyset.Most {
+	if len(free) == 0 || len(s.copies) >= 2*s.wanted-1 {
 		return false
 	}
 	c.ids++
@@ -195,7 +209,7 @@ func (c *cluster) place(s *copySet) bool {
 
 // state returns what a gateway learns.
 func (c *cluster) state(volume format.ID, s *copySet, noDisk string) *mirror.State {
-	out := &mirror.State{Number: s.number, MinCopies: 1, NoDisk: noDisk, Copies: c.shown(volume, s)}
+	out := &mirror.State{Number: s.number, Wanted: s.wanted, MinCopies: 1, NoDisk: noDisk, Copies: c.shown(volume, s)}
 	if volume != c.origin && c.sets[c.origin] != nil {
 		from := c.of(c.origin)
 		out.Origins = c.shown(c.origin, &from)

@@ -70,6 +70,8 @@ func (c *cluster) happen(needed map[string]bool) {
 	case 11:
 		if c.oneIn(12) {
 			c.restore(needed)
+		} else if len(c.hosts) > 3 && c.oneIn(3) {
+			c.want(2 + c.n(2))
 		}
 	case 12:
 		c.vanish(needed)

@@ -769,6 +769,32 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/volumes/{volume}/copies/count": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Change how many copies a volume has
+         * @description The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+         */
+        put: operations["setCopyCount"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/volumes/{volume}/copies/move": {
         parameters: {
             query?: never;
@@ -902,7 +928,9 @@ export interface paths {
         put?: never;
         /**
          * Put a host into a volume's list
-         * @description Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
+         * @description For a volume with three copies, set `client_level` to 1, which says that the host runs 0.9.0 or later.
+         *
+         *     Only gateways on listed hosts open the volume. A second host that has joined reads through the first, and takes the volume with its
          *     guest's first write. If it has had no gateway for a minute, another host can join in its place.
          */
         post: operations["listHost"];
@@ -2290,7 +2318,7 @@ export interface components {
         /**
          * @description | kind | needs, besides `volume` | takes |
          *     | --- | --- | --- |
-         *     | `create` | `size_bytes` | `store`, `block_size_bytes`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
+         *     | `create` | `size_bytes` | `store`, `block_size_bytes`, `copies`, `min_copies`, `replicas`, `ack_quorum`, `log_capacity_bytes`, `placement` |
          *     | `clone` | `from` | `size_bytes`, and what `create` takes except `store` |
          *     | `snapshot` | `snapshot` | `deadline_seconds` |
          *     | `delete_snapshot`, `rollback` | `snapshot` | |
@@ -2328,6 +2356,7 @@ export interface components {
              */
             store?: string;
             block_size_bytes?: components["schemas"]["BlockSize"];
+            copies?: components["schemas"]["CopyCount"];
             /**
              * Format: int32
              * @description As in `CreateVolumeRequest`.
@@ -2400,6 +2429,7 @@ export interface components {
              */
             store?: string;
             block_size_bytes?: components["schemas"]["BlockSize"];
+            copies?: components["schemas"]["CopyCount"];
             /**
              * Format: int32
              * @description As in `CreateVolumeRequest`.
@@ -2962,6 +2992,7 @@ export interface components {
              * @description Scales the disk's share of the data; 1 if absent. With 0, the disk gets no new copies.
              */
             weight?: number;
+            client_level?: components["schemas"]["ClientLevel"];
             /** @description The file system has so few free inodes that they limit `free_bytes`. */
             few_inodes?: boolean;
             /**
@@ -3307,6 +3338,7 @@ export interface components {
              */
             log_capacity_bytes?: number;
             placement?: components["schemas"]["PlacementRules"];
+            copies?: components["schemas"]["CopyCount"];
             /**
              * Format: int32
              * @description With the store `cluster://`: how many copies must have a write before the log drops it, while no other host has room for a second copy.
@@ -3365,6 +3397,7 @@ export interface components {
         };
         /** @description The snapshot from which the adopted volume, or the previous origin in the list, was cloned. */
         AdoptedOrigin: {
+            copies?: components["schemas"]["CopyCount"];
             volume_id: components["schemas"]["UUID"];
             snapshot_id: components["schemas"]["UUID"];
             volume: components["schemas"]["ID"];
@@ -3414,6 +3447,11 @@ export interface components {
             volume_id: components["schemas"]["UUID"];
             name: components["schemas"]["ID"];
             state: components["schemas"]["VolumeState"] | string;
+            /**
+             * Format: int32
+             * @description How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+             */
+            wanted_copies?: number;
             size_bytes: components["schemas"]["VolumeSize"];
             /** @description Absent from servers of older releases. */
             block_size_bytes?: components["schemas"]["BlockSize"];
@@ -3559,6 +3597,7 @@ export interface components {
          *     }
          */
         ListHostRequest: {
+            client_level?: components["schemas"]["ClientLevel"];
             action: components["schemas"]["HostAction"];
             /** @description A new random ID for the entry. A request that is repeated with it changes nothing. */
             entry_id: components["schemas"]["UUID"];
@@ -3571,6 +3610,7 @@ export interface components {
             replaces?: components["schemas"]["UUID"];
         };
         AnnounceGatewayRequest: {
+            client_level?: components["schemas"]["ClientLevel"];
             /**
              * @description IP address and port at which its gateway serves reads to the other host of a live migration.
              * @example 10.0.0.1:7100
@@ -3651,6 +3691,7 @@ export interface components {
              * @description The number of the list that the change is for.
              */
             number?: number;
+            client_level?: components["schemas"]["ClientLevel"];
             /**
              * @description Copies to register as incomplete. Each such change gives the list a new number, even if the copies are already incomplete, so that a
              *     delayed request to register a copy as complete can't take effect.
@@ -3676,6 +3717,11 @@ export interface components {
              * @description Each change of the list gives it another one.
              */
             number: number;
+            /**
+             * Format: int32
+             * @description How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
+             */
+            wanted_copies?: number;
             /**
              * Format: int32
              * @description How many copies must have a write before the log drops it, even while no other host has room.
@@ -3844,6 +3890,25 @@ export interface components {
             emptied?: boolean;
         };
         /**
+         * Format: int32
+         * @description Which volumes the caller can maintain. Level 1 knows three copies.
+         */
+        ClientLevel: number;
+        /**
+         * Format: int32
+         * @description How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
+         *     origin, and another volume has the `default_copies` of the list of volumes.
+         */
+        CopyCount: number;
+        /**
+         * @example {
+         *       "copies": 3
+         *     }
+         */
+        SetCopyCountRequest: {
+            copies: components["schemas"]["CopyCount"];
+        };
+        /**
          * @example {
          *       "from": "d2",
          *       "to": "d4"
@@ -3862,6 +3927,7 @@ export interface components {
          *     }
          */
         ReconcileVolumeRequest: {
+            copies?: components["schemas"]["CopyCount"];
             /** @description The volume's log names another store than its record. The other members are ignored, and the volume stays `unreconciled`. */
             moved?: boolean;
             /** @description The name in the volume's description. Without it, the block size, the owners, `is_clone` and `deleted` are ignored. */
@@ -4058,6 +4124,11 @@ export interface components {
             /** @description With the parameter `unlisted`. The deleted volumes whose objects are kept for clones. */
             retired?: components["schemas"]["UUID"][];
             /**
+             * Format: int32
+             * @description How many copies a new volume gets on the cluster's own disks; 2 if absent.
+             */
+            default_copies?: number;
+            /**
              * @description Where clients should create volumes when the user names no store, as a store's `url`; absent if the servers' operator
              *     has set none.
              */
@@ -4108,6 +4179,7 @@ export interface components {
              *     begun a tenure since.
              */
             tenure_epoch?: number;
+            client_level?: components["schemas"]["ClientLevel"];
             /** @description Set with `volume` by a writer that is no gateway, and changes what the disk holds. It sets `rewritten` for the volume's hosts. */
             rewrites?: boolean;
             /** @description Set with `volume` by a gateway, to the kinds of jobs that the gateway claims. */
@@ -6612,6 +6684,47 @@ export interface operations {
             default: components["responses"]["Other"];
         };
     };
+    setCopyCount: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["SetCopyCountRequest"];
+            };
+        };
+        responses: {
+            /** @description The volume's `wanted_copies` has this number. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description No disk can take a third copy, the volume's guest is migrating, or its gateway or an API server is older than 0.9.0. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
     moveCopy: {
         parameters: {
             query?: never;
@@ -7206,6 +7319,7 @@ export interface operations {
                 size_bytes?: components["schemas"]["VolumeSize"];
                 store?: string;
                 block_size_bytes?: components["schemas"]["BlockSize"];
+                copies?: components["schemas"]["CopyCount"];
                 min_copies?: number;
                 replicas?: number;
                 ack_quorum?: number;

@@ -8,6 +8,18 @@ import (
 // numbersPerGeneration exceeds the number of changes to a copy set in one cluster generation.
 const numbersPerGeneration = 1 << 24
 
+const (
+	// DefaultCopies is how many copies a volume has, unless it wants up to MaxWanted.
+	DefaultCopies = 2
+	// MaxWanted is the highest number of copies that a volume can want.
+	MaxWanted = 3
+	// SpreadVersion is the schema version of a copy set that wants three copies. It stops servers
+	// older than 0.9.0, which would have the third copy removed.
+	SpreadVersion = 2
+	// ThreeCopiesLevel is the first level of clients that maintain three copies.
+	ThreeCopiesLevel = 1
+)
+
 // CopySetRecord lists the copies of a volume. It exists as long as the volume or a clone needs the
 // volume's objects.
 type CopySetRecord struct {
@@ -30,11 +42,38 @@ type CopySetRecord struct {
 	Groups []string `json:"groups,omitempty"`
 	// AuditRound is not 0 while the removal of a copy waits for audits of the others.
 	AuditRound int64 `json:"audit_round,omitempty"`
+	// WantedCopies is 0 for DefaultCopies. Use Wanted and Want.
+	WantedCopies int `json:"wanted_copies,omitempty"`
+}
+
+func (CopySetRecord) newestSchema() int { return SpreadVersion }
+
+// Wanted returns how many copies the volume shall have.
+func (c *CopySetRecord) Wanted() int { return max(c.WantedCopies, DefaultCopies) }
+
+// Want sets that number, and the schema version that it needs.
+func (c *CopySetRecord) Want(n int) {
+	c.V, c.WantedCopies = Version, 0
+	if n > DefaultCopies {
+		c.V, c.WantedCopies = SpreadVersion, n
+	}
+}
+
+// Most returns how many copies the set can have while all but one are being replaced.
+func (c *CopySetRecord) Most() int { return 2*c.Wanted() - 1 }
+
+// ClientLevel returns the lowest level of the clients that may change the set.
+func (c *CopySetRecord) ClientLevel() int {
+	if c.Wanted() > DefaultCopies {
+		return ThreeCopiesLevel
+	}
+	return 0
 }
 
 // InGeneration returns a copy of the set that is valid in this cluster generation.
 func (c CopySetRecord) InGeneration(generation uint64) CopySetRecord {
-	c.Header, c.MinCopies, c.Copies = NewHeader(), max(1, c.MinCopies), slices.Clone(c.Copies)
+	c.Want(c.Wanted())
+	c.MinCopies, c.Copies = max(1, c.MinCopies), slices.Clone(c.Copies)
 	for i := range c.Copies {
 		c.Copies[i].Complete = c.Copies[i].Complete && c.Generation >= generation
 	}

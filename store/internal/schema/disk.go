@@ -57,6 +57,8 @@ type Disk struct {
 	Untested bool `json:"untested,omitempty"`
 	// Audits says that the daemon supports audits of copies; see store.CopyAudit.
 	Audits bool `json:"audits,omitempty"`
+	// ClientLevel says which volumes the daemon can open to repair their copies.
+	ClientLevel int `json:"client_level,omitempty"`
 	// Weight scales the disk's share of the data; 0 means 1. With ZeroWeight, the disk gets no new copies.
 	Weight     float64 `json:"weight,omitempty"`
 	ZeroWeight bool    `json:"zero_weight,omitempty"`

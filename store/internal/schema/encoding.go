@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Version is the schema version of all values, except for KeyRingVersion, GuardedVersion and LockedVersion.
+// Version is the schema version of all values, except for KeyRingVersion, GuardedVersion, LockedVersion and SpreadVersion.
 const Version = 1
 
 // KeyRingVersion is the schema version of the grant keys. Version 1 had a single key; the first

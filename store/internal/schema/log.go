@@ -50,6 +50,8 @@ type LogRecord struct {
 	Placement PlacementRules `json:"placement,omitzero"`
 	// TakesJobs has the kinds of jobs that the newest writer claims, separated by commas.
 	TakesJobs string `json:"takes_jobs,omitempty"`
+	// WriterLevel is the client level that the last writer has announced.
+	WriterLevel int `json:"writer_level,omitempty"`
 }
 
 // Members returns the size of the log's replica set.

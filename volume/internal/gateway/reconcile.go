@@ -107,7 +107,7 @@ func (c *Cluster) Reconcile(ctx context.Context, v *openapi.Volume, store object
 	}
 	if d != nil {
 		found.Name, found.BlockSizeBytes, found.Owner, found.Groups, found.IsClone = d.Name, d.BlockSize, d.Owner, d.Groups, d.Origin != nil
-		found.Deleted = d.Deleted
+		found.Deleted, found.Copies = d.Deleted, d.Copies
 	}
 	return c.SendFindings(ctx, v, found)
 }

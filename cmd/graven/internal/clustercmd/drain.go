@@ -176,8 +176,11 @@ func (w *drainWait) noDisk(ctx context.Context) string {
 			n++
 		}
 	}
-	if err != nil || n >= 2 {
+	if err != nil || n > 2 {
 		return ""
+	}
+	if n == 2 {
+		return "; a volume with three copies needs another daemon with a store disk for that"
 	}
 	return fmt.Sprintf(", which needs two other daemons with a store disk, and there are %d: start one on another host with --store-dir", n)
 }

@@ -30,6 +30,7 @@ type ServerFlags struct {
 	ttl                           time.Duration
 	downgrade                     bool
 	full                          percent
+	copies                        ui.CopyCount
 	Identity                      IdentityFlags
 }
 
@@ -42,6 +43,8 @@ func (fl *ServerFlags) Register(f *pflag.FlagSet) {
 	f.StringVar(&fl.Audit, "audit-log", "", "append audit records, as JSON lines, to this `FILE` (default the server's log)")
 	f.StringVar(&fl.volumes, "volume-store", "", "`FOLDER`, S3 URL or cluster:// where clients create volumes unless they name another store")
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
+	fl.copies = 2
+	f.Var(&fl.copies, "volume-copies", "copies that new volumes have on the daemons' disks, 2 or 3")
 	fullFlag(f, &fl.full)
 	downgradeFlag(f, &fl.downgrade)
 	ui.AsSettings(f)
@@ -99,7 +102,7 @@ rights.`,
 			return err
 		}
 		defer watchExpiry(cmd.Context(), a.Loaded, fl.Identity.etcdLoaded)()
-		return serveExternal(cmd.Context(), fl.Endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, FullPercent: int(fl.full), AllowDowngrade: fl.downgrade}, o)
+		return serveExternal(cmd.Context(), fl.Endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, FullPercent: int(fl.full), VolumeCopies: int(fl.copies), AllowDowngrade: fl.downgrade}, o)
 	}
 	return cmd
 }

@@ -25,6 +25,7 @@ import (
 func newCreate(a *ui.App) *cobra.Command {
 	var r ui.PlacementFlags
 	var ack, minCopies int32
+	var copies ui.CopyCount
 	var store, from string
 	var bytes ui.Size
 	var block blockSize
@@ -73,6 +74,7 @@ volume is deleted; if the command is killed, repeat it.`,
 	source.register(f)
 	f.StringVar(&store, "store", "", "`FOLDER` or S3 URL for the volume's data, or cluster:// for the daemons' disks (default the servers' --volume-store, or else these disks)")
 	f.Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096 (default 512, or that of a clone's origin or a checked export)")
+	f.Var(&copies, "copies", "copies on the daemons' disks, 2 or 3 (default the server's --volume-copies, or as many as a clone's origin has)")
 	f.Int32Var(&minCopies, "min-copies", 1, "with a store on the daemons' disks: the minimum number of copies of a write; with 2, writes wait while no host has room for a second copy")
 	f.Int32Var(&replicas, "replicas", replicas, "number of the log's replicas, 1 to 7, each on another daemon")
 	f.Int32Var(&ack, "ack", 0, "ack quorum: how many replicas must persist a write before it is acknowledged, from a majority (the default) to all")
@@ -84,7 +86,7 @@ volume is deleted; if the command is killed, repeat it.`,
 	job.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o := manage.CreateOptions{
-			Size: int64(bytes), Store: store, BlockSize: int32(block), MinCopies: minCopies, Replicas: replicas, AckQuorum: ack, LogCapacity: int64(capacity),
+			Size: int64(bytes), Store: store, BlockSize: int32(block), Copies: int32(copies), MinCopies: minCopies, Replicas: replicas, AckQuorum: ack, LogCapacity: int64(capacity),
 		}
 		if err := cmp.Or(r.Check(), checkCreate(cmd.Flags(), &o, from, source)); err != nil {
 			return err
@@ -208,5 +210,5 @@ func copiesPlace(v *openapi.Volume) string {
 	for i := range v.Copies {
 		hosts[i] = v.Copies[i].DaemonID
 	}
-	return fmt.Sprintf("%d copies, on the disks of %s", len(hosts), strings.Join(hosts, " and "))
+	return fmt.Sprintf("%d copies, on the disks of %s", len(hosts), strings.Replace(strings.Join(hosts, " and "), " and ", ", ", max(0, len(hosts)-2)))
 }

@@ -87,6 +87,7 @@ func createRequest(name string, o *manage.CreateOptions) (r openapi.JobRequest, 
 		Kind: openapi.JobCreate, Volume: name, SizeBytes: o.Size, BlockSizeBytes: o.BlockSize,
 		Replicas: o.Replicas, AckQuorum: o.AckQuorum, LogCapacityBytes: o.LogCapacity, Placement: o.Placement,
 	}
+	r.Copies = o.Copies
 	if o.MinCopies > 1 {
 		r.MinCopies = o.MinCopies
 	}

@@ -83,6 +83,9 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	}
 	unreadableRow(t, v)
 	t.Row("store", storeURLs(v))
+	if v.WantedCopies > 2 {
+		t.Row("copies", v.WantedCopies)
+	}
 	for _, f := range v.FormerStores {
 		if !f.Emptied {
 			t.Row("still has objects", f.URL)

@@ -1,0 +1,98 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/store/internal/etcd"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// checkCopyCount accepts 0 for the default.
+func checkCopyCount(field string, n int) error {
+	if n != 0 && (n < schema.DefaultCopies || n > schema.MaxWanted) {
+		return invalid(field, "must be %d or %d, not %d", schema.DefaultCopies, schema.MaxWanted, n)
+	}
+	return nil
+}
+
+// DefaultCopies returns how many copies a new volume on store disks gets, unless its request says so.
+func (s *Store) DefaultCopies() int { return cmp.Or(s.opts.VolumeCopies, schema.DefaultCopies) }
+
+// SetCopyCount changes how many copies a volume has on store disks. Its gateway, or an agent, then adds or removes a copy.
+//
+// Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError; ErrConflict, also while a gateway of
+// an older release serves the volume; ErrUnavailable.
+func (s *Store) SetCopyCount(ctx context.Context, idOrName string, n int) error {
+	if err := checkCopyCount("copies", n); err != nil {
+		return err
+	}
+	ctx, cancel := s.call(ctx)
+	defer cancel()
+	return etcd.Retry(ctx, fmt.Errorf("copies of volume %s: %w", idOrName, ErrConflict), func() (bool, error) {
+		v, err := s.readVolume(ctx, idOrName)
+		if err != nil {
+			return false, err
+		}
+		l, err := s.readLog(ctx, v.rec.LogID, schema.PrefixCopies+v.id)
+		if err != nil {
+			return false, err
+		}
+		if err := l.mayOwn(ctx); err != nil {
+			return false, err
+		}
+		if !l.extra[0].Exists() {
+			return false, invalid("copies", "is only for volumes with the store %s", ClusterStore)
+		}
+		return s.trySetCopyCount(ctx, v, l, cmp.Or(n, s.DefaultCopies()))
+	})
+}
+
+func (s *Store) trySetCopyCount(ctx context.Context, v *volumeEntries, l *logEntries, n int) (bool, error) {
+	set, err := decodeEntry[schema.CopySetRecord](l.extra[0])
+	if err != nil || set.Wanted() == n {
+		return true, err
+	}
+	set.Want(n)
+	set.Number++ // a removal that was decided for the former count must fail
+	if set.ClientLevel() > 0 {
+		if err := cmp.Or(s.view.checkServersFor(&set), l.checkWriterLevel(v, &set), s.checkNoTarget(ctx, v), s.view.checkOrigins(v.rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
+			return false, err
+		}
+	}
+	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: fmt.Sprintf("wanted: %d copies", n)})
+	if err != nil {
+		return false, err
+	}
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.extra[0].Unchanged()}, []clientv3.Op{put(l.extra[0].Key, set), journalOp})
+	return ok, err
+}
+
+// checkRoomFor returns a NoDiskError if the copies that a set lacks can't be placed.
+func (v *View) checkRoomFor(set *schema.CopySetRecord) (err error) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if lacking := set.Wanted() - len(set.Copies); lacking > 0 {
+		_, err = v.t.place(set, lacking, placementHints{})
+	}
+	return err
+}
+
+// restoreCopyCount returns the change that raises a volume's number of copies to the number in its description. A
+// restored etcd may have forgotten that the volume got a third copy.
+func (s *Store) restoreCopyCount(ctx context.Context, v *volumeEntries, described int) (setChange, error) {
+	es, _, err := s.read(ctx, schema.PrefixCopies+v.id)
+	if err != nil || !es[0].Exists() {
+		return setChange{}, err
+	}
+	set, err := decodeEntry[schema.CopySetRecord](es[0])
+	if err != nil || described <= set.Wanted() {
+		return setChange{}, err
+	}
+	set.Want(described)
+	set.Number++
+	return setChange{[]clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(es[0].Key, set)}}, s.view.checkServersFor(&set)
+}
