@@ -337,6 +337,9 @@ func sleep(ctx context.Context, d time.Duration, news <-chan struct{}) error {
 
 // sleepAtLeast is sleep, but news does not end it before least.
 func sleepAtLeast(ctx context.Context, least, d time.Duration, news <-chan struct{}) error {
+	if least <= 0 { // expired timers in a synctest bubble can crash Go's race detector
+		return sleep(ctx, d, news)
+	}
 	end := time.Now().Add(d)
 	if err := sleep(ctx, min(least, d), nil); err != nil {
 		return err

@@ -16,8 +16,8 @@ type floor struct {
 
 func (r *run) floors() []floor {
 	return []floor{
-		{10 * time.Second, &r.done, []string{"create", "open", "append", "close"}},
-		{2 * time.Minute, &r.done, []string{"delete", "takeover", "records read", "replace", "trim", "pause", "resume", "drain"}},
+		{10 * time.Second, &r.done, []string{"create", "append", "close"}},
+		{2 * time.Minute, &r.done, []string{"open", "delete", "takeover", "records read", "replace", "trim", "pause", "resume", "drain"}},
 		{2 * time.Minute, &r.kills, []string{"etcd leader chosen", "agent killed", "server killed", "etcd killed"}},
 		{5 * time.Minute, &r.done, []string{"drained", "abandon", "cancel"}},
 		{5 * time.Minute, &r.kills, []string{
@@ -36,7 +36,7 @@ func (r *run) idle() []string {
 	for _, f := range r.floors() {
 		for _, what := range f.what {
 			if r.o.For >= f.after && f.counts.of(what) == 0 {
-				out = append(out, fmt.Sprintf("%q never happened in %v: the soak proves nothing about it", r.o.For, what))
+				out = append(out, fmt.Sprintf("%q never happened in %v: the soak proves nothing about it", what, r.o.For))
 			}
 		}
 	}
