@@ -1312,24 +1312,24 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
-  /v1/volumes/{volume}/copies/count:
+  /v1/volumes/{volume}/copies/policy:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
     put:
-      operationId: setCopyCount
+      operationId: setCopyPolicy
       x-roles: [client]
       tags: [volumes]
-      summary: Change how many copies a volume has
+      summary: Change how many copies a volume has, and whether they follow its gateway
       description: |
         The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
       requestBody:
         required: true
         content:
           application/json:
-            schema: {$ref: '#/components/schemas/SetCopyCountRequest'}
+            schema: {$ref: '#/components/schemas/SetCopyPolicyRequest'}
       responses:
         '204':
-          description: The volume's `wanted_copies` has this number.
+          description: The volume's `wanted_copies` and `no_locality` are set.
         '400': {$ref: '#/components/responses/BadRequest'}
         '404': {$ref: '#/components/responses/NotFound'}
         '409':
@@ -2321,6 +2321,21 @@ paths:
               schema: {$ref: '#/components/schemas/Status'}
               examples: {Status: {$ref: '#/components/examples/Status'}}
         default: {$ref: '#/components/responses/Other'}
+  /v1/space:
+    get:
+      operationId: getSpace
+      x-roles: [viewer, client, daemon]
+      tags: [cluster]
+      summary: Sum up the space on the cluster's own disks
+      description: The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+      responses:
+        '200':
+          description: The sums.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Space'}
+              examples: {Space: {$ref: '#/components/examples/Space'}}
+        default: {$ref: '#/components/responses/Other'}
   /v1/history:
     get:
       operationId: getHistory
@@ -2932,6 +2947,18 @@ components:
         report: {at: '2026-05-04T09:30:00Z', used_bytes: 3221225472, stored_bytes: 2147483648, freeing_bytes: 16777216, unstored_bytes: 0, format_version: 2}
         created_at: '2026-05-04T08:30:00Z'
     VolumeList: {value: {items: [*volume], default_store: 'file:///var/lib/graven/volumes'}}
+    Space:
+      value:
+        size_bytes: 3000000000000
+        used_bytes: 800000000000
+        free_bytes: 2200000000000
+        stored_bytes: 400000000000
+        usable_bytes: 1099000000000
+        copies: 2
+        promised_bytes: 2000000000000
+        host_loss: {host: h1, no_domain_count: 0, no_room_count: 0, no_room_bytes: 0}
+        rebuild: {volume_count: 0, bytes: 0}
+        balance: {volume_count: 1, bytes: 90000000000, seconds_left: 900}
     CopySet:
       value:
         number: 3
@@ -3708,9 +3735,9 @@ components:
         Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
         `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
         `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
-        `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`.
-      enum: [down, lost, missing, damaged, behind, read-only, failure-domain, draining, requested, no-writer, condemned, due, balance]
-      x-enum-varnames: [ReasonDown, ReasonLost, ReasonMissing, ReasonDamaged, ReasonBehind, ReasonReadOnly, ReasonFailureDomain, ReasonDraining, ReasonRequested, ReasonNoWriter, ReasonCondemned, ReasonDue, ReasonBalance]
+        `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`; a copy moves to its gateway's host for `locality`.
+      enum: [down, lost, missing, damaged, behind, read-only, failure-domain, draining, requested, no-writer, condemned, due, balance, locality]
+      x-enum-varnames: [ReasonDown, ReasonLost, ReasonMissing, ReasonDamaged, ReasonBehind, ReasonReadOnly, ReasonFailureDomain, ReasonDraining, ReasonRequested, ReasonNoWriter, ReasonCondemned, ReasonDue, ReasonBalance, ReasonLocality]
     ContentFormat:
       type: string
       enum: [raw, diff]
@@ -5031,6 +5058,7 @@ components:
         volume_id: {$ref: '#/components/schemas/UUID'}
         name: {$ref: '#/components/schemas/ID'}
         state: {x-go-type: VolumeState, anyOf: [{$ref: '#/components/schemas/VolumeState'}, {type: string}]}
+        no_locality: {type: boolean, description: No copy follows the volume's gateway to its host.}
         wanted_copies: {type: integer, format: int32, description: How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.}
         size_bytes: {$ref: '#/components/schemas/VolumeSize'}
         block_size_bytes:
@@ -5536,6 +5564,38 @@ components:
         emptied:
           type: boolean
           description: The store has nothing of the volume any more.
+    Space:
+      type: object
+      description: The store disks that work, and the volumes on them. `rebuild` is for degraded volumes, and `balance` for all other moves of copies.
+      required: [size_bytes, used_bytes, free_bytes, stored_bytes, usable_bytes, copies, promised_bytes, host_loss, rebuild, balance]
+      properties:
+        size_bytes: {type: integer, format: int64, description: "The raw size of the disks."}
+        used_bytes: {type: integer, format: int64, description: "What all copies take."}
+        free_bytes: {type: integer, format: int64, description: "The raw free space."}
+        stored_bytes: {type: integer, format: int64, description: "What one copy of each volume takes."}
+        usable_bytes: {type: integer, format: int64, description: "How much more the volumes can store, without the disks' reserves."}
+        copies: {type: integer, description: "The number of copies on different hosts that `usable_bytes` assumes."}
+        promised_bytes: {type: integer, format: int64, description: "The sum of the volumes' sizes."}
+        host_loss: {$ref: '#/components/schemas/HostLoss'}
+        rebuild: {$ref: '#/components/schemas/Backlog'}
+        balance: {$ref: '#/components/schemas/Backlog'}
+    HostLoss:
+      type: object
+      description: Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0.
+      required: [no_domain_count, no_room_count, no_room_bytes]
+      properties:
+        host: {type: string, description: "Absent if no host has a store disk."}
+        no_domain_count: {type: integer, description: "Copies for which no other failure domain has a suitable disk."}
+        no_room_count: {type: integer, description: "Other copies that would find no room."}
+        no_room_bytes: {type: integer, format: int64, description: "The size of these other copies."}
+    Backlog:
+      type: object
+      description: Data that has to be copied between store disks.
+      required: [volume_count, bytes]
+      properties:
+        volume_count: {type: integer, description: "The volumes that need another copy now."}
+        bytes: {type: integer, format: int64, description: "An estimate of what remains to be copied."}
+        seconds_left: {type: integer, format: int64, description: "The time for that at the present rate; absent while the rate is not known."}
     ClientLevel:
       type: integer
       format: int32
@@ -5549,11 +5609,15 @@ components:
         origin, and another volume has the `default_copies` of the list of volumes.
       minimum: 2
       maximum: 3
-    SetCopyCountRequest:
+    SetCopyPolicyRequest:
       type: object
-      required: [copies]
+      description: An absent member keeps its value.
       additionalProperties: false
       properties:
+        locality:
+          type: boolean
+          x-go-type-skip-optional-pointer: false
+          description: Whether a copy moves to the host on which the volume has been served for an hour. It is on for a new volume.
         copies: {$ref: '#/components/schemas/CopyCount'}
       example: {copies: 3}
     MoveCopyRequest:

@@ -710,6 +710,7 @@ const (
 	ReasonDraining      OperatorStatusReason = "draining"
 	ReasonDue           OperatorStatusReason = "due"
 	ReasonFailureDomain OperatorStatusReason = "failure-domain"
+	ReasonLocality      OperatorStatusReason = "locality"
 	ReasonLost          OperatorStatusReason = "lost"
 	ReasonMissing       OperatorStatusReason = "missing"
 	ReasonNoWriter      OperatorStatusReason = "no-writer"
@@ -735,6 +736,8 @@ func (e OperatorStatusReason) Valid() bool {
 	case ReasonDue:
 		return true
 	case ReasonFailureDomain:
+		return true
+	case ReasonLocality:
 		return true
 	case ReasonLost:
 		return true
@@ -1253,6 +1256,18 @@ type AnnounceGatewayRequest struct {
 
 	// Key The key by which the other gateway of a live migration recognizes this one.
 	Key ClientKey `json:"key,omitempty,omitzero"`
+}
+
+// Backlog Data that has to be copied between store disks.
+type Backlog struct {
+	// Bytes An estimate of what remains to be copied.
+	Bytes int64 `json:"bytes"`
+
+	// SecondsLeft The time for that at the present rate; absent while the rate is not known.
+	SecondsLeft int64 `json:"seconds_left,omitempty,omitzero"`
+
+	// VolumeCount The volumes that need another copy now.
+	VolumeCount int `json:"volume_count"`
 }
 
 // BlockSize The logical block size, 512 or 4096, of the disk that `graven volume attach` makes. Virtual machines see what QEMU is told.
@@ -2131,6 +2146,21 @@ type Host = string
 // HostAction `join`: be the second host, to which the guest is about to migrate. `takeover`: be the only one. `enter`: be the only one, unless
 // another host uses the volume.
 type HostAction string
+
+// HostLoss Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0.
+type HostLoss struct {
+	// Host Absent if no host has a store disk.
+	Host string `json:"host,omitempty,omitzero"`
+
+	// NoDomainCount Copies for which no other failure domain has a suitable disk.
+	NoDomainCount int `json:"no_domain_count"`
+
+	// NoRoomBytes The size of these other copies.
+	NoRoomBytes int64 `json:"no_room_bytes"`
+
+	// NoRoomCount Other copies that would find no room.
+	NoRoomCount int `json:"no_room_count"`
+}
 
 // HostName The name of a host, as its gateways and commands give it.
 //
@@ -3139,7 +3169,7 @@ type OperatorStatus struct {
 // OperatorStatusReason Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
 // `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
 // `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
-// `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`.
+// `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`; a copy moves to its gateway's host for `locality`.
 type OperatorStatusReason string
 
 // OriginCopies A volume from which a clone descends, and its copies.
@@ -3873,11 +3903,16 @@ type RetiredVolume struct {
 	Clones []UUID `json:"clones"`
 }
 
-// SetCopyCountRequest Example: {"copies":3}
-type SetCopyCountRequest struct {
+// SetCopyPolicyRequest An absent member keeps its value.
+//
+// Example: {"copies":3}
+type SetCopyPolicyRequest struct {
 	// Copies How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
 	// origin, and another volume has the `default_copies` of the list of volumes.
-	Copies CopyCount `json:"copies"`
+	Copies CopyCount `json:"copies,omitempty,omitzero"`
+
+	// Locality Whether a copy moves to the host on which the volume has been served for an hour. It is on for a new volume.
+	Locality *bool `json:"locality,omitempty"`
 }
 
 // SetLogOwnerRequest What is absent stays as it is.
@@ -4003,6 +4038,39 @@ type SnapshotTaskResult struct {
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	TaskID UUID `json:"task_id"`
+}
+
+// Space The store disks that work, and the volumes on them. `rebuild` is for degraded volumes, and `balance` for all other moves of copies.
+type Space struct {
+	// Balance Data that has to be copied between store disks.
+	Balance Backlog `json:"balance"`
+
+	// Copies The number of copies on different hosts that `usable_bytes` assumes.
+	Copies int `json:"copies"`
+
+	// FreeBytes The raw free space.
+	FreeBytes int64 `json:"free_bytes"`
+
+	// HostLoss Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0.
+	HostLoss HostLoss `json:"host_loss"`
+
+	// PromisedBytes The sum of the volumes' sizes.
+	PromisedBytes int64 `json:"promised_bytes"`
+
+	// Rebuild Data that has to be copied between store disks.
+	Rebuild Backlog `json:"rebuild"`
+
+	// SizeBytes The raw size of the disks.
+	SizeBytes int64 `json:"size_bytes"`
+
+	// StoredBytes What one copy of each volume takes.
+	StoredBytes int64 `json:"stored_bytes"`
+
+	// UsableBytes How much more the volumes can store, without the disks' reserves.
+	UsableBytes int64 `json:"usable_bytes"`
+
+	// UsedBytes What all copies take.
+	UsedBytes int64 `json:"used_bytes"`
 }
 
 // StartReplacementRequest Example: {"replica":"d2","to":"d5"}
@@ -4372,6 +4440,9 @@ type Volume struct {
 	//
 	// Example: d1
 	Name ID `json:"name"`
+
+	// NoLocality No copy follows the volume's gateway to its host.
+	NoLocality bool `json:"no_locality,omitempty,omitzero"`
 
 	// Origins For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads.
 	Origins []OriginCopies `json:"origins,omitempty,omitzero"`
@@ -5344,11 +5415,11 @@ type VolumeArrivedJSONRequestBody = VolumeArrivedRequest
 // ChangeCopiesJSONRequestBody defines body for ChangeCopies for application/json ContentType.
 type ChangeCopiesJSONRequestBody = ChangeCopiesRequest
 
-// SetCopyCountJSONRequestBody defines body for SetCopyCount for application/json ContentType.
-type SetCopyCountJSONRequestBody = SetCopyCountRequest
-
 // MoveCopyJSONRequestBody defines body for MoveCopy for application/json ContentType.
 type MoveCopyJSONRequestBody = MoveCopyRequest
+
+// SetCopyPolicyJSONRequestBody defines body for SetCopyPolicy for application/json ContentType.
+type SetCopyPolicyJSONRequestBody = SetCopyPolicyRequest
 
 // VolumeFlattenedJSONRequestBody defines body for VolumeFlattened for application/json ContentType.
 type VolumeFlattenedJSONRequestBody = VolumeFlattenedRequest

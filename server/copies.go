@@ -72,12 +72,12 @@ func (s volumeOps) MoveCopy(ctx context.Context, r volumeops.MoveCopyRequestObje
 	return volumeops.MoveCopy202JSONResponse(operator(task)), nil
 }
 
-// SetCopyCount implements volumeops.StrictServerInterface.
-func (s volumeOps) SetCopyCount(ctx context.Context, r volumeops.SetCopyCountRequestObject) (volumeops.SetCopyCountResponseObject, error) {
-	if err := s.store.SetCopyCount(ctx, r.Volume, int(r.Body.Copies)); err != nil {
+// SetCopyPolicy implements volumeops.StrictServerInterface.
+func (s volumeOps) SetCopyPolicy(ctx context.Context, r volumeops.SetCopyPolicyRequestObject) (volumeops.SetCopyPolicyResponseObject, error) {
+	if err := s.store.SetCopyPolicy(ctx, r.Volume, store.CopyPolicy{Copies: int(r.Body.Copies), Locality: r.Body.Locality}); err != nil {
 		return nil, err
 	}
-	return volumeops.SetCopyCount204Response{}, nil
+	return volumeops.SetCopyPolicy204Response{}, nil
 }
 
 func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {

@@ -54,7 +54,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes/{volume}/report", api.ReportVolume)
 	r.Post("/v1/volumes/{volume}/copies", api.ChangeCopies)
 	r.Post("/v1/volumes/{volume}/copies/move", volumeAPI.MoveCopy)
-	r.Put("/v1/volumes/{volume}/copies/count", volumeAPI.SetCopyCount)
+	r.Put("/v1/volumes/{volume}/copies/policy", volumeAPI.SetCopyPolicy)
 	r.Post("/v1/volumes/{volume}/move", api.MoveVolume)
 	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)
 	r.Post("/v1/volumes/{volume}/flattened", volumeAPI.VolumeFlattened)
@@ -93,6 +93,7 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/keys/{key_id}/retire", api.RetireKey)
 
 	r.Get("/v1/status", api.GetStatus)
+	r.Get("/v1/space", volumeAPI.GetSpace)
 	r.Get("/v1/history", api.GetHistory)
 	r.Get("/v1/journal", api.ListJournal)
 	r.Get("/v1/events", api.GetEvents)

@@ -137,6 +137,7 @@ type Server struct {
 	crossOrigin  *http.CrossOriginProtection
 	limits       limits
 	snapshots    snapshots
+	space        spaceCache
 	certificates *certificates
 	metrics      *metrics
 	audits       *auditLog
@@ -160,7 +161,7 @@ func New(st *store.Store, o Options) (*Server, error) {
 	if s.crossOrigin, err = newCrossOrigin(o.Hosts); err != nil {
 		return nil, err
 	}
-	if s.metrics, err = newMetrics(o.Registry, newViewCollector(st, &s.snapshots), newAlarmCollector(s), newVolumeCollector(st)); err != nil {
+	if s.metrics, err = newMetrics(o.Registry, newViewCollector(st, &s.snapshots), newAlarmCollector(s), newVolumeCollector(st), newSpaceCollector(s)); err != nil {
 		return nil, err
 	}
 	if err := s.watchCertificate(o.Registry); err != nil {

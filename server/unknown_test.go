@@ -31,7 +31,7 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"volumeArrived":    strings.TrimSuffix(writerRef(w), "}") + `,"store_id":"00000000-0000-4000-8000-000000000001"}`,
 		"reportVolume":     strings.TrimSuffix(writerRef(w), "}") + `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0}`,
 		"reconcileVolume":  `{}`,
-		"setCopyCount":     `{"copies":3}`,
+		"setCopyPolicy":    `{"copies":3}`,
 		"moveCopy":         `{"from":"d1"}`,
 		"claimTransfer":    `{}`,
 		"uploadVolume":     `an image`,

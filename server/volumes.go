@@ -215,6 +215,7 @@ func volume(v *store.Volume) openapi.Volume {
 		}
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
+	out.NoLocality = v.NoLocality
 	out.Copies, out.WantedCopies, out.Hosts = volumeCopies(v.Copies), int32(v.WantedCopies), hostEntries(v.Hosts, nil)
 	out.Unreconciled, out.Differences = v.Unreconciled, differences(v.Differences)
 	out.Adopting, out.Origins = v.Adopting, originCopies(v.Origins)

@@ -19,6 +19,7 @@ const balanceOff = 100
 type balancer struct {
 	disks balance.Balancer
 	pools map[poolClass]*balance.Balancer
+	local locality
 	moves moveWatch
 	next  time.Time // of the next round
 }
@@ -43,7 +44,7 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 	}
 	l.carryOut(ctx, &planner.View{}, &plan)
 	for _, m := range copies {
-		if _, err := l.s.startCopyMove(ctx, m, planner.Balance, append(l.term.holds(), l.asPlanned(copyMoveID(m.Item)))); err != nil {
+		if _, err := l.s.startCopyMove(ctx, m, append(l.term.holds(), l.asPlanned(copyMoveID(m.Item)))); err != nil {
 			l.s.log.Debug("the move of a copy could not begin; the next plan retries", "copy", m.Item, "error", err)
 		}
 	}
@@ -53,12 +54,15 @@ func (l *leader) rebalance(ctx context.Context, repairs *planner.Plan) {
 func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies, replicas []balance.Move) {
 	percent, limits := cmp.Or(t.planner.Limits.MaxImbalancePercent, DefaultImbalancePercent), plannerLimits(&t.planner.Limits, 0)
 	if percent == balanceOff || t.planner.Paused || t.liveness.Brake(limits) != "" || len(t.serversBelow(spreadLevel)) > 0 {
-		b.disks, b.pools = balance.Balancer{}, nil // the delay begins anew
+		b.disks, b.pools, b.local = balance.Balancer{}, nil, locality{} // the delays begin anew
 		return nil, nil
 	}
 	most := max(1, limits.Cluster/4)
 	l := balance.Limits{Tolerance: float64(percent) / 100, Delay: limits.Grace, Moves: most - len(t.copyMoves)}
-	copies = b.disks.Plan(t.diskBins(), t.movableCopies, l, now)
+	disks := t.diskBins()
+	if copies = b.disks.Plan(disks, t.movableCopies, l, now); len(copies) == 0 {
+		copies = b.local.plan(t, disks, l, now)
+	}
 
 	busy, running := t.logTasks()
 	if repairing {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/store/internal/balance"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // diskBins returns the store disks that are balanced, as they will be when all moves and rebuilds have ended.
@@ -82,7 +83,7 @@ func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
 		items = append(items, balance.Item{
 			ID: c.CopyID, Owner: c.VolumeID, Bytes: c.Bytes, Partners: r.Beside,
 			Cost: func(to string) (int, bool) {
-				if t.notFullIndex.Check(r, to) != nil || t.disks[to].rec.SlowRate > 0 {
+				if !t.takesMovedCopy(to, r) {
 					return 0, false
 				}
 				return t.affinity(l, daemonID) - t.affinity(l, to), true
@@ -90,6 +91,11 @@ func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
 		})
 	}
 	return items
+}
+
+// takesMovedCopy reports whether a disk can take a copy that does not have to move.
+func (t *tables) takesMovedCopy(daemonID string, r placement.Request) bool {
+	return t.notFullIndex.Check(r, daemonID) == nil && t.disks[daemonID].rec.SlowRate == 0
 }
 
 // logOfVolume returns nil for a deleted volume.
@@ -106,7 +112,7 @@ func (t *tables) affinity(l *logRow, daemonID string) (n int) {
 	if l == nil {
 		return 0
 	}
-	if l.writer != nil && l.writer.rec.Host != "" && l.writer.rec.Host == t.daemons[daemonID].rec.Labels["host"] {
+	if l.writer != nil && l.writer.rec.Host == t.hostOf(daemonID) {
 		n += 4
 	}
 	if l.rec.Member(daemonID) != nil {

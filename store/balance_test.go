@@ -91,3 +91,37 @@ func TestWhatTheBalancerMoves(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyFollowsItsGateway(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change func(*tables)
+		want   string
+	}{
+		"the fuller disk gives its copy": {func(t *tables) { t.disks["b"].stored++ }, "b0 to c"},
+		"locality is off":                {func(t *tables) { t.sets["0"].NoLocality = true }, ""},
+		"a command has the volume":       {func(t *tables) { t.logs["0"].writer.rec.Name = commandName }, ""},
+		"the host has a copy":            {func(t *tables) { t.logs["0"].writer.rec.Host = "a" }, ""},
+		"the target would be too full":   {func(t *tables) { t.disks["c"].stored = 65 << 30; t.disks["b"].stored = 50 << 30 }, ""},
+		"the source would be too empty": {func(t *tables) {
+			t.addHost("d", 10000<<30, nil)
+			t.disks["d"].stored = 5500 << 30
+		}, ""},
+		"a copy is damaged": {func(t *tables) { t.disks["b"].copies["b0"].Damaged = 1 }, ""},
+	} {
+		all, b := unevenCluster(), balancer{}
+		all.planner.Limits.MaxImbalancePercent, all.disks["c"].stored = 20, 40<<30
+		all.logs["0"].writer = &writerRow{rec: &schema.WriterRecord{Writer: Writer{Name: gatewayName, Host: "c"}}}
+		c.change(all)
+		var got [3]string
+		for i, now := range []planner.Duration{0, 59 * planner.Minute, planner.Hour} {
+			moves, _ := b.plan(all, false, now)
+			for _, m := range moves {
+				got[i] += m.Item + " to " + m.To
+			}
+		}
+		if got != [3]string{2: c.want} {
+			t.Errorf("%s: %q, want %q after an hour", name, got, c.want)
+		}
+	}
+}

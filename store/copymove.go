@@ -45,7 +45,7 @@ func (s *Store) MoveCopy(ctx context.Context, idOrName, from, to string) (*Opera
 		}
 		var m balance.Move
 		if m, task, err = s.view.requestedMove(v, from, to); task == nil && err == nil {
-			task, err = s.startCopyMove(ctx, m, ReasonRequested, []clientv3.Cmp{nothingNewer(schema.PrefixTasks+copyMoveID(""), seen)})
+			task, err = s.startCopyMove(ctx, m, []clientv3.Cmp{nothingNewer(schema.PrefixTasks+copyMoveID(""), seen)})
 		}
 		return task != nil, err
 	})
@@ -69,7 +69,7 @@ func (v *View) requestedMove(vol *volumeEntries, from, to string) (m balance.Mov
 	if i < 0 {
 		return m, nil, invalid("from", "must be a daemon with a copy of volume %s (%s), not %q", name, listNames(holders), clip(from))
 	}
-	m = balance.Move{Item: set.Copies[i].CopyID, Owner: vol.id, From: holders[i]}
+	m = balance.Move{Item: set.Copies[i].CopyID, Owner: vol.id, From: holders[i], Reason: ReasonRequested}
 	if o := t.copyMoves[m.Item]; o != nil && (to == "" || to == o.To) {
 		return m, new(o.Operator), nil
 	}
@@ -167,11 +167,11 @@ func (t *tables) whyUnhealthy(volumeID string, set *schema.CopySetRecord, c *sch
 }
 
 // startCopyMove records the task of a move if the comparisons hold, and otherwise returns nil.
-func (s *Store) startCopyMove(ctx context.Context, m balance.Move, reason planner.Reason, cmps []clientv3.Cmp) (*Operator, error) {
+func (s *Store) startCopyMove(ctx context.Context, m balance.Move, cmps []clientv3.Cmp) (*Operator, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	rec := schema.TaskRecord{Header: schema.NewHeader(), Operator: Operator{
-		OperatorID: copyMoveID(m.Item), Kind: planner.MoveCopy, Reason: reason, State: planner.Running,
+		OperatorID: copyMoveID(m.Item), Kind: planner.MoveCopy, Reason: m.Reason, State: planner.Running,
 		VolumeID: m.Owner, Volume: s.view.nameOfVolume(m.Owner), CopyID: m.Item, DaemonID: m.From, To: m.To,
 	}}
 	es, _, err := s.read(ctx, schema.PrefixTasks+rec.OperatorID)
@@ -182,7 +182,7 @@ func (s *Store) startCopyMove(ctx context.Context, m balance.Move, reason planne
 		return nil, err
 	}
 	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
-		Kind: JournalVolumeCopies, Volume: rec.Volume, DaemonID: m.From, Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", reason, m.From, m.Item, m.To),
+		Kind: JournalVolumeCopies, Volume: rec.Volume, DaemonID: m.From, Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", m.Reason, m.From, m.Item, m.To),
 	}))
 	if err != nil {
 		return nil, err

@@ -43,6 +43,7 @@ func (t *tables) placeDisk(daemonID string) {
 	free, fill := row.rec.FreeBytes-row.incoming, float64(row.rec.UsedBytes+row.incoming)/float64(max(1, row.rec.SizeBytes))
 	disk.Degraded, disk.FillBias = row.rec.ZeroWeight, fill/cmp.Or(row.rec.Weight, 1)-fill
 	disk.FreeBytes = max(min(1, row.rec.FreeBytes), free-diskReserve(&row.rec.Disk)) // an empty copy fits as long as anything is free
+	row.placeable = disk
 	t.diskIndex.Put(disk)
 	disk.FreeBytes = max(0, free-t.fullThreshold(&row.rec.Disk))
 	t.notFullIndex.Put(disk)

@@ -29,8 +29,9 @@ type diskRow struct {
 	mod    int64
 	copies map[string]*StoredCopy // by ID
 
-	stored   int64 // the bytes of these copies
-	incoming int64 // see tables.incoming
+	stored    int64            // the bytes of these copies
+	incoming  int64            // see tables.incoming
+	placeable placement.Daemon // as in diskIndex
 }
 
 func newDiskTables() diskTables {

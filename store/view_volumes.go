@@ -85,7 +85,7 @@ func (t *tables) volume(id string) (Volume, bool) {
 	out.ModRevision, out.Snapshots = v.mod, len(v.snapshots)
 	out.ClonedFrom, out.Clones = t.clonedFrom(id, v.rec.Origin), v.cloneCount()
 	if set := t.sets[id]; set != nil {
-		out.WantedCopies = set.Wanted()
+		out.WantedCopies, out.NoLocality = set.Wanted(), set.NoLocality
 	}
 	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.InGeneration(t.generation).Entries
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)

@@ -64,6 +64,8 @@ type Volume struct {
 	Copies []VolumeCopy
 	// WantedCopies is how many such copies the volume shall have.
 	WantedCopies int
+	// NoLocality says that no copy follows the gateway to its host.
+	NoLocality bool
 	// Origins are the volumes from which this volume descends, and whose copies it also reads.
 	Origins []OriginCopies
 	// Hosts has the host that serves the volume, or two hosts during a live migration.

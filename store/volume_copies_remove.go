@@ -14,6 +14,9 @@ import (
 // but it repairs the objects that a daemon reports, and repeats its request. Until then the error
 // is ErrConflict. Without an error, false means that the change must be retried.
 func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *logEntries, set, next *schema.CopySetRecord) (bool, error) {
+	if l.rec.WriterLevel >= schema.ThreeCopiesLevel && s.view.mayWantMore(v.id, set) {
+		return false, fmt.Errorf("volume %s keeps its third copy until it has been compared with its store: %w", v.rec.Name, ErrConflict)
+	}
 	if !s.view.removalWaits(v.id, next) {
 		next.AuditRound = 0
 		return true, nil
@@ -53,4 +56,13 @@ func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bo
 		intact, lacking = intact || stored.Missing == 0, lacking || stored.Missing > 0
 	}
 	return lacking && !intact && a.Clones == nil
+}
+
+// mayWantMore reports whether a healthy third copy may be wanted, although a restored etcd does not say so. The
+// gateway is about to find that out; see restoreCopyCount.
+func (v *View) mayWantMore(volumeID string, set *schema.CopySetRecord) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	row := v.t.volumes[volumeID]
+	return row != nil && v.t.reconciliation(row).due && len(set.Copies) == schema.MaxWanted && v.t.completeAndAvailable(set) == schema.MaxWanted
 }

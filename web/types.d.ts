@@ -1,6 +1,8 @@
 // The types that the scripts in static name in their JSDoc comments. Browsers get the scripts as they are.
 
 type Schemas = import("../openapi/typescript/src/contract.js").components["schemas"];
+type Daemon = Schemas["Daemon"];
+type Space = Schemas["Space"];
 type Job = Schemas["Job"];
 type Volume = Schemas["Volume"];
 type Snapshot = Schemas["Snapshot"];

@@ -51,7 +51,7 @@ func TestDashboard(t *testing.T) {
 	onBothScreens(ctx, t, "well", browser.Shows("#summary", "All is well: 3 hosts are up, 2 of 2 volumes are served"))
 	for hash, shows := range map[string][2]string{
 		"volumes": {"#volume-body", "web"}, "daemons": {"#daemon-body", "d3"}, "logs": {"#log-body", "volume db"}, "events": {"#event-body", "volume-created"},
-		"daemons/d1": {"#log-body", "l1"}, "logs/l1": {"#detail", "2 of 3"},
+		"daemons/d1": {"#log-body", "l1"}, "logs/l1": {"#detail", "2 of 3"}, "space": {"#detail", "can be rebuilt elsewhere"},
 	} {
 		onBothScreens(ctx, t, strings.ReplaceAll(hash, "/", "-"), open(hash), browser.Shows(shows[0], shows[1]))
 	}

@@ -163,6 +163,8 @@ func TestAlertRules(t *testing.T) {
 	}
 	add(`{series: 'up{job="g"}', values: '1 1 0x60 1x20'}, {series: 'up{job="other"}', values: '0x80'}, {series: 'graven_view_revision{job="g"}', values: '7 7 stale'}`,
 		`{alertname="GravenServersDown",severity="critical"}`)
+	add(`{series: 'graven_space_unrebuildable_bytes{job="g"}', values: '0 0 9x60 0x20'}`, `{alertname="GravenNoRoomToRebuild",severity="warning"}`)
+	add(`{series: 'graven_space_backlog_bytes{job="g",kind="rebuild"}', values: '0 0 99x60 98-1x20'}`, `{alertname="GravenRebuildStalled",severity="warning"}`)
 	promtool(t, test, "test", "rules")
 }
 

@@ -24,6 +24,18 @@ func TestCopyMovesUnderLoad(t *testing.T) {
 		t.Errorf("%+v", task)
 	}
 	h.awaitCopies("v1", stays, to)
+
+	h.graven("volume", "set", "v1", "--locality", " OFF")
+	if !shown[openapi.Volume](h.site, "volume", "show", "v1").NoLocality {
+		t.Error("locality is on")
+	}
+	h.graven("volume", "set", "v1", "--locality", "on")
+	near := h.addAgent(true, "--label", "host="+shown[openapi.Volume](h.site, "volume", "show", "v1").Log.Writer.Host)
+	h.graven("operator", "limits", "--grace", "2s")
+	h.until("a copy has followed the gateway", func() bool {
+		holders := strings.Fields(h.holders("v1"))
+		return len(holders) == 2 && slices.Contains(holders, near.ID)
+	})
 	h.stopGateway()
 	h.compareStored()
 }
@@ -70,6 +82,12 @@ func TestNewHostGetsItsShare(t *testing.T) {
 		if o.Reason == openapi.ReasonBalance && (o.State != openapi.OperatorDone || o.To != "d4") {
 			t.Errorf("a needless move: %+v", o)
 		}
+	}
+	if s := shown[openapi.Space](h.site, "df"); s.PromisedBytes != volumes*5<<20 || s.StoredBytes < s.PromisedBytes || s.SizeBytes != 448<<20 || s.HostLoss.NoRoomCount > 0 {
+		t.Errorf("%+v", s)
+	}
+	if text := h.graven("df"); strings.Count(text, "[#") != 4 {
+		t.Errorf("not each disk has a bar:\n%s", text)
 	}
 	t.Logf("disks %.3f, pools %.3f\n%s", disks, pools, h.graven("operator", "ls"))
 	for i := range volumes {

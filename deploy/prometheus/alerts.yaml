@@ -141,7 +141,7 @@ groups:
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-copies"}) > 0
         for: 15m
         annotations:
-          summary: Volumes have only one complete copy
+          summary: Volumes have too few complete copies
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-copies
       - alert: GravenVolumeUnstored
@@ -214,3 +214,19 @@ groups:
           summary: The rebuild of replicas is taking a long time
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#replacement
+      - alert: GravenNoRoomToRebuild
+        expr: max by (job) (graven_space_unrebuildable_bytes) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The other hosts have no room for the copies of the largest host
+          description: "`graven df` shows how much is lacking. Add disks, or delete volumes and snapshots."
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/disks.md#see-the-space
+      - alert: GravenRebuildStalled
+        expr: min by (job) (min_over_time(graven_space_backlog_bytes{kind="rebuild"}[1h])) > 0 and min by (job) (delta(graven_space_backlog_bytes{kind="rebuild"}[1h])) >= 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The rebuild of copies has made no progress for an hour
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#volume-copies

@@ -19,6 +19,7 @@ import (
 	"github.com/oapi-codegen/runtime"
 )
 
+type Backlog = openapi.Backlog
 type BlockSize = openapi.BlockSize
 type ClaimJobRequest = openapi.ClaimJobRequest
 type ClaimTransferRequest = openapi.ClaimTransferRequest
@@ -36,6 +37,7 @@ type ExtentList = openapi.ExtentList
 type FailureDomain = openapi.FailureDomain
 type FieldProblem = openapi.FieldProblem
 type FormerStore = openapi.FormerStore
+type HostLoss = openapi.HostLoss
 type HostName = openapi.HostName
 type ID = openapi.ID
 type Job = openapi.Job
@@ -78,10 +80,11 @@ type ReplicaLacks = openapi.ReplicaLacks
 type ReplicaState = openapi.ReplicaState
 type ReplicaSummary = openapi.ReplicaSummary
 type RetiredVolume = openapi.RetiredVolume
-type SetCopyCountRequest = openapi.SetCopyCountRequest
+type SetCopyPolicyRequest = openapi.SetCopyPolicyRequest
 type Snapshot = openapi.Snapshot
 type SnapshotName = openapi.SnapshotName
 type SnapshotOf = openapi.SnapshotOf
+type Space = openapi.Space
 type Tenure = openapi.Tenure
 type TransferAcceptance = openapi.TransferAcceptance
 type TransferClaim = openapi.TransferClaim
@@ -130,8 +133,8 @@ type ClaimJobJSONRequestBody = openapi.ClaimJobJSONRequestBody
 type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
 type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
 type ClaimTransferJSONRequestBody = openapi.ClaimTransferJSONRequestBody
-type SetCopyCountJSONRequestBody = openapi.SetCopyCountJSONRequestBody
 type MoveCopyJSONRequestBody = openapi.MoveCopyJSONRequestBody
+type SetCopyPolicyJSONRequestBody = openapi.SetCopyPolicyJSONRequestBody
 type VolumeFlattenedJSONRequestBody = openapi.VolumeFlattenedJSONRequestBody
 type ReconcileVolumeJSONRequestBody = openapi.ReconcileVolumeJSONRequestBody
 
@@ -306,6 +309,13 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
 	ReportJob(ctx context.Context, jobID JobRef, body ReportJobJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// GetSpace Sum up the space on the cluster's own disks
+	//
+	// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+	//
+	// Corresponds with GET /v1/space (the `GetSpace` operationId).
+	GetSpace(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// ClaimTransferWithBody Wait for a download or an upload, or accept one
 	//
 	// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
@@ -326,24 +336,6 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
-	// SetCopyCountWithBody Change how many copies a volume has
-	//
-	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-	//
-	// Takes any type of body and a specified content type.
-	//
-	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-	SetCopyCountWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
-
-	// SetCopyCount Change how many copies a volume has
-	//
-	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-	//
-	// Takes a body of the `application/json` content type.
-	//
-	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-	SetCopyCount(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
-
 	// MoveCopyWithBody Move a copy of a volume to another daemon's disk
 	//
 	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -363,6 +355,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
 	MoveCopy(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetCopyPolicyWithBody Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicyWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// SetCopyPolicy Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicy(ctx context.Context, volume VolumeRef, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// VolumeFlattenedWithBody Report that a clone no longer shares objects, and release its origins
 	//
@@ -605,6 +615,23 @@ func (c *Client) ReportJob(ctx context.Context, jobID JobRef, body ReportJobJSON
 	return c.Client.Do(req)
 }
 
+// GetSpace Sum up the space on the cluster's own disks
+//
+// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+//
+// Corresponds with GET /v1/space (the `GetSpace` operationId).
+func (c *Client) GetSpace(ctx context.Context, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetSpaceRequest(c.Server)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // ClaimTransferWithBody Wait for a download or an upload, or accept one
 //
 // Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
@@ -645,44 +672,6 @@ func (c *Client) ClaimTransfer(ctx context.Context, body ClaimTransferJSONReques
 	return c.Client.Do(req)
 }
 
-// SetCopyCountWithBody Change how many copies a volume has
-//
-// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-//
-// Takes any type of body and a specified content type.
-//
-// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-func (c *Client) SetCopyCountWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
-	req, err := NewSetCopyCountRequestWithBody(c.Server, volume, contentType, body)
-	if err != nil {
-		return nil, err
-	}
-	req = req.WithContext(ctx)
-	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
-		return nil, err
-	}
-	return c.Client.Do(req)
-}
-
-// SetCopyCount Change how many copies a volume has
-//
-// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-//
-// Takes a body of the `application/json` content type.
-//
-// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-func (c *Client) SetCopyCount(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
-	req, err := NewSetCopyCountRequest(c.Server, volume, body)
-	if err != nil {
-		return nil, err
-	}
-	req = req.WithContext(ctx)
-	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
-		return nil, err
-	}
-	return c.Client.Do(req)
-}
-
 // MoveCopyWithBody Move a copy of a volume to another daemon's disk
 //
 // Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -713,6 +702,44 @@ func (c *Client) MoveCopyWithBody(ctx context.Context, volume VolumeRef, content
 // Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
 func (c *Client) MoveCopy(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewMoveCopyRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetCopyPolicyWithBody Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *Client) SetCopyPolicyWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetCopyPolicyRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// SetCopyPolicy Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *Client) SetCopyPolicy(ctx context.Context, volume VolumeRef, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewSetCopyPolicyRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1178,6 +1205,33 @@ func NewReportJobRequestWithBody(server string, jobID JobRef, contentType string
 	return req, nil
 }
 
+// NewGetSpaceRequest constructs an http.Request for the GetSpace method
+func NewGetSpaceRequest(server string) (*http.Request, error) {
+	var err error
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/space")
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
 // NewClaimTransferRequest calls the generic ClaimTransfer builder with application/json body
 func NewClaimTransferRequest(server string, body ClaimTransferJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -1209,53 +1263,6 @@ func NewClaimTransferRequestWithBody(server string, contentType string, body io.
 	}
 
 	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
-	if err != nil {
-		return nil, err
-	}
-
-	req.Header.Add("Content-Type", contentType)
-
-	return req, nil
-}
-
-// NewSetCopyCountRequest calls the generic SetCopyCount builder with application/json body
-func NewSetCopyCountRequest(server string, volume VolumeRef, body SetCopyCountJSONRequestBody) (*http.Request, error) {
-	var bodyReader io.Reader
-	buf, err := json.Marshal(body)
-	if err != nil {
-		return nil, err
-	}
-	bodyReader = bytes.NewReader(buf)
-	return NewSetCopyCountRequestWithBody(server, volume, "application/json", bodyReader)
-}
-
-// NewSetCopyCountRequestWithBody constructs an http.Request for the SetCopyCount method, with any body, and a specified content type
-func NewSetCopyCountRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
-	var err error
-
-	var pathParam0 string
-
-	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
-	if err != nil {
-		return nil, err
-	}
-
-	serverURL, err := url.Parse(server)
-	if err != nil {
-		return nil, err
-	}
-
-	operationPath := fmt.Sprintf("/v1/volumes/%s/copies/count", pathParam0)
-	if operationPath[0] == '/' {
-		operationPath = "." + operationPath
-	}
-
-	queryURL, err := serverURL.Parse(operationPath)
-	if err != nil {
-		return nil, err
-	}
-
-	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
 	if err != nil {
 		return nil, err
 	}
@@ -1303,6 +1310,53 @@ func NewMoveCopyRequestWithBody(server string, volume VolumeRef, contentType str
 	}
 
 	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewSetCopyPolicyRequest calls the generic SetCopyPolicy builder with application/json body
+func NewSetCopyPolicyRequest(server string, volume VolumeRef, body SetCopyPolicyJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewSetCopyPolicyRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewSetCopyPolicyRequestWithBody constructs an http.Request for the SetCopyPolicy method, with any body, and a specified content type
+func NewSetCopyPolicyRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/copies/policy", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
 	if err != nil {
 		return nil, err
 	}
@@ -1645,6 +1699,15 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/jobs/{job_id}/report (the `ReportJob` operationId).
 	ReportJobWithResponse(ctx context.Context, jobID JobRef, body ReportJobJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportJobResponse, error)
 
+	// GetSpaceWithResponse Sum up the space on the cluster's own disks
+	//
+	// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/space (the `GetSpace` operationId).
+	GetSpaceWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetSpaceResponse, error)
+
 	// ClaimTransferWithBodyWithResponse Wait for a download or an upload, or accept one
 	//
 	// Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
@@ -1665,24 +1728,6 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransferWithResponse(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error)
 
-	// SetCopyCountWithBodyWithResponse Change how many copies a volume has
-	//
-	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-	//
-	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
-	//
-	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-	SetCopyCountWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error)
-
-	// SetCopyCountWithResponse Change how many copies a volume has
-	//
-	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-	//
-	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
-	//
-	// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-	SetCopyCountWithResponse(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error)
-
 	// MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
 	//
 	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -1702,6 +1747,24 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/copies/move (the `MoveCopy` operationId).
 	MoveCopyWithResponse(ctx context.Context, volume VolumeRef, body MoveCopyJSONRequestBody, reqEditors ...RequestEditorFn) (*MoveCopyResponse, error)
+
+	// SetCopyPolicyWithBodyWithResponse Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicyWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error)
+
+	// SetCopyPolicyWithResponse Change how many copies a volume has, and whether they follow its gateway
+	//
+	// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+	SetCopyPolicyWithResponse(ctx context.Context, volume VolumeRef, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error)
 
 	// VolumeFlattenedWithBodyWithResponse Report that a clone no longer shares objects, and release its origins
 	//
@@ -2257,6 +2320,54 @@ func (r ReportJobResponse) ContentType() string {
 	return ""
 }
 
+type GetSpaceResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Space
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetSpaceResponse) GetJSON200() *Space {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetSpaceResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetSpaceResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetSpaceResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetSpaceResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetSpaceResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ClaimTransferResponse503Headers the declared response headers of an HTTP 503 response for ClaimTransfer
 type ClaimTransferResponse503Headers struct {
 	RetryAfter int
@@ -2320,82 +2431,6 @@ func (r ClaimTransferResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r ClaimTransferResponse) ContentType() string {
-	if r.HTTPResponse != nil {
-		return r.HTTPResponse.Header.Get("Content-Type")
-	}
-	return ""
-}
-
-// SetCopyCountResponse503Headers the declared response headers of an HTTP 503 response for SetCopyCount
-type SetCopyCountResponse503Headers struct {
-	RetryAfter int
-}
-
-type SetCopyCountResponse struct {
-	Body         []byte
-	HTTPResponse *http.Response
-	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
-	ApplicationProblemJSON400 *BadRequest
-	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
-	ApplicationProblemJSON404 *NotFound
-	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
-	ApplicationProblemJSON409 *Problem
-	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
-	ApplicationProblemJSON503 *Unavailable
-	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
-	ApplicationProblemJSONDefault *Other
-	// Headers503 the parsed response headers for an HTTP 503 response
-	Headers503 *SetCopyCountResponse503Headers
-}
-
-// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
-func (r SetCopyCountResponse) GetApplicationProblemJSON400() *BadRequest {
-	return r.ApplicationProblemJSON400
-}
-
-// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
-func (r SetCopyCountResponse) GetApplicationProblemJSON404() *NotFound {
-	return r.ApplicationProblemJSON404
-}
-
-// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
-func (r SetCopyCountResponse) GetApplicationProblemJSON409() *Problem {
-	return r.ApplicationProblemJSON409
-}
-
-// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
-func (r SetCopyCountResponse) GetApplicationProblemJSON503() *Unavailable {
-	return r.ApplicationProblemJSON503
-}
-
-// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
-func (r SetCopyCountResponse) GetApplicationProblemJSONDefault() *Other {
-	return r.ApplicationProblemJSONDefault
-}
-
-// GetBody returns the raw response body bytes
-func (r SetCopyCountResponse) GetBody() []byte {
-	return r.Body
-}
-
-// Status returns HTTPResponse.Status
-func (r SetCopyCountResponse) Status() string {
-	if r.HTTPResponse != nil {
-		return r.HTTPResponse.Status
-	}
-	return http.StatusText(0)
-}
-
-// StatusCode returns HTTPResponse.StatusCode
-func (r SetCopyCountResponse) StatusCode() int {
-	if r.HTTPResponse != nil {
-		return r.HTTPResponse.StatusCode
-	}
-	return 0
-}
-
-// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
-func (r SetCopyCountResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -2479,6 +2514,82 @@ func (r MoveCopyResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r MoveCopyResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// SetCopyPolicyResponse503Headers the declared response headers of an HTTP 503 response for SetCopyPolicy
+type SetCopyPolicyResponse503Headers struct {
+	RetryAfter int
+}
+
+type SetCopyPolicyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *SetCopyPolicyResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r SetCopyPolicyResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r SetCopyPolicyResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r SetCopyPolicyResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r SetCopyPolicyResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r SetCopyPolicyResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r SetCopyPolicyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r SetCopyPolicyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r SetCopyPolicyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r SetCopyPolicyResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -2891,6 +3002,21 @@ func (c *ClientWithResponses) ReportJobWithResponse(ctx context.Context, jobID J
 	return ParseReportJobResponse(rsp)
 }
 
+// GetSpaceWithResponse Sum up the space on the cluster's own disks
+//
+// The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/space (the `GetSpace` operationId).
+func (c *ClientWithResponses) GetSpaceWithResponse(ctx context.Context, reqEditors ...RequestEditorFn) (*GetSpaceResponse, error) {
+	rsp, err := c.GetSpace(ctx, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetSpaceResponse(rsp)
+}
+
 // ClaimTransferWithBodyWithResponse Wait for a download or an upload, or accept one
 //
 // Agents and gateways keep such a request open. The answer offers a transfer. The caller then listens on a port, and repeats
@@ -2923,36 +3049,6 @@ func (c *ClientWithResponses) ClaimTransferWithResponse(ctx context.Context, bod
 	return ParseClaimTransferResponse(rsp)
 }
 
-// SetCopyCountWithBodyWithResponse Change how many copies a volume has
-//
-// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-//
-// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
-//
-// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-func (c *ClientWithResponses) SetCopyCountWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error) {
-	rsp, err := c.SetCopyCountWithBody(ctx, volume, contentType, body, reqEditors...)
-	if err != nil {
-		return nil, err
-	}
-	return ParseSetCopyCountResponse(rsp)
-}
-
-// SetCopyCountWithResponse Change how many copies a volume has
-//
-// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
-//
-// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
-//
-// Corresponds with PUT /v1/volumes/{volume}/copies/count (the `SetCopyCount` operationId).
-func (c *ClientWithResponses) SetCopyCountWithResponse(ctx context.Context, volume VolumeRef, body SetCopyCountJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyCountResponse, error) {
-	rsp, err := c.SetCopyCount(ctx, volume, body, reqEditors...)
-	if err != nil {
-		return nil, err
-	}
-	return ParseSetCopyCountResponse(rsp)
-}
-
 // MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
 //
 // Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -2983,6 +3079,36 @@ func (c *ClientWithResponses) MoveCopyWithResponse(ctx context.Context, volume V
 		return nil, err
 	}
 	return ParseMoveCopyResponse(rsp)
+}
+
+// SetCopyPolicyWithBodyWithResponse Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *ClientWithResponses) SetCopyPolicyWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error) {
+	rsp, err := c.SetCopyPolicyWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetCopyPolicyResponse(rsp)
+}
+
+// SetCopyPolicyWithResponse Change how many copies a volume has, and whether they follow its gateway
+//
+// The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/copies/policy (the `SetCopyPolicy` operationId).
+func (c *ClientWithResponses) SetCopyPolicyWithResponse(ctx context.Context, volume VolumeRef, body SetCopyPolicyJSONRequestBody, reqEditors ...RequestEditorFn) (*SetCopyPolicyResponse, error) {
+	rsp, err := c.SetCopyPolicy(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseSetCopyPolicyResponse(rsp)
 }
 
 // VolumeFlattenedWithBodyWithResponse Report that a clone no longer shares objects, and release its origins
@@ -3517,6 +3643,39 @@ func ParseReportJobResponse(rsp *http.Response) (*ReportJobResponse, error) {
 	return response, nil
 }
 
+// ParseGetSpaceResponse parses an HTTP response from a GetSpaceWithResponse call
+func ParseGetSpaceResponse(rsp *http.Response) (*GetSpaceResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetSpaceResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Space
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	return response, nil
+}
+
 // ParseClaimTransferResponse parses an HTTP response from a ClaimTransferWithResponse call
 func ParseClaimTransferResponse(rsp *http.Response) (*ClaimTransferResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -3564,76 +3723,6 @@ func ParseClaimTransferResponse(rsp *http.Response) (*ClaimTransferResponse, err
 	switch {
 	case rsp.StatusCode == 503:
 		var headers ClaimTransferResponse503Headers
-		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
-			var value int
-			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
-				return nil, err
-			}
-			headers.RetryAfter = value
-		}
-		response.Headers503 = &headers
-	}
-
-	return response, nil
-}
-
-// ParseSetCopyCountResponse parses an HTTP response from a SetCopyCountWithResponse call
-func ParseSetCopyCountResponse(rsp *http.Response) (*SetCopyCountResponse, error) {
-	bodyBytes, err := io.ReadAll(rsp.Body)
-	defer func() { _ = rsp.Body.Close() }()
-	if err != nil {
-		return nil, err
-	}
-
-	response := &SetCopyCountResponse{
-		Body:         bodyBytes,
-		HTTPResponse: rsp,
-	}
-
-	switch {
-	case rsp.StatusCode == 204:
-		break // No content-type
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
-		var dest BadRequest
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON400 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
-		var dest NotFound
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON404 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
-		var dest Problem
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON409 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
-		var dest Unavailable
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSON503 = &dest
-
-	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
-		var dest Other
-		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
-			return nil, err
-		}
-		response.ApplicationProblemJSONDefault = &dest
-
-	}
-
-	switch {
-	case rsp.StatusCode == 503:
-		var headers SetCopyCountResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
 			var value int
 			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
@@ -3708,6 +3797,76 @@ func ParseMoveCopyResponse(rsp *http.Response) (*MoveCopyResponse, error) {
 	switch {
 	case rsp.StatusCode == 503:
 		var headers MoveCopyResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseSetCopyPolicyResponse parses an HTTP response from a SetCopyPolicyWithResponse call
+func ParseSetCopyPolicyResponse(rsp *http.Response) (*SetCopyPolicyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &SetCopyPolicyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers SetCopyPolicyResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
 			var value int
 			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
@@ -3963,15 +4122,18 @@ type ServerInterface interface {
 	// ReportJob Renew the claim on a job, and report the job's progress or its end
 	// (POST /v1/jobs/{job_id}/report)
 	ReportJob(w http.ResponseWriter, r *http.Request, jobID JobRef)
+	// GetSpace Sum up the space on the cluster's own disks
+	// (GET /v1/space)
+	GetSpace(w http.ResponseWriter, r *http.Request)
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(w http.ResponseWriter, r *http.Request)
-	// SetCopyCount Change how many copies a volume has
-	// (PUT /v1/volumes/{volume}/copies/count)
-	SetCopyCount(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// MoveCopy Move a copy of a volume to another daemon's disk
 	// (POST /v1/volumes/{volume}/copies/move)
 	MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// SetCopyPolicy Change how many copies a volume has, and whether they follow its gateway
+	// (PUT /v1/volumes/{volume}/copies/policy)
+	SetCopyPolicy(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(w http.ResponseWriter, r *http.Request, volume VolumeRef)
@@ -4023,21 +4185,27 @@ func (_ Unimplemented) ReportJob(w http.ResponseWriter, r *http.Request, jobID J
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
+// GetSpace Sum up the space on the cluster's own disks
+// (GET /v1/space)
+func (_ Unimplemented) GetSpace(w http.ResponseWriter, r *http.Request) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
 // ClaimTransfer Wait for a download or an upload, or accept one
 // (POST /v1/transfer-claims)
 func (_ Unimplemented) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
-// SetCopyCount Change how many copies a volume has
-// (PUT /v1/volumes/{volume}/copies/count)
-func (_ Unimplemented) SetCopyCount(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
-	w.WriteHeader(http.StatusNotImplemented)
-}
-
 // MoveCopy Move a copy of a volume to another daemon's disk
 // (POST /v1/volumes/{volume}/copies/move)
 func (_ Unimplemented) MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// SetCopyPolicy Change how many copies a volume has, and whether they follow its gateway
+// (PUT /v1/volumes/{volume}/copies/policy)
+func (_ Unimplemented) SetCopyPolicy(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -4351,11 +4519,11 @@ func (siw *ServerInterfaceWrapper) ReportJob(w http.ResponseWriter, r *http.Requ
 	handler.ServeHTTP(w, r)
 }
 
-// ClaimTransfer operation middleware
-func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
+// GetSpace operation middleware
+func (siw *ServerInterfaceWrapper) GetSpace(w http.ResponseWriter, r *http.Request) {
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		siw.Handler.ClaimTransfer(w, r)
+		siw.Handler.GetSpace(w, r)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -4365,23 +4533,11 @@ func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.
 	handler.ServeHTTP(w, r)
 }
 
-// SetCopyCount operation middleware
-func (siw *ServerInterfaceWrapper) SetCopyCount(w http.ResponseWriter, r *http.Request) {
-
-	var err error
-	_ = err
-
-	// ------------- Path parameter "volume" -------------
-	var volume VolumeRef
-
-	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
-	if err != nil {
-		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
-		return
-	}
+// ClaimTransfer operation middleware
+func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		siw.Handler.SetCopyCount(w, r, volume)
+		siw.Handler.ClaimTransfer(w, r)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -4408,6 +4564,32 @@ func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Reque
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.MoveCopy(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// SetCopyPolicy operation middleware
+func (siw *ServerInterfaceWrapper) SetCopyPolicy(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.SetCopyPolicy(w, r, volume)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -4663,7 +4845,7 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/flattened", wrapper.VolumeFlattened)
 	})
 	r.Group(func(r chi.Router) {
-		r.Put(options.BaseURL+"/v1/volumes/{volume}/copies/count", wrapper.SetCopyCount)
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/copies/policy", wrapper.SetCopyPolicy)
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/copies/move", wrapper.MoveCopy)
@@ -4694,6 +4876,9 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	})
 	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/job-claims", wrapper.ClaimJob)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/space", wrapper.GetSpace)
 	})
 
 	return r
@@ -5337,6 +5522,44 @@ func (response ReportJobdefaultApplicationProblemPlusJSONResponse) VisitReportJo
 	return err
 }
 
+type GetSpaceRequestObject struct {
+}
+
+type GetSpaceResponseObject interface {
+	VisitGetSpaceResponse(w http.ResponseWriter) error
+}
+
+type GetSpace200JSONResponse Space
+
+func (response GetSpace200JSONResponse) VisitGetSpaceResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetSpacedefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response GetSpacedefaultApplicationProblemPlusJSONResponse) VisitGetSpaceResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type ClaimTransferRequestObject struct {
 	Body *ClaimTransferJSONRequestBody
 }
@@ -5398,103 +5621,6 @@ type ClaimTransferdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response ClaimTransferdefaultApplicationProblemPlusJSONResponse) VisitClaimTransferResponse(w http.ResponseWriter) error {
-
-	var buf bytes.Buffer
-	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(response.StatusCode)
-	_, err := buf.WriteTo(w)
-	return err
-}
-
-type SetCopyCountRequestObject struct {
-	Volume VolumeRef `json:"volume"`
-	Body   *SetCopyCountJSONRequestBody
-}
-
-type SetCopyCountResponseObject interface {
-	VisitSetCopyCountResponse(w http.ResponseWriter) error
-}
-
-type SetCopyCount204Response struct {
-}
-
-func (response SetCopyCount204Response) VisitSetCopyCountResponse(w http.ResponseWriter) error {
-	w.WriteHeader(204)
-	return nil
-}
-
-type SetCopyCount400ApplicationProblemPlusJSONResponse struct {
-	BadRequestApplicationProblemPlusJSONResponse
-}
-
-func (response SetCopyCount400ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
-
-	var buf bytes.Buffer
-	if err := json.NewEncoder(&buf).Encode(response); err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(400)
-	_, err := buf.WriteTo(w)
-	return err
-}
-
-type SetCopyCount404ApplicationProblemPlusJSONResponse struct {
-	NotFoundApplicationProblemPlusJSONResponse
-}
-
-func (response SetCopyCount404ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
-
-	var buf bytes.Buffer
-	if err := json.NewEncoder(&buf).Encode(response); err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(404)
-	_, err := buf.WriteTo(w)
-	return err
-}
-
-type SetCopyCount409ApplicationProblemPlusJSONResponse Problem
-
-func (response SetCopyCount409ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
-
-	var buf bytes.Buffer
-	if err := json.NewEncoder(&buf).Encode(response); err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(409)
-	_, err := buf.WriteTo(w)
-	return err
-}
-
-type SetCopyCount503ApplicationProblemPlusJSONResponse struct {
-	UnavailableApplicationProblemPlusJSONResponse
-}
-
-func (response SetCopyCount503ApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
-
-	var buf bytes.Buffer
-	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
-	w.WriteHeader(503)
-	_, err := buf.WriteTo(w)
-	return err
-}
-
-type SetCopyCountdefaultApplicationProblemPlusJSONResponse struct {
-	Body       Problem
-	StatusCode int
-}
-
-func (response SetCopyCountdefaultApplicationProblemPlusJSONResponse) VisitSetCopyCountResponse(w http.ResponseWriter) error {
 
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
@@ -5598,6 +5724,103 @@ type MoveCopydefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response MoveCopydefaultApplicationProblemPlusJSONResponse) VisitMoveCopyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyPolicyRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *SetCopyPolicyJSONRequestBody
+}
+
+type SetCopyPolicyResponseObject interface {
+	VisitSetCopyPolicyResponse(w http.ResponseWriter) error
+}
+
+type SetCopyPolicy204Response struct {
+}
+
+func (response SetCopyPolicy204Response) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type SetCopyPolicy400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response SetCopyPolicy400ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyPolicy404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response SetCopyPolicy404ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyPolicy409ApplicationProblemPlusJSONResponse Problem
+
+func (response SetCopyPolicy409ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyPolicy503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response SetCopyPolicy503ApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type SetCopyPolicydefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response SetCopyPolicydefaultApplicationProblemPlusJSONResponse) VisitSetCopyPolicyResponse(w http.ResponseWriter) error {
 
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
@@ -5939,15 +6162,18 @@ type StrictServerInterface interface {
 	// ReportJob Renew the claim on a job, and report the job's progress or its end
 	// (POST /v1/jobs/{job_id}/report)
 	ReportJob(ctx context.Context, request ReportJobRequestObject) (ReportJobResponseObject, error)
+	// GetSpace Sum up the space on the cluster's own disks
+	// (GET /v1/space)
+	GetSpace(ctx context.Context, request GetSpaceRequestObject) (GetSpaceResponseObject, error)
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(ctx context.Context, request ClaimTransferRequestObject) (ClaimTransferResponseObject, error)
-	// SetCopyCount Change how many copies a volume has
-	// (PUT /v1/volumes/{volume}/copies/count)
-	SetCopyCount(ctx context.Context, request SetCopyCountRequestObject) (SetCopyCountResponseObject, error)
 	// MoveCopy Move a copy of a volume to another daemon's disk
 	// (POST /v1/volumes/{volume}/copies/move)
 	MoveCopy(ctx context.Context, request MoveCopyRequestObject) (MoveCopyResponseObject, error)
+	// SetCopyPolicy Change how many copies a volume has, and whether they follow its gateway
+	// (PUT /v1/volumes/{volume}/copies/policy)
+	SetCopyPolicy(ctx context.Context, request SetCopyPolicyRequestObject) (SetCopyPolicyResponseObject, error)
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(ctx context.Context, request VolumeFlattenedRequestObject) (VolumeFlattenedResponseObject, error)
@@ -6175,6 +6401,30 @@ func (sh *strictHandler) ReportJob(w http.ResponseWriter, r *http.Request, jobID
 	}
 }
 
+// GetSpace operation middleware
+func (sh *strictHandler) GetSpace(w http.ResponseWriter, r *http.Request) {
+	var request GetSpaceRequestObject
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.GetSpace(ctx, request.(GetSpaceRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "GetSpace")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(GetSpaceResponseObject); ok {
+		if err := validResponse.VisitGetSpaceResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
 // ClaimTransfer operation middleware
 func (sh *strictHandler) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 	var request ClaimTransferRequestObject
@@ -6199,39 +6449,6 @@ func (sh *strictHandler) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(ClaimTransferResponseObject); ok {
 		if err := validResponse.VisitClaimTransferResponse(w); err != nil {
-			sh.options.ResponseErrorHandlerFunc(w, r, err)
-		}
-	} else if response != nil {
-		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
-	}
-}
-
-// SetCopyCount operation middleware
-func (sh *strictHandler) SetCopyCount(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
-	var request SetCopyCountRequestObject
-
-	request.Volume = volume
-
-	var body SetCopyCountJSONRequestBody
-	if err := runtime.BindJSONBody(r, &body); err != nil {
-		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
-		return
-	}
-	request.Body = &body
-
-	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
-		return sh.ssi.SetCopyCount(ctx, request.(SetCopyCountRequestObject))
-	}
-	for _, middleware := range sh.middlewares {
-		handler = middleware(handler, "SetCopyCount")
-	}
-
-	response, err := handler(r.Context(), w, r, request)
-
-	if err != nil {
-		sh.options.ResponseErrorHandlerFunc(w, r, err)
-	} else if validResponse, ok := response.(SetCopyCountResponseObject); ok {
-		if err := validResponse.VisitSetCopyCountResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {
@@ -6265,6 +6482,39 @@ func (sh *strictHandler) MoveCopy(w http.ResponseWriter, r *http.Request, volume
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(MoveCopyResponseObject); ok {
 		if err := validResponse.VisitMoveCopyResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// SetCopyPolicy operation middleware
+func (sh *strictHandler) SetCopyPolicy(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request SetCopyPolicyRequestObject
+
+	request.Volume = volume
+
+	var body SetCopyPolicyJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.SetCopyPolicy(ctx, request.(SetCopyPolicyRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "SetCopyPolicy")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(SetCopyPolicyResponseObject); ok {
+		if err := validResponse.VisitSetCopyPolicyResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

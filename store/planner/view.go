@@ -34,6 +34,7 @@ const (
 	NoWriter      Reason = "no-writer"      // the log has no writer, and its replicas differ
 	Due           Reason = "due"            // of a scrub
 	Balance       Reason = "balance"        // the pools or the store disks are filled unevenly
+	Locality      Reason = "locality"       // the host of a volume's gateway has no copy
 )
 
 // State is the state of a task.

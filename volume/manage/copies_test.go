@@ -30,14 +30,16 @@ func TestThreeCopiesOutlastRestores(t *testing.T) {
 	d := c.disk(1)
 	backup := c.Backup(t)
 	get(d.Set(t.Context(), d.name, manage.SetOptions{Copies: 3}))(t)
-	c.awaitCopies(d.name, 3)
+	before := c.awaitCopies(d.name, 3).Copies
 	d.snapshot("s")
 	clone := c.clone(d.at("s"))
 	clone.fill(2, 0, 4096)
 	id := c.awaitCopies(clone.name, 3).VolumeID
 
 	c.Restore(t, backup)
-	c.awaitCopies(d.name, 3)
+	if after := c.awaitCopies(d.name, 3).Copies; !slices.EqualFunc(before, after, func(a, b openapi.VolumeCopy) bool { return a.CopyID == b.CopyID }) {
+		t.Errorf("a copy was removed and rebuilt: %+v, then %+v", before, after)
+	}
 	c.awaitUnknown(id)
 	must(t, c.adopt(id, clone.name))
 	c.awaitCopies(clone.name, 3)

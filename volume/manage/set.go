@@ -25,6 +25,8 @@ type SetOptions struct {
 	// Copies is how many copies the volume has on the daemons' disks, 2 or 3. A copy is added or
 	// removed in the background.
 	Copies int32
+	// Locality says whether a copy moves to the host on which the volume has been served for an hour.
+	Locality *bool
 	// Owner names the client and the groups that may use the volume.
 	Owner *openapi.SetLogOwnerRequest
 }
@@ -50,8 +52,8 @@ func (m *Manager) Set(ctx context.Context, name string, o SetOptions) (_ *Record
 	if err == nil && o.Store != "" {
 		err = setStore(ctx, c, &v, o.Store)
 	}
-	if err == nil && o.Copies != 0 {
-		err = setCopies(ctx, c, &v, o.Copies)
+	if err == nil && (o.Copies != 0 || o.Locality != nil) {
+		err = setCopyPolicy(ctx, c, &v, openapi.SetCopyPolicyRequest{Copies: o.Copies, Locality: o.Locality})
 	}
 	if err == nil && o.Owner != nil {
 		v.Log, err = apicall.SetOwner(ctx, c.API, v.Log.LogID, o.Owner)
@@ -81,15 +83,20 @@ func setBlockSize(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, to
 	return nil
 }
 
-func setCopies(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, n int32) error {
-	if _, err := apicall.Checked(apiclient.VolumeOps(c.API).SetCopyCountWithResponse(ctx, v.VolumeID, openapi.SetCopyCountRequest{Copies: n})); err != nil {
+func setCopyPolicy(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, r openapi.SetCopyPolicyRequest) error {
+	if _, err := apicall.Checked(apiclient.VolumeOps(c.API).SetCopyPolicyWithResponse(ctx, v.VolumeID, r)); err != nil {
 		return apicall.OlderServer(err)
 	}
-	if n > v.WantedCopies {
+	if r.Copies > v.WantedCopies {
 		c.Feedback.Infof("The new copy is built in the background; `graven volume show %s` says when it is complete.", v.Name)
 	}
-	v.WantedCopies = n
-	explainRedundancy(c, v)
+	if r.Locality != nil {
+		v.NoLocality = !*r.Locality
+	}
+	if r.Copies != 0 {
+		v.WantedCopies = r.Copies
+		explainRedundancy(c, v)
+	}
 	return nil
 }
 

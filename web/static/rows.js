@@ -4,6 +4,7 @@
 import { el } from "./dom.js";
 import { ago, clock, count, dim, duration, link, own, size, tag } from "./format.js";
 import { jobs } from "./jobs.js";
+import { space } from "./space.js";
 
 const spaced = (...parts) => parts.filter(Boolean).flatMap((p, i) => (i ? [" ", p] : [p]));
 const none = () => el("span", { class: "dim" }, "none");
@@ -163,7 +164,7 @@ const events = {
   },
 };
 
-export const kinds = { daemons, volumes, logs, events, jobs };
+export const kinds = { daemons, volumes, logs, events, jobs, space };
 
 // table passes the caller of /v1/status to the cells that have buttons.
 export function table(kind, items, caller) {

@@ -64,6 +64,6 @@ export function tiles(s) {
       listed({ served: v.troubled && v.served, idle: v.idle, "being deleted": v.deleting }), v.size_bytes ? `${size(v.used_bytes)} of ${size(v.size_bytes)} used` : ""),
     tile("Logs", "#/logs", l.unavailable ? "bad" : l.degraded ? "warn" : "", `${number(l.open + l.closed)} of ${number(logs)} healthy`,
       listed({ unavailable: l.unavailable, degraded: l.degraded, recovering: l.recovering, open: l.open, closed: l.closed })),
-    tile("Space", "#/daemons", "", `${size((store ?? b).free)} free`,
+    tile("Space", store ? "#/space" : "#/daemons", "", `${size((store ?? b).free)} free`,
       store ? `of ${size(store.size)} for volumes` : `of ${size(b.capacity)} for logs`, store ? `${size(b.free)} of ${size(b.capacity)} for logs` : ""));
 }

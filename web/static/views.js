@@ -6,6 +6,7 @@ import { el } from "./dom.js";
 import { own } from "./format.js";
 import { facts, kinds, table } from "./rows.js";
 import { snapshotsOf } from "./snapshots.js";
+import { sums } from "./space.js";
 import { tiles } from "./status.js";
 
 const PAGE = 50;
@@ -86,6 +87,14 @@ async function many(get, status, { list, query }) {
   })];
 }
 
+async function disks(get, { query }) {
+  const from = query.get("from") ?? "";
+  const [all, { items, next }] = await Promise.all([get("v1/space"), page(get, "daemons", PAGE, { from })]);
+  const to = (text, place) => el("a", { href: `#/space?${new URLSearchParams({ from: place })}` }, text);
+  return [el("section", { id: "detail", "aria-label": "Space" }, heading("Space", ""), facts(sums, all)),
+    section(kinds.space, kinds.space.title, items.filter((d) => d.store), { more: [from && to("First page", ""), next && to("Next page", next)] })];
+}
+
 // volumeParts returns a volume's buttons, and its sections of jobs and snapshots. The newest snapshots come first.
 function volumeParts(v, caller, [unfinished, recent, snapshots], all) {
   const changes = mayChange(caller, v.log);
@@ -131,6 +140,7 @@ async function one(get, status, { list, name, query }) {
 export async function view(get, status, at) {
   if (!at.list) return overview(get, status);
   try {
+    if (at.list === "space") return await disks(get, at);
     return await (at.name ? one(get, status, at) : many(get, status, at));
   } catch (e) {
     if (e.status !== 400 && e.status !== 404) throw e;

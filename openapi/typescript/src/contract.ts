@@ -769,7 +769,7 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
-    "/v1/volumes/{volume}/copies/count": {
+    "/v1/volumes/{volume}/copies/policy": {
         parameters: {
             query?: never;
             header?: never;
@@ -784,10 +784,10 @@ export interface paths {
         };
         get?: never;
         /**
-         * Change how many copies a volume has
+         * Change how many copies a volume has, and whether they follow its gateway
          * @description The volume's gateway, or an agent, adds or removes a copy in the background. The volume's origins and clones keep their numbers.
          */
-        put: operations["setCopyCount"];
+        put: operations["setCopyPolicy"];
         post?: never;
         delete?: never;
         options?: never;
@@ -1469,6 +1469,26 @@ export interface paths {
         };
         /** Show a summary of the cluster and its alarms */
         get: operations["getStatus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/space": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Sum up the space on the cluster's own disks
+         * @description The figures follow the daemons' reports, which are up to 30 seconds old. The list of daemons has each disk.
+         */
+        get: operations["getSpace"];
         put?: never;
         post?: never;
         delete?: never;
@@ -2246,10 +2266,10 @@ export interface components {
          * @description Why the task was planned. The replica's daemon is `down` for longer than the grace time, `lost`, `read-only` or
          *     `draining`; the replica is `missing`, `damaged`, or `behind` while no writer fills it, or it shares a
          *     `failure-domain` with another replica; a client `requested` the task; the log has `no-writer`; the replica is
-         *     `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`.
+         *     `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`; a copy moves to its gateway's host for `locality`.
          * @enum {string}
          */
-        OperatorStatusReason: "down" | "lost" | "missing" | "damaged" | "behind" | "read-only" | "failure-domain" | "draining" | "requested" | "no-writer" | "condemned" | "due" | "balance";
+        OperatorStatusReason: "down" | "lost" | "missing" | "damaged" | "behind" | "read-only" | "failure-domain" | "draining" | "requested" | "no-writer" | "condemned" | "due" | "balance" | "locality";
         /** @enum {string} */
         ContentFormat: "raw" | "diff";
         Extent: {
@@ -3447,6 +3467,8 @@ export interface components {
             volume_id: components["schemas"]["UUID"];
             name: components["schemas"]["ID"];
             state: components["schemas"]["VolumeState"] | string;
+            /** @description No copy follows the volume's gateway to its host. */
+            no_locality?: boolean;
             /**
              * Format: int32
              * @description How many copies the volume shall have on the cluster's own disks. Servers before 0.9.0 leave it out.
@@ -3889,6 +3911,73 @@ export interface components {
             /** @description The store has nothing of the volume any more. */
             emptied?: boolean;
         };
+        /** @description The store disks that work, and the volumes on them. `rebuild` is for degraded volumes, and `balance` for all other moves of copies. */
+        Space: {
+            /**
+             * Format: int64
+             * @description The raw size of the disks.
+             */
+            size_bytes: number;
+            /**
+             * Format: int64
+             * @description What all copies take.
+             */
+            used_bytes: number;
+            /**
+             * Format: int64
+             * @description The raw free space.
+             */
+            free_bytes: number;
+            /**
+             * Format: int64
+             * @description What one copy of each volume takes.
+             */
+            stored_bytes: number;
+            /**
+             * Format: int64
+             * @description How much more the volumes can store, without the disks' reserves.
+             */
+            usable_bytes: number;
+            /** @description The number of copies on different hosts that `usable_bytes` assumes. */
+            copies: number;
+            /**
+             * Format: int64
+             * @description The sum of the volumes' sizes.
+             */
+            promised_bytes: number;
+            host_loss: components["schemas"]["HostLoss"];
+            rebuild: components["schemas"]["Backlog"];
+            balance: components["schemas"]["Backlog"];
+        };
+        /** @description Whether the other hosts could take the copies of the host with the largest store disks. They could if both counts are 0. */
+        HostLoss: {
+            /** @description Absent if no host has a store disk. */
+            host?: string;
+            /** @description Copies for which no other failure domain has a suitable disk. */
+            no_domain_count: number;
+            /** @description Other copies that would find no room. */
+            no_room_count: number;
+            /**
+             * Format: int64
+             * @description The size of these other copies.
+             */
+            no_room_bytes: number;
+        };
+        /** @description Data that has to be copied between store disks. */
+        Backlog: {
+            /** @description The volumes that need another copy now. */
+            volume_count: number;
+            /**
+             * Format: int64
+             * @description An estimate of what remains to be copied.
+             */
+            bytes: number;
+            /**
+             * Format: int64
+             * @description The time for that at the present rate; absent while the rate is not known.
+             */
+            seconds_left?: number;
+        };
         /**
          * Format: int32
          * @description Which volumes the caller can maintain. Level 1 knows three copies.
@@ -3901,12 +3990,15 @@ export interface components {
          */
         CopyCount: number;
         /**
+         * @description An absent member keeps its value.
          * @example {
          *       "copies": 3
          *     }
          */
-        SetCopyCountRequest: {
-            copies: components["schemas"]["CopyCount"];
+        SetCopyPolicyRequest: {
+            /** @description Whether a copy moves to the host on which the volume has been served for an hour. It is on for a new volume. */
+            locality?: boolean;
+            copies?: components["schemas"]["CopyCount"];
         };
         /**
          * @example {
@@ -6684,7 +6776,7 @@ export interface operations {
             default: components["responses"]["Other"];
         };
     };
-    setCopyCount: {
+    setCopyPolicy: {
         parameters: {
             query?: never;
             header?: never;
@@ -6699,11 +6791,11 @@ export interface operations {
         };
         requestBody: {
             content: {
-                "application/json": components["schemas"]["SetCopyCountRequest"];
+                "application/json": components["schemas"]["SetCopyPolicyRequest"];
             };
         };
         responses: {
-            /** @description The volume's `wanted_copies` has this number. */
+            /** @description The volume's `wanted_copies` and `no_locality` are set. */
             204: {
                 headers: {
                     [name: string]: unknown;
@@ -8097,6 +8189,27 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Status"];
+                };
+            };
+            default: components["responses"]["Other"];
+        };
+    };
+    getSpace: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The sums. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Space"];
                 };
             };
             default: components["responses"]["Other"];

@@ -10,7 +10,7 @@ import (
 
 const (
 	// maxChecks bounds the time of a round: it begins no further source after so many pairs of an item and a target.
-	maxChecks = 20_000
+	maxChecks = 10_000
 	// negligible is the fill below which an item is not worth a move.
 	negligible = 1e-4
 )
@@ -36,7 +36,10 @@ type Item struct {
 }
 
 // Move is a move to start.
-type Move struct{ Item, Owner, From, To string }
+type Move struct {
+	Item, Owner, From, To string
+	Reason                planner.Reason
+}
 
 // Limits say when items move.
 type Limits struct {
@@ -123,6 +126,17 @@ func newRound(bins []Bin, l Limits) *round {
 	return r
 }
 
+// Excess returns how many bytes must move, at least, until no bin is unbalanced.
+func Excess(bins []Bin, tolerance float64) int64 {
+	r := newRound(bins, Limits{})
+	var above, below float64
+	for _, l := range r.levels {
+		above += max(0, l.fill-r.mean-tolerance) * l.share
+		below += max(0, r.mean-tolerance-l.fill) * l.share
+	}
+	return int64(max(above, below))
+}
+
 // markDue marks the bins that have been unbalanced for the delay, and reports whether there are any.
 func (b *Balancer) markDue(r *round, now planner.Duration) (some bool) {
 	before := b.since
@@ -159,7 +173,7 @@ func (r *round) moveFrom(from *level, items func(string) []Item, acrossMean bool
 			for _, id := range append([]string{from.ID, to.ID}, it.Partners...) {
 				r.busy[id] = true
 			}
-			return Move{Item: it.ID, Owner: it.Owner, From: from.ID, To: to.ID}, true
+			return Move{Item: it.ID, Owner: it.Owner, From: from.ID, To: to.ID, Reason: planner.Balance}, true
 		}
 	}
 	return Move{}, false

@@ -193,7 +193,7 @@ func TestDelayAndCost(t *testing.T) {
 	if early = slices.Concat(early, plan(6), plan(15)); len(early) > 0 {
 		t.Errorf("before the delay: %v", early)
 	}
-	if got := plan(16); !slices.Equal(got, []Move{{Item: "2", From: "0", To: "1"}}) {
+	if got := plan(16); !slices.Equal(got, []Move{{Item: "2", From: "0", To: "1", Reason: planner.Balance}}) {
 		t.Errorf("after the delay: %v", got)
 	}
 }

@@ -44,6 +44,8 @@ type CopySetRecord struct {
 	AuditRound int64 `json:"audit_round,omitempty"`
 	// WantedCopies is 0 for DefaultCopies. Use Wanted and Want.
 	WantedCopies int `json:"wanted_copies,omitempty"`
+	// NoLocality says that no copy moves to the host of the volume's gateway for that reason.
+	NoLocality bool `json:"no_locality,omitempty"`
 }
 
 func (CopySetRecord) newestSchema() int { return SpreadVersion }

@@ -2,12 +2,15 @@ package volumecmd
 
 import (
 	"cmp"
+	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -15,6 +18,7 @@ func newSet(a *ui.App) *cobra.Command {
 	var store string
 	var block blockSize
 	var copies ui.CopyCount
+	var locality onOff
 	var fl ui.OwnerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
@@ -47,43 +51,80 @@ delete the volume. Only its owner and admins may change them.`,
 	cmd.Flags().StringVar(&store, "store", "", "`FOLDER` or S3 URL to which the store has moved")
 	cmd.Flags().Var(&block, "block-size", "logical block size of the disk when it is attached, 512 or 4096")
 	cmd.Flags().Var(&copies, "copies", "copies on the daemons' disks, 2 or 3")
+	cmd.Flags().Var(&locality, "locality", "whether a copy moves to the host on which the volume has been served for an hour")
 	fl.Register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		owner, err := fl.Request(cmd.Flags())
 		if err != nil {
 			return err
 		}
-		if store == "" && owner == nil && block == 0 && copies == 0 {
-			return fault.Invalidf("--copies, --block-size, --store, --owner or --group is missing: say what to change")
+		if store == "" && owner == nil && block == 0 && copies == 0 && locality.on == nil {
+			return fault.Invalidf("--copies, --locality, --block-size, --store, --owner or --group is missing: say what to change")
 		}
 		m, err := a.Volumes(ui.TransportFlags{})
 		if err != nil {
 			return err
 		}
-		r, err := m.Set(cmd.Context(), args[0], manage.SetOptions{Store: store, BlockSize: int32(block), Copies: int32(copies), Owner: owner})
+		o := manage.SetOptions{Store: store, BlockSize: int32(block), Copies: int32(copies), Locality: locality.on, Owner: owner}
+		r, err := m.Set(cmd.Context(), args[0], o)
 		if err != nil {
 			return err
 		}
-		v := &r.Record
-		result := map[string]any{
-			"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups, "block_size_bytes": cmp.Or(v.BlockSizeBytes, apicall.FormerBlockSize),
-		}
-		if v.WantedCopies != 0 {
-			result["wanted_copies"] = v.WantedCopies
-		}
-		return a.ShowValue(result, func(t *ui.Table) {
-			t.Row("volume", v.Name)
-			if block != 0 {
-				t.Row("block size", v.BlockSizeBytes)
-			}
-			t.Row("store", v.Stores[0].URL)
-			if copies != 0 {
-				t.Row("copies", v.WantedCopies)
-			}
-			if v.Log.Owner != "" {
-				t.Row("owner", ui.OwnerText(&v.Log))
-			}
-		})
+		return showSet(a, &r.Record, &o)
 	}
 	return cmd
 }
+
+func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
+	result := map[string]any{
+		"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups, "block_size_bytes": cmp.Or(v.BlockSizeBytes, apicall.FormerBlockSize),
+	}
+	if v.WantedCopies != 0 {
+		result["wanted_copies"], result["no_locality"] = v.WantedCopies, v.NoLocality
+	}
+	return a.ShowValue(result, func(t *ui.Table) {
+		t.Row("volume", v.Name)
+		if o.BlockSize != 0 {
+			t.Row("block size", v.BlockSizeBytes)
+		}
+		t.Row("store", v.Stores[0].URL)
+		if o.Copies != 0 {
+			t.Row("copies", v.WantedCopies)
+		}
+		if o.Locality != nil {
+			t.Row("locality", (&onOff{o.Locality}).String())
+		}
+		if v.Log.Owner != "" {
+			t.Row("owner", ui.OwnerText(&v.Log))
+		}
+	})
+}
+
+// onOff is the value of a flag that turns something on or off.
+type onOff struct {
+	on *bool // nil if the flag is not set
+}
+
+func (f *onOff) Set(text string) error {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "on", "true", "yes":
+		f.on = new(true)
+	case "off", "false", "no":
+		f.on = new(false)
+	default:
+		return errors.New("must be on or off")
+	}
+	return nil
+}
+
+func (f *onOff) String() string {
+	switch {
+	case f.on == nil:
+		return ""
+	case *f.on:
+		return "on"
+	}
+	return "off"
+}
+
+func (*onOff) Type() string { return "on/off" }

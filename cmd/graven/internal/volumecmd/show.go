@@ -83,6 +83,9 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	}
 	unreadableRow(t, v)
 	t.Row("store", storeURLs(v))
+	if v.NoLocality {
+		t.Row("locality", "off")
+	}
 	if v.WantedCopies > 2 {
 		t.Row("copies", v.WantedCopies)
 	}

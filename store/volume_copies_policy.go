@@ -22,12 +22,19 @@ func checkCopyCount(field string, n int) error {
 // DefaultCopies returns how many copies a new volume on store disks gets, unless its request says so.
 func (s *Store) DefaultCopies() int { return cmp.Or(s.opts.VolumeCopies, schema.DefaultCopies) }
 
-// SetCopyCount changes how many copies a volume has on store disks. Its gateway, or an agent, then adds or removes a copy.
+// CopyPolicy is a change of the settings for a volume's copies on store disks. Zero values change nothing.
+type CopyPolicy struct {
+	Copies int
+	// Locality says whether a copy follows the volume's gateway to its host.
+	Locality *bool
+}
+
+// SetCopyPolicy changes these settings. The volume's gateway, or an agent, then adds or removes a copy.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOlderServers; NoDiskError; ErrConflict, also while a gateway of
 // an older release serves the volume; ErrUnavailable.
-func (s *Store) SetCopyCount(ctx context.Context, idOrName string, n int) error {
-	if err := checkCopyCount("copies", n); err != nil {
+func (s *Store) SetCopyPolicy(ctx context.Context, idOrName string, p CopyPolicy) error {
+	if err := checkCopyCount("copies", p.Copies); err != nil {
 		return err
 	}
 	ctx, cancel := s.call(ctx)
@@ -45,25 +52,35 @@ func (s *Store) SetCopyCount(ctx context.Context, idOrName string, n int) error 
 			return false, err
 		}
 		if !l.extra[0].Exists() {
-			return false, invalid("copies", "is only for volumes with the store %s", ClusterStore)
+			return false, invalid("volume", "must have the store %s: %s has no copies on the cluster's own disks", ClusterStore, v.rec.Name)
 		}
-		return s.trySetCopyCount(ctx, v, l, cmp.Or(n, s.DefaultCopies()))
+		return s.trySetCopyPolicy(ctx, v, l, p)
 	})
 }
 
-func (s *Store) trySetCopyCount(ctx context.Context, v *volumeEntries, l *logEntries, n int) (bool, error) {
+func (s *Store) trySetCopyPolicy(ctx context.Context, v *volumeEntries, l *logEntries, p CopyPolicy) (bool, error) {
 	set, err := decodeEntry[schema.CopySetRecord](l.extra[0])
-	if err != nil || set.Wanted() == n {
-		return true, err
+	if err != nil {
+		return false, err
 	}
-	set.Want(n)
+	before := set
+	if set.Want(cmp.Or(p.Copies, set.Wanted())); p.Locality != nil {
+		set.NoLocality = !*p.Locality
+	}
+	if set.Wanted() == before.Wanted() && set.NoLocality == before.NoLocality {
+		return true, nil
+	}
 	set.Number++ // a removal that was decided for the former count must fail
-	if set.ClientLevel() > 0 {
+	if set.Wanted() > before.Wanted() {
 		if err := cmp.Or(s.view.checkServersFor(&set), l.checkWriterLevel(v, &set), s.checkNoTarget(ctx, v), s.view.checkOrigins(v.rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
 			return false, err
 		}
 	}
-	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: fmt.Sprintf("wanted: %d copies", n)})
+	detail := fmt.Sprintf("wanted: %d copies", set.Wanted())
+	if set.NoLocality {
+		detail += ", without locality"
+	}
+	journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: detail})
 	if err != nil {
 		return false, err
 	}

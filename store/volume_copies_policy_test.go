@@ -28,20 +28,20 @@ func TestNewVolumeWithThreeCopies(t *testing.T) {
 	}
 }
 
-func TestSetCopyCount(t *testing.T) {
+func TestSetCopyPolicy(t *testing.T) {
 	t.Parallel()
 	f := newFillingDisks(t, Options{}, 100, 100)
 	s, ctx := f.s, t.Context()
 	v, r := f.volume(1 << 30)
-	if err := s.SetCopyCount(ctx, v.Name, 3); !errors.Is(err, ErrConflict) {
+	if err := s.SetCopyPolicy(ctx, v.Name, CopyPolicy{Copies: 3}); !errors.Is(err, ErrConflict) {
 		t.Errorf("beside an older gateway: %v", err)
 	}
 	check(t, s.CloseLog(ctx, r.Writer))
-	if err := s.SetCopyCount(ctx, v.Name, 3); !errors.As(err, new(*NoDiskError)) {
+	if err := s.SetCopyPolicy(ctx, v.Name, CopyPolicy{Copies: 3}); !errors.As(err, new(*NoDiskError)) {
 		t.Errorf("on two hosts: %v", err)
 	}
 	f.add(100 << 30)
-	check(t, s.SetCopyCount(ctx, v.Name, 3))
+	check(t, s.SetCopyPolicy(ctx, v.Name, CopyPolicy{Copies: 3}))
 	if asked := slices.Concat(report(t, s, f.disks[0]).Tend, report(t, s, f.disks[1]).Tend); len(asked) > 0 || len(s.View().WeakCopies()) != 1 {
 		t.Errorf("older agents repair %v; degraded: %v", asked, s.View().WeakCopies())
 	}

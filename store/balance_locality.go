@@ -1,0 +1,93 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/planner"
+)
+
+const (
+	// stayGraces is how many grace times a volume must be served on a host before a copy follows: an hour by default.
+	stayGraces = 6
+	// scansPerGrace is how often the volumes' hosts are checked within the grace time.
+	scansPerGrace = 10
+)
+
+// locality moves copies to the hosts of their gateways.
+type locality struct {
+	since map[stay]planner.Duration
+	next  planner.Duration // of the next scan
+}
+
+// stay is a volume that is served on a host without a copy.
+type stay struct{ volumeID, host string }
+
+// plan returns the moves to start.
+func (y *locality) plan(t *tables, bins []balance.Bin, l balance.Limits, now planner.Duration) (moves []balance.Move) {
+	if now < y.next {
+		return nil
+	}
+	before, disksOn := y.since, map[string][]string{}
+	y.since, y.next = map[stay]planner.Duration{}, now+l.Delay/scansPerGrace
+	for _, b := range bins {
+		disksOn[t.hostOf(b.ID)] = append(disksOn[t.hostOf(b.ID)], b.ID)
+	}
+	a, unreachable := balance.NewAttraction(bins, l.Tolerance), t.unreachableDisks()
+	for id := range t.volumes {
+		s := stay{id, t.remoteGatewayHost(id)}
+		if s.host == "" {
+			continue
+		}
+		since, known := before[s]
+		if !known {
+			since = now
+		}
+		if y.since[s] = since; now-since >= stayGraces*l.Delay && len(moves) < l.Moves {
+			if m, ok := t.attract(a, id, disksOn[s.host], unreachable); ok {
+				moves = append(moves, m)
+			}
+		}
+	}
+	return moves
+}
+
+// remoteGatewayHost returns the host of a volume's gateway if that host should get a copy; otherwise "".
+func (t *tables) remoteGatewayHost(volumeID string) string {
+	set, l := t.sets[volumeID], t.logOfVolume(volumeID)
+	if set == nil || set.NoLocality || l == nil || l.writer == nil || l.writer.rec.Name != gatewayName {
+		return ""
+	}
+	if slices.ContainsFunc(t.holdersOf(set), func(id string) bool { return t.hostOf(id) == l.writer.rec.Host }) {
+		return ""
+	}
+	return l.writer.rec.Host
+}
+
+// attract returns the move of one of a volume's copies to one of the targets.
+func (t *tables) attract(a *balance.Attraction, volumeID string, targets, unreachable []string) (balance.Move, bool) {
+	set := t.sets[volumeID]
+	for _, c := range set.Copies {
+		if t.tasks[copyMoveID(c.CopyID)] != nil { // a move has failed, or was cancelled
+			return balance.Move{}, false
+		}
+	}
+	holders, r := t.holdersOf(set), t.requestExcluding(set, 1, placementHints{exclude: unreachable})
+	for _, to := range targets {
+		if !t.takesMovedCopy(to, r) || t.whyImmovable(volumeID) != "" {
+			continue
+		}
+		if from, ok := a.Take(holders, r.ReplicaBytes, to); ok {
+			return balance.Move{Item: set.Copies[slices.Index(holders, from)].CopyID, Owner: volumeID, From: from, To: to, Reason: planner.Locality}, true
+		}
+	}
+	return balance.Move{}, false
+}
+
+// hostOf returns a daemon's host. A daemon without that label counts as a host of its own.
+func (t *tables) hostOf(daemonID string) string {
+	if d := t.daemons[daemonID]; d != nil && d.rec != nil && d.rec.Labels["host"] != "" {
+		return d.rec.Labels["host"]
+	}
+	return daemonID
+}

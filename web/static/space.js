@@ -1,0 +1,53 @@
+// The page of the cluster's own disks: their sums, and the columns of a disk.
+
+import { el } from "./dom.js";
+import { count, dim, duration, link, own, size, tag } from "./format.js";
+
+/** @param {Daemon} d */
+function fill({ daemon_id: id, store: s }) {
+  const share = s.used_bytes / Math.max(1, s.used_bytes + s.free_bytes);
+  return [el("meter", { value: share, "aria-label": `Fill of the disk of ${id}` }), dim(`${Math.floor(100 * share)}%`)];
+}
+
+export const space = {
+  title: "Store disks", one: "disk", name: (/** @type {Daemon} */ d) => d.daemon_id,
+  empty: ["These daemons have no store disk. To give an agent one, start it with ", "--store-dir"],
+  /** @type {Record<string, (d: Daemon) => unknown>} */
+  columns: {
+    Daemon: (d) => link("daemons", d.daemon_id),
+    Host: (d) => own(d.labels.host ?? ""),
+    State: (d) => [tag(d.store.error && d.state !== "down" ? "failed" : d.state), d.store.weight === undefined ? "" : dim(`weight ${d.store.weight}`)],
+    Fill: fill,
+    Used: (d) => size(d.store.used_bytes),
+    Free: (d) => size(d.store.free_bytes),
+    Size: (d) => size(d.store.size_bytes),
+    Copies: (d) => String(d.store.copy_count),
+  },
+};
+
+/** @param {Space["host_loss"]} l */
+function hostLoss(l) {
+  const lacks = [
+    l.no_domain_count && `no failure domain for ${count(l.no_domain_count, "volume")}`,
+    l.no_room_count && `no room for ${count(l.no_room_count, "volume")} (${size(l.no_room_bytes)})`,
+  ].filter(Boolean);
+  if (!lacks.length) return ["the copies on ", own(l.host), " can be rebuilt elsewhere"];
+  return [tag("warning"), " a rebuild of ", own(l.host), ` would find ${lacks.join(", and ")}`];
+}
+
+/** @param {Space["rebuild"]} b */
+const backlog = (b) => (b.volume_count || b.bytes
+  ? `${count(b.volume_count, "volume")}, ${size(b.bytes)} left${b.seconds_left ? `, about ${duration(b.seconds_left)}` : ""}` : "none");
+
+export const sums = {
+  columns: {},
+  /** @type {Record<string, (s: Space) => unknown>} */
+  facts: {
+    Raw: (s) => `${size(s.used_bytes)} used, ${size(s.free_bytes)} free, of ${size(s.size_bytes)}`,
+    Usable: (s) => `${size(s.stored_bytes)} stored, ${size(s.usable_bytes)} free with ${s.copies} copies`,
+    "Promised to volumes": (s) => size(s.promised_bytes),
+    "Loss of the largest host": (s) => (s.host_loss.host ? hostLoss(s.host_loss) : "no host has a store disk"),
+    Rebuild: (s) => backlog(s.rebuild),
+    Balance: (s) => backlog(s.balance),
+  },
+};
