@@ -1,8 +1,15 @@
 package manage_test
 
 import (
+	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -43,4 +50,44 @@ func TestThreeCopiesOutlastRestores(t *testing.T) {
 	c.awaitUnknown(id)
 	must(t, c.adopt(id, clone.name))
 	c.awaitCopies(clone.name, 3)
+}
+
+// A restore of etcd can forget a volume at any step of its repair. The agent's other repairs wait for that repair.
+func TestRepairOfAForgottenVolumeEnds(t *testing.T) {
+	t.Parallel()
+	skipRestoreIfShort(t)
+	c := newRestorable(t, apicall.ClusterStore)
+	proxy := httputil.NewSingleHostReverseProxy(get(url.Parse(c.URL))(t))
+	backup, restored := c.Backup(t), make(chan struct{})
+	var volumes []string
+	for range 10 {
+		volumes = append(volumes, c.disk(1).volumeID())
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var begun, ended sync.WaitGroup
+	for step, id := range volumes {
+		begun.Add(1)
+		var requests atomic.Int64
+		arrived := sync.OnceFunc(begun.Done)
+		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if int(requests.Add(1)) > step+2 {
+				arrived()
+				<-restored
+			}
+			proxy.ServeHTTP(w, r)
+		}))
+		t.Cleanup(api.Close)
+		m := managerAt(t, api.URL, "h1")
+		ended.Go(func() {
+			defer arrived()
+			if err := m.RepairCopies(ctx, id, "agent"); ctx.Err() != nil {
+				t.Errorf("step %d: the repair does not end: %v", step, err)
+			}
+		})
+	}
+	begun.Wait()
+	c.Restore(t, backup)
+	close(restored)
+	ended.Wait()
 }

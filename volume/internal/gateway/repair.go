@@ -48,6 +48,7 @@ func (c *Cluster) RepairCopies(ctx context.Context, writer, volumeID string) err
 	if _, err := c.Find(ctx, volumeID); openapi.IsProblem(err, openapi.ProblemNotFound) {
 		return c.repairDeleted(ctx, volumeID, stalled)
 	}
+	defer wait.Background(ctx, func(ctx context.Context) { c.giveUpIfForgotten(ctx, volumeID, cancel) })()
 	hasty := *c
 	hasty.ReplaceAfter = repairGrace
 	return hasty.Use(ctx, volumeID, Options{Mode: Background, Writer: writer, endRepair: cancel}, func(g *Gateway) error {
@@ -58,6 +59,16 @@ func (c *Cluster) RepairCopies(ctx context.Context, writer, volumeID string) err
 		}
 		return errors.Join(g.Close(context.WithoutCancel(ctx)), context.Cause(ctx))
 	})
+}
+
+// giveUpIfForgotten ends the repair of a volume that a restored etcd does not know. The agent's other
+// volumes wait meanwhile.
+func (c *Cluster) giveUpIfForgotten(ctx context.Context, volumeID string, giveUp context.CancelCauseFunc) {
+	for wait.Sleep(ctx, repairGrace) == nil {
+		if _, err := c.Find(ctx, volumeID); openapi.IsProblem(err, openapi.ProblemNotFound) {
+			giveUp(err)
+		}
+	}
 }
 
 // giveUpWithoutCopies ends an agent's open that finds no complete copy. The volume may have been
