@@ -104,7 +104,7 @@ var alarmKinds = []alarmRules{
 		many: "{n} logs have replicas that are not complete", steps: steps{do("graven operator ls", "shows the repairs, and what they wait for")},
 	},
 	{
-		kind: openapi.AlarmVolumeCopies, severity: warning, effect: degraded, many: "{n} volumes have fewer than two complete copies",
+		kind: openapi.AlarmVolumeCopies, severity: warning, effect: degraded, many: "{n} volumes have too few complete copies",
 		steps: steps{do("graven volume show {volume}", "shows its copies, and how long it takes to fill one")},
 	},
 	{

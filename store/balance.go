@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/gravenio/graven/store/internal/balance"
@@ -63,6 +64,7 @@ func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies
 	if copies = b.disks.Plan(disks, t.movableCopies, l, now); len(copies) == 0 {
 		copies = b.local.plan(t, disks, l, now)
 	}
+	copies = slices.DeleteFunc(copies, func(m balance.Move) bool { return slices.ContainsFunc(t.holdersOf(t.sets[m.Owner]), t.hasRepairs) })
 
 	busy, running := t.logTasks()
 	if repairing {

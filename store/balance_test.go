@@ -34,7 +34,7 @@ func unevenCluster() *tables {
 			t.setDisk(on, disk, 1)
 		}
 		t.setLog(id, log, 1)
-		t.setVolume(id, &schema.VolumeRecord{Name: id, LogID: id}, 1)
+		t.setVolume(id, &schema.VolumeRecord{Name: id, LogID: id, Stores: []VolumeStore{{URL: ClusterStore}}}, 1)
 		t.setCopies(id, set, 1)
 	}
 	return t
@@ -59,6 +59,7 @@ func TestWhatTheBalancerMoves(t *testing.T) {
 		"a low weight":     {func(t *tables) { t.disks["c"].rec.Weight = 0.1 }, "", "a0"},
 		"a slow disk":      {func(t *tables) { t.disks["c"].rec.SlowRate = 1 }, "", "a0"},
 		"a rebuild":        {func(t *tables) { t.sets["3"].Copies[1].Complete = false }, "", "a0"},
+		"a waiting repair": {func(t *tables) { t.sets["3"].Copies[1].DiskID = "lost" }, "", "a0"},
 		"another medium":   {func(t *tables) { t.daemons["c"].rec.Media = "pmem" }, "a0", ""},
 		"a thin pool":      {func(t *tables) { t.daemons["c"].rec.CapacityBytes = 2 << 40 }, "a0", ""},
 		"a damaged copy":   {func(t *tables) { t.disks["b"].copies["b0"].Damaged = 1 }, "a1", "a0"},
@@ -123,5 +124,17 @@ func TestCopyFollowsItsGateway(t *testing.T) {
 		if got != [3]string{2: c.want} {
 			t.Errorf("%s: %q, want %q after an hour", name, got, c.want)
 		}
+	}
+}
+
+func TestMoveYieldsItsAgentToARepair(t *testing.T) {
+	t.Parallel()
+	all := unevenCluster()
+	move := &schema.TaskRecord{Operator: Operator{Kind: planner.MoveCopy, Reason: planner.Balance, State: planner.Running, VolumeID: "0", CopyID: "b0", DaemonID: "b", To: "c"}}
+	all.setTask("m", move, 2)
+	before, _ := all.endOfMove(move)
+	all.sets["3"].Copies[1].DiskID = "lost"
+	if after, why := all.endOfMove(move); before != "" || after != planner.Cancelled {
+		t.Errorf("%q, then %q: %s", before, after, why)
 	}
 }

@@ -25,8 +25,8 @@ func copyMoveID(copyID string) string { return string(planner.MoveCopy) + "-" + 
 // MoveCopy starts a task that moves a copy of a volume to another daemon's disk. from is the ID of the copy or of its
 // daemon. If to is "", MoveCopy chooses the target. If that move runs already, MoveCopy returns its task.
 //
-// Errors: ErrInvalid; ErrNotFound; ErrConflict if the volume's copies are not all healthy; NoDiskError;
-// placement.RefusedError; ErrOlderServers; ErrUnavailable.
+// Errors: ErrInvalid; ErrNotFound; ErrConflict if the volume's copies are not all healthy, or the target is unsuitable;
+// NoDiskError; ErrOlderServers; ErrUnavailable.
 func (s *Store) MoveCopy(ctx context.Context, idOrName, from, to string) (*Operator, error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
@@ -91,7 +91,7 @@ func (t *tables) moveTarget(set *schema.CopySetRecord, to string) (string, error
 	}
 	err := t.diskIndex.Check(t.placementRequest(set, 1, placementHints{}), to)
 	if e, ok := errors.AsType[*placement.RefusedError](err); ok {
-		return "", &messageError{e, fmt.Sprintf("daemon %s can't take the copy: %s; see `graven daemon ls`", clip(to), diskRefusal(e))}
+		return "", &messageError{ErrConflict, fmt.Sprintf("daemon %s can't take the copy: %s; see `graven daemon ls`", clip(to), diskRefusal(e))}
 	}
 	return to, err
 }

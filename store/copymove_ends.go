@@ -71,6 +71,8 @@ func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
 		return planner.Cancelled, "the copy was replaced on another daemon"
 	case t.requireSpreadLevel() != nil:
 		return planner.Cancelled, "an API server older than 0.9.0 is running"
+	case o.Reason != ReasonRequested && t.delaysRepair(o.VolumeID):
+		return planner.Cancelled, "the agent that moves the copy has to repair another volume"
 	case target < 0:
 		if _, err := t.moveTarget(set, o.To); err != nil {
 			return planner.Failed, err.Error()
@@ -86,4 +88,20 @@ func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
 		}
 	}
 	return "", ""
+}
+
+// delaysRepair reports whether the agent that would move a copy of an idle volume has a degraded volume to repair. An
+// agent works on one volume at a time.
+func (t *tables) delaysRepair(volumeID string) bool {
+	if l := t.logOfVolume(volumeID); l != nil && l.writer != nil && !l.writer.rec.Recovering {
+		return false
+	}
+	return t.hasRepairs(t.repairDaemon(t.sets[volumeID]))
+}
+
+// hasRepairs reports whether a degraded idle volume waits for a daemon.
+func (t *tables) hasRepairs(daemonID string) bool {
+	return slices.ContainsFunc(t.volumesToRepair(daemonID, 0), func(id string) bool {
+		return t.completeAndAvailable(t.sets[id]) < t.sets[id].Wanted()
+	})
 }

@@ -57,6 +57,8 @@
 //	volume_clone*.go         clones; volume_retire.go keeps a deleted origin for its clones
 //	volume_flatten.go        releases the origins of a flattened clone
 //	volume_copies*.go        a volume's copies on store disks: placement, access, repair
+//	balance*.go, copymove*   moves of copies and replicas
+//	space*.go                the sums of the store disks
 //	volume_hosts*.go         which host may serve a volume; live migration
 //	job*.go                  jobs: their kinds, creation, claims, locks, reports and ends
 //	task*.go                 the elected leader, and the tasks that it plans and starts
@@ -142,6 +144,9 @@
 //	                    disks: as CreateLog for the copies
 //	VolumeArrived       volume and log unchanged (and with it the writer); from the daemons' disks: the set
 //	                    unchanged, and the daemons of its copies not deleted
+//	SetCopyPolicy       log unchanged (and with it the writer's level); the set unchanged. An older
+//	                    client's OpenLog compares the set, too
+//	MoveCopy            no task that moves a copy newer than the view
 //	ChangeCopies        log unchanged (and with it the writer); the set unchanged; the daemon of a copy that
 //	                    comes or goes not deleted
 //	ReportSnapshots     log unchanged (and with it the writer); the list of snapshots and the task unchanged;

@@ -29,7 +29,7 @@ type race struct {
 func races() []race {
 	return slices.Concat(daemonRaces(), bookRaces(), createRaces(), writerRaces(), setRaces(), adoptRaces(), deleteRaces(), clusterRaces(),
 		lifeRaces(), keyRaces(), lostRaces(), taskRaces(), leaderRaces(), volumeRaces(), snapshotRaces(), transferRaces(), cloneRaces(), retireRaces(), flattenRaces(), newLogRaces(), copyRaces(), moveRaces(),
-		hostRaces(), renameRaces(), blockSizeRaces(), outageRaces(), schemaRaces(), waitingCloneRaces(), snapshotChangeRaces(), volumeAdoptionRaces(), jobRaces())
+		hostRaces(), renameRaces(), blockSizeRaces(), copyPolicyRaces(), outageRaces(), schemaRaces(), waitingCloneRaces(), snapshotChangeRaces(), volumeAdoptionRaces(), jobRaces())
 }
 
 func (r *race) title() string {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -58,4 +59,66 @@ func TestSetCopyPolicy(t *testing.T) {
 			t.Errorf("level %d: %v, want %v", level, err, want)
 		}
 	}
+}
+
+// idleDiskVolume returns a closed volume in the shared etcd, with copies on the first two of three disks.
+func idleDiskVolume(t *testing.T, s *Store) (*Volume, []ReportDiskRequest) {
+	t.Helper()
+	ds := withDisks(t, s, 3)
+	v, r := diskVolume(t, s, ds[:2]...)
+	check(t, s.CloseLog(t.Context(), r.Writer))
+	return v, ds
+}
+
+func copyPolicyRaces() []race {
+	s, three := shared.store, CopyPolicy{Copies: 3}
+	return []race{
+		{"SetCopyPolicy", "opened by an older gateway", schema.TableLogs, func(t *testing.T, p *plan) error {
+			v, _ := idleDiskVolume(t, s)
+			p.before = opened(t, v.Log.LogID, asGateway)
+			return answered(shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, three), ErrConflict)
+		}},
+		{"SetCopyPolicy", "set meanwhile", schema.TableCopies, func(t *testing.T, p *plan) error {
+			v, _ := idleDiskVolume(t, s)
+			p.before = func() error { return s.SetCopyPolicy(t.Context(), v.VolumeID, three) }
+			err := shared.edges.SetCopyPolicy(p.in(t.Context()), v.VolumeID, CopyPolicy{Locality: new(false)})
+			set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
+			return errors.Join(err, equal("the wanted copies", set.Wanted(), 3))
+		}},
+		{"OpenLog", "a third copy wanted", schema.TableCopies, func(t *testing.T, p *plan) error {
+			v, _ := idleDiskVolume(t, s)
+			p.before = func() error { return s.SetCopyPolicy(t.Context(), v.VolumeID, three) }
+			_, err := shared.edges.OpenLog(p.in(t.Context()), OpenLogRequest{Log: v.Log.LogID, Volume: true})
+			return answered(err, ErrInvalid)
+		}},
+		{"MoveCopy", "the other copy moves", schema.TableTasks, func(t *testing.T, p *plan) error {
+			v, ds := idleDiskVolume(t, s)
+			p.before = func() error {
+				_, err := s.MoveCopy(t.Context(), v.VolumeID, ds[1].DaemonID, ds[2].DaemonID)
+				return err
+			}
+			_, err := shared.edges.MoveCopy(p.in(t.Context()), v.VolumeID, ds[0].DaemonID, ds[2].DaemonID)
+			return answered(err, ErrConflict)
+		}},
+	}
+}
+
+func lostOfCopyPolicies() []lostAnswer {
+	return []lostAnswer{{action: "SetCopyPolicy", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+		v, _ := idleDiskVolume(t, s)
+		return func(ctx context.Context, s *Store) (any, error) {
+			return nil, s.SetCopyPolicy(ctx, v.VolumeID, CopyPolicy{Copies: 3})
+		}, func() error {
+			set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
+			return equal("the number of the set", set.Number, 2)
+		}
+	}}, {action: "MoveCopy", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+		v, ds := idleDiskVolume(t, s)
+		return func(ctx context.Context, s *Store) (any, error) {
+			return s.MoveCopy(ctx, v.VolumeID, ds[0].DaemonID, ds[2].DaemonID)
+		}, func() error {
+			task, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+copyMoveID(v.Copies[0].CopyID))
+			return equal("the attempts", task.Attempts, 1)
+		}
+	}}}
 }

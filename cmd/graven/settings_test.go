@@ -43,12 +43,14 @@ func sampleOf(f *pflag.Flag) (text, shown string) {
 	switch f.Value.Type() {
 	case "bool":
 		return "yes", "true"
-	case "int", "int32", "int64", "percent":
+	case "int", "int32", "int64", "float64", "percent":
 		return "7", "7"
 	case "duration":
 		return "1d", "24h0m0s"
 	case "SIZE":
 		return "3MiB", "3MiB"
+	case "NUMBER":
+		return "3", "3"
 	case "PORTS":
 		return "127.0.0.1:7-8", "127.0.0.1:7-8"
 	case "stringSlice":

@@ -16,7 +16,12 @@ import (
 
 func TestCopyMovesUnderLoad(t *testing.T) {
 	skipShort(t)
-	h := newCopiesLoad(t, 4, 4)
+	h := &copiesLoad{&torture{site: newSite(t, 0), program: "graven", random: rand.New(rand.NewPCG(1, 0)), sockets: t.TempDir(), flags: []string{"--hostname", "d5"}}}
+	for range 4 {
+		h.addAgent(true)
+	}
+	h.until("the disks are known", func() bool { return len(h.disks()) == 4 })
+	h.begin(2, "--store", "cluster://")
 	h.putObjects()
 	stays, from := h.copies("v1")[0].DaemonID, h.copies("v1")[1].DaemonID
 	to := h.others(stays, from)[0]
@@ -30,7 +35,7 @@ func TestCopyMovesUnderLoad(t *testing.T) {
 		t.Error("locality is on")
 	}
 	h.graven("volume", "set", "v1", "--locality", "on")
-	near := h.addAgent(true, "--label", "host="+shown[openapi.Volume](h.site, "volume", "show", "v1").Log.Writer.Host)
+	near := h.addAgent(true)
 	h.graven("operator", "limits", "--grace", "2s")
 	h.until("a copy has followed the gateway", func() bool {
 		holders := strings.Fields(h.holders("v1"))

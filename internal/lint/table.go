@@ -41,12 +41,7 @@ func Table() []Package {
 			"openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format",
 			"volume/kernel", "volume/manage", "volume/objects",
 		}},
-		{Path: "cmd/graven/internal/volumecmd", Imports: []string{
-			"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui",
-			"internal/apicall", "internal/fault", "internal/hostname", "internal/limits",
-			"internal/ports", "internal/settings", "internal/socket", "internal/words", "openapi", "rdmaio/verbs", "replog",
-			"volume", "volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects",
-		}},
+		{Path: "cmd/graven/internal/volumecmd", Imports: []string{"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/hostname", "internal/limits", "internal/ports", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects"}},
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "volume/manage",
 		}},

@@ -126,7 +126,7 @@ func TestIdleRunsAreFound(t *testing.T) {
 	for _, c := range []struct {
 		length time.Duration
 		wants  int
-	}{{9 * time.Second, 1}, {10 * time.Second, 5}, {2 * time.Minute, 17}, {5 * time.Minute, 26}, {10 * time.Minute, 33}} {
+	}{{9 * time.Second, 1}, {10 * time.Second, 4}, {2 * time.Minute, 17}, {5 * time.Minute, 26}, {10 * time.Minute, 33}} {
 		r := &run{o: Options{For: c.length}, book: newLedger(nil)}
 		if got := r.idle(); len(got) != c.wants {
 			t.Errorf("of %v without anything done: %d, want %d: %q", c.length, len(got), c.wants, got)

@@ -16,7 +16,7 @@ const (
 	headSnapshots = 3
 
 	// wideHeadVersion is added to the version of a head with more than MaxStores stores.
-	wideHeadVersion = 0x100
+	wideHeadVersion = 256
 
 	// MaxStores is the maximum number of stores in a head that releases before 0.9.0 read.
 	MaxStores = 4

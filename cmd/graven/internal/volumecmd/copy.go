@@ -45,6 +45,9 @@ same task, and ` + "`graven operator cancel`" + ` stops it.`,
 		if err != nil {
 			return err
 		}
+		if _, err := apicall.Checked(api.GetVolumeWithResponse(cmd.Context(), args[0])); err != nil {
+			return apicall.VolumeHint(err)
+		}
 		request := openapi.MoveCopyRequest{From: strings.TrimSpace(args[1]), To: strings.TrimSpace(to)}
 		rsp, err := apicall.Checked(apiclient.VolumeOps(api).MoveCopyWithResponse(apiclient.Repeatable(cmd.Context()), args[0], request))
 		if err != nil {
@@ -75,7 +78,7 @@ func awaitCopyMove(ctx context.Context, api *openapi.ClientWithResponses, task *
 	const maxUnknown = 20 // answers without the task; etcd was restored then
 	for unknown := 0; task.State == openapi.OperatorRunning; {
 		if err := wait.Sleep(ctx, copyMovePoll); err != nil {
-			return fault.WithHint(err, "the move continues; stop it with `graven operator cancel "+task.OperatorID+"`")
+			return fault.WithHint(err, "the move continues; stop it with `graven operator cancel %s`", task.OperatorID)
 		}
 		rsp, err := apicall.Checked(api.GetOperatorWithResponse(ctx, task.OperatorID))
 		if err == nil && rsp.JSON200 != nil && rsp.JSON200.Attempts >= task.Attempts {

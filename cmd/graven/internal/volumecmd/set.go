@@ -22,7 +22,7 @@ func newSet(a *ui.App) *cobra.Command {
 	var fl ui.OwnerFlags
 	cmd := &cobra.Command{
 		Use:   "set NAME",
-		Short: "Change a volume's block size, its copies, its store's place, or its owner",
+		Short: "Change a volume's block size, copies, store location or owner",
 		Long: `Change a volume's record.
 
 --store is another address or path of its store, after the store was moved there
