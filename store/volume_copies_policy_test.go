@@ -107,18 +107,18 @@ func lostOfCopyPolicies() []lostAnswer {
 	return []lostAnswer{{action: "SetCopyPolicy", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 		v, _ := idleDiskVolume(t, s)
 		return func(ctx context.Context, s *Store) (any, error) {
-			return nil, s.SetCopyPolicy(ctx, v.VolumeID, CopyPolicy{Copies: 3})
-		}, func() error {
-			set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
-			return equal("the number of the set", set.Number, 2)
-		}
+				return nil, s.SetCopyPolicy(ctx, v.VolumeID, CopyPolicy{Copies: 3})
+			}, func() error {
+				set, _ := recordOf[schema.CopySetRecord](t, schema.PrefixCopies+v.VolumeID)
+				return equal("the number of the set", set.Number, 2)
+			}
 	}}, {action: "MoveCopy", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
 		v, ds := idleDiskVolume(t, s)
 		return func(ctx context.Context, s *Store) (any, error) {
-			return s.MoveCopy(ctx, v.VolumeID, ds[0].DaemonID, ds[2].DaemonID)
-		}, func() error {
-			task, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+copyMoveID(v.Copies[0].CopyID))
-			return equal("the attempts", task.Attempts, 1)
-		}
+				return s.MoveCopy(ctx, v.VolumeID, ds[0].DaemonID, ds[2].DaemonID)
+			}, func() error {
+				task, _ := recordOf[schema.TaskRecord](t, schema.PrefixTasks+copyMoveID(v.Copies[0].CopyID))
+				return equal("the attempts", task.Attempts, 1)
+			}
 	}}}
 }
