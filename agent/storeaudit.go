@@ -88,7 +88,7 @@ func (q *audits) run(ctx context.Context) {
 			before[c.ID] = c
 		}
 		for a, some := q.next(); some && ctx.Err() == nil; a, some = q.next() {
-			err := disk.Audit(ctx, copies.Audit{Copy: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, Segment: a.LastSegment, Clones: a.Clones, Prune: a.Prune})
+			err := disk.Audit(ctx, copies.Audit{Copy: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, Segment: a.LastSegment, Clones: a.Clones, Prune: a.Prune, Spread: a.Spread})
 			if err != nil && ctx.Err() == nil {
 				q.log.Info("a copy was not audited; the agent tries again", "copy", a.CopyID, "err", err)
 			}

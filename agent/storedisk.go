@@ -66,7 +66,11 @@ func newStoreDisk(a *Agent) (*storeDisk, error) {
 	if err != nil {
 		a.log.Warn("the record of the store disk can't be read; an older image of the disk is not detected", "err", err)
 	}
-	d.options = copies.Options{Daemon: a.id, Size: uint64(a.opts.StoreSize), Known: d.status.Incarnation, Spare: a.spare, Log: a.logPart}
+	peers, err := newStorePeers(a)
+	if err != nil {
+		return nil, err
+	}
+	d.options = copies.Options{Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Known: d.status.Incarnation, Spare: a.spare, Log: a.logPart}
 	if err := d.createFirst(); err != nil {
 		return nil, bad("StoreDir", "%v", err)
 	}

@@ -4549,6 +4549,9 @@ components:
           type: array
           description: For a deleted volume, the clones for which it is kept. The copy must have only what they need.
           items: {$ref: '#/components/schemas/UUID'}
+        spread:
+          type: boolean
+          description: The volume has several parts. The copy must have the objects that no other part has.
         prune:
           type: boolean
           description: The deleted volume has no other clones, so the daemon removes the objects that these don't need.
@@ -5129,8 +5132,14 @@ components:
           items: {$ref: '#/components/schemas/Clone'}
         copies:
           type: array
-          description: Its copies on the cluster's own disks; absent if the volume's store is elsewhere.
+          description: |
+            Its copies on the cluster's own disks; absent if the volume's store is elsewhere. With several parts, these are the copies of the
+            part that has the fewest complete, available copies.
           items: {$ref: '#/components/schemas/VolumeCopy'}
+        parts:
+          type: array
+          description: All of its parts; absent unless it has several.
+          items: {$ref: '#/components/schemas/VolumePart'}
         hosts:
           type: array
           description: The host that has the volume, and during a live migration the one to which it moves. Absent if there is none.
@@ -5299,7 +5308,7 @@ components:
       x-enum-varnames: [CopyOK, CopyDraining, CopyDown, CopyFailed, CopyLost]
     OriginCopies:
       type: object
-      description: A volume from which a clone descends, and its copies.
+      description: A volume from which a clone descends, and the copies of its weakest part.
       required: [volume_id, volume, copies]
       properties:
         volume_id: {$ref: '#/components/schemas/UUID'}
@@ -5394,6 +5403,55 @@ components:
         add:
           type: boolean
           description: Another copy is wanted, on a host that has none. It is incomplete.
+        part:
+          description: The further part to which `number` and the changes apply; absent for the first part.
+          allOf:
+            - $ref: '#/components/schemas/PartID'
+        create:
+          type: boolean
+          description: Places `part` as a new, pending part, or answers with `no_disk`. It replaces any other pending part.
+        full_disks:
+          type: array
+          description: Disks that the new part must avoid. The gateway knows that they are full before their daemons report it.
+          maxItems: 1280
+          items: {$ref: '#/components/schemas/UUID'}
+        abandon:
+          type: boolean
+          description: Gives `part` up, with its objects, because none of its copies can be read.
+        parts:
+          type: array
+          description: The further parts that the gateway knows. Those that a restored etcd lacks are added.
+          maxItems: 255
+          items: {$ref: '#/components/schemas/PartID'}
+        discover:
+          type: boolean
+          description: No log names the volume's parts. If some part has no complete copy, the parts that daemons have reported are added.
+    PartID:
+      type: string
+      description: Names a further part of a volume. The IDs of the part's copies begin with it.
+      pattern: '^[0-9a-f]{8}$'
+    VolumePart:
+      type: object
+      description: A share of a volume's objects, with copies of its own. The first part has no ID, and holds the volume's map.
+      required: [copies]
+      properties:
+        part_id: {$ref: '#/components/schemas/PartID'}
+        copies:
+          type: array
+          items: {$ref: '#/components/schemas/VolumeCopy'}
+    GrantedPart:
+      type: object
+      description: A further part of a volume or of an origin, with the grant to use its copies.
+      required: [volume_id, part_id, number, copies, grant]
+      properties:
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        part_id: {$ref: '#/components/schemas/PartID'}
+        number: {type: integer, format: int64, minimum: 0, description: Each change of the part gives it another number.}
+        pending: {type: boolean, description: 'The part has never had a complete copy, so it has no objects.'}
+        copies:
+          type: array
+          items: {$ref: '#/components/schemas/VolumeCopy'}
+        grant: {type: string, description: Empty if the part has no copies.}
     CopySet:
       type: object
       required: [number, min_copies, copies, grant]
@@ -5416,6 +5474,13 @@ components:
           type: array
           description: Copies of the volumes from which this one was cloned. The grant allows to read only what the cloned snapshots need.
           items: {$ref: '#/components/schemas/VolumeCopy'}
+        parts:
+          type: array
+          description: |
+            The further parts of the volume and of its origins; the other members describe the first parts. A volume's parts are all
+            listed if its first part has a complete copy.
+          items: {$ref: '#/components/schemas/GrantedPart'}
+        part_bytes: {type: integer, format: int64, minimum: 0, description: 'The size to which a part grows, if the server was told one.'}
         no_disk:
           type: string
           description: Why no copy was added although one is wanted.
@@ -5599,7 +5664,7 @@ components:
     ClientLevel:
       type: integer
       format: int32
-      description: Which volumes the caller can maintain. Level 1 knows three copies.
+      description: Which volumes the caller can maintain. Level 1 knows three copies, and parts.
       minimum: 0
     CopyCount:
       type: integer

@@ -1248,7 +1248,7 @@ type AnnounceGatewayRequest struct {
 	// Example: 10.0.0.1:7100
 	Address string `json:"address,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Ending The gateway is stopping while it has clients, which wait for the next gateway on this host.
@@ -1282,6 +1282,9 @@ type Bytes = int64
 
 // ChangeCopiesRequest Without a change, only the list and the grant are wanted.
 type ChangeCopiesRequest struct {
+	// Abandon Gives `part` up, with its objects, because none of its copies can be read.
+	Abandon bool `json:"abandon,omitempty,omitzero"`
+
 	// Add Another copy is wanted, on a host that has none. It is incomplete.
 	Add bool `json:"add,omitempty,omitzero"`
 
@@ -1295,16 +1298,25 @@ type ChangeCopiesRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Complete Copies that lack nothing.
 	Complete []UUID `json:"complete,omitempty,omitzero"`
 
+	// Create Places `part` as a new, pending part, or answers with `no_disk`. It replaces any other pending part.
+	Create bool `json:"create,omitempty,omitzero"`
+
+	// Discover No log names the volume's parts. If some part has no complete copy, the parts that daemons have reported are added.
+	Discover bool `json:"discover,omitempty,omitzero"`
+
 	// Epoch The writer's term; each open gets a higher one. 0 before the first open.
 	//
 	// Example: 3
 	Epoch Epoch `json:"epoch,omitempty,omitzero"`
+
+	// FullDisks Disks that the new part must avoid. The gateway knows that they are full before their daemons report it.
+	FullDisks []UUID `json:"full_disks,omitempty,omitzero"`
 
 	// Incomplete Copies to register as incomplete. Each such change gives the list a new number, even if the copies are already incomplete, so that a
 	// delayed request to register a copy as complete can't take effect.
@@ -1317,6 +1329,12 @@ type ChangeCopiesRequest struct {
 
 	// Number The number of the list that the change is for.
 	Number int64 `json:"number,omitempty,omitzero"`
+
+	// Part The further part to which `number` and the changes apply; absent for the first part.
+	Part PartID `json:"part,omitempty,omitzero"`
+
+	// Parts The further parts that the gateway knows. Those that a restored etcd lacks are added.
+	Parts []PartID `json:"parts,omitempty,omitzero"`
 
 	// Remove Copies that are no longer needed. The last complete one is never removed.
 	Remove []UUID `json:"remove,omitempty,omitzero"`
@@ -1432,7 +1450,7 @@ type ClaimTransferRequest struct {
 // certificate, the grant names no key, and only daemons that serve without TLS accept it.
 type ClientKey = string
 
-// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
 type ClientLevel = int32
 
 // Clone defines model for Clone.
@@ -1525,6 +1543,9 @@ type CopyAudit struct {
 
 	// Round What the daemon reports as `audited` when the audit has ended.
 	Round int64 `json:"round"`
+
+	// Spread The volume has several parts. The copy must have the objects that no other part has.
+	Spread bool `json:"spread,omitempty,omitzero"`
 }
 
 // CopyCount How many copies a volume with the store `cluster://` has, each in another failure domain. By default, a clone has as many as its
@@ -1560,6 +1581,13 @@ type CopySet struct {
 
 	// Origins Copies of the volumes from which this one was cloned. The grant allows to read only what the cloned snapshots need.
 	Origins []VolumeCopy `json:"origins,omitempty,omitzero"`
+
+	// PartBytes The size to which a part grows, if the server was told one.
+	PartBytes int64 `json:"part_bytes,omitempty,omitzero"`
+
+	// Parts The further parts of the volume and of its origins; the other members describe the first parts. A volume's parts are all
+	// listed if its first part has a complete copy.
+	Parts []GrantedPart `json:"parts,omitempty,omitzero"`
 
 	// Retired Only for a deleted volume. Clones that are being deleted are left out.
 	Retired *RetiredVolume `json:"retired,omitempty"`
@@ -2007,6 +2035,28 @@ type GrantRules struct {
 	//
 	// Example: {"k1":"11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo="}
 	Retired GrantKeys `json:"retired,omitempty,omitzero"`
+}
+
+// GrantedPart A further part of a volume or of an origin, with the grant to use its copies.
+type GrantedPart struct {
+	Copies []VolumeCopy `json:"copies"`
+
+	// Grant Empty if the part has no copies.
+	Grant string `json:"grant"`
+
+	// Number Each change of the part gives it another number.
+	Number int64 `json:"number"`
+
+	// PartID Names a further part of a volume. The IDs of the part's copies begin with it.
+	PartID PartID `json:"part_id"`
+
+	// Pending The part has never had a complete copy, so it has no objects.
+	Pending bool `json:"pending,omitempty,omitzero"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
 }
 
 // Health A daemon's health, as the daemon reports it.
@@ -2707,7 +2757,7 @@ type ListHostRequest struct {
 	// another host uses the volume.
 	Action HostAction `json:"action"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// EntryID A new random ID for the entry. A request that is repeated with it changes nothing.
@@ -2906,7 +2956,7 @@ type OpenLogRequest struct {
 	// certificate, the grant names no key, and only daemons that serve without TLS accept it.
 	ClientKey ClientKey `json:"client_key,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Clone Set with `volume` by a gateway that knows that the volume is a clone. Without it, the log of a clone is not opened (400): a gateway
@@ -3172,7 +3222,7 @@ type OperatorStatus struct {
 // `condemned`; the scrub is `due`; the pools or the store disks are out of `balance`; a copy moves to its gateway's host for `locality`.
 type OperatorStatusReason string
 
-// OriginCopies A volume from which a clone descends, and its copies.
+// OriginCopies A volume from which a clone descends, and the copies of its weakest part.
 type OriginCopies struct {
 	Copies []VolumeCopy `json:"copies"`
 
@@ -3187,6 +3237,9 @@ type OriginCopies struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	VolumeID UUID `json:"volume_id"`
 }
+
+// PartID Names a further part of a volume. The IDs of the part's copies begin with it.
+type PartID = string
 
 // Placement defines model for Placement.
 type Placement struct {
@@ -3718,7 +3771,7 @@ type ReportStoreRequest struct {
 	// Audits The daemon audits copies when an answer asks for it. Daemons of older releases don't.
 	Audits bool `json:"audits,omitempty,omitzero"`
 
-	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies.
+	// ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
 	ClientLevel ClientLevel `json:"client_level,omitempty,omitzero"`
 
 	// Copies All copies on the disk.
@@ -4410,7 +4463,8 @@ type Volume struct {
 	// Clones These volumes, by name. Only in the answer of `getVolume`.
 	Clones []Clone `json:"clones,omitempty,omitzero"`
 
-	// Copies Its copies on the cluster's own disks; absent if the volume's store is elsewhere.
+	// Copies Its copies on the cluster's own disks; absent if the volume's store is elsewhere. With several parts, these are the copies of the
+	// part that has the fewest complete, available copies.
 	Copies    []VolumeCopy `json:"copies,omitempty,omitzero"`
 	CreatedAt time.Time    `json:"created_at"`
 
@@ -4446,6 +4500,9 @@ type Volume struct {
 
 	// Origins For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads.
 	Origins []OriginCopies `json:"origins,omitempty,omitzero"`
+
+	// Parts All of its parts; absent unless it has several.
+	Parts []VolumePart `json:"parts,omitempty,omitzero"`
 
 	// Report The last gateway's last report; null if there is none yet.
 	Report *VolumeReport `json:"report"`
@@ -4667,6 +4724,14 @@ type VolumeList struct {
 
 	// Unlisted With the parameter `unlisted`. The volumes that the cluster does not know, and of which store disks have copies.
 	Unlisted []UUID `json:"unlisted,omitempty,omitzero"`
+}
+
+// VolumePart A share of a volume's objects, with copies of its own. The first part has no ID, and holds the volume's map.
+type VolumePart struct {
+	Copies []VolumeCopy `json:"copies"`
+
+	// PartID Names a further part of a volume. The IDs of the part's copies begin with it.
+	PartID PartID `json:"part_id,omitempty,omitzero"`
 }
 
 // VolumeReport defines model for VolumeReport.

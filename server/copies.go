@@ -38,7 +38,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	}
 	audit := make([]openapi.CopyAudit, len(got.Audit))
 	for i, a := range got.Audit {
-		audit[i] = openapi.CopyAudit{CopyID: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, LastSegment: a.LastSegment, Clones: a.Clones, Prune: a.Prune}
+		audit[i] = openapi.CopyAudit{CopyID: a.CopyID, Round: a.Round, Checkpoint: a.Checkpoint, LastSegment: a.LastSegment, Clones: a.Clones, Prune: a.Prune, Spread: a.Spread}
 	}
 	return openapi.ReportStore200JSONResponse{
 		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),
@@ -52,14 +52,18 @@ func (s *Server) ChangeCopies(ctx context.Context, r openapi.ChangeCopiesRequest
 	got, err := s.store.ChangeCopies(ctx, r.Volume, store.ChangeCopiesRequest{
 		Writer: store.WriterRef{WriterID: b.WriterID, Epoch: uint64(b.Epoch), Nonce: b.Nonce, ClientKey: clientKey(ctx, b.ClientKey)},
 		Number: b.Number, Adopt: b.Adopt, Incomplete: b.Incomplete, Complete: b.Complete, Remove: b.Remove, Add: b.Add, Unlisted: b.Unlisted,
-		ClientLevel: int(b.ClientLevel),
+		ClientLevel: int(b.ClientLevel), Part: b.Part, Create: b.Create, FullDisks: b.FullDisks, Abandon: b.Abandon, Parts: b.Parts, Discover: b.Discover,
 	})
 	if err != nil {
 		return nil, err
 	}
+	var parts []openapi.GrantedPart
+	for _, p := range got.Parts {
+		parts = append(parts, openapi.GrantedPart{VolumeID: p.VolumeID, PartID: p.PartID, Number: p.Number, Pending: p.Pending, Copies: volumeCopies(p.Copies), Grant: p.Grant})
+	}
 	return openapi.ChangeCopies200JSONResponse{
 		Number: got.Number, WantedCopies: int32(got.Wanted), MinCopies: int32(got.MinCopies), Copies: volumeCopies(got.Copies), Origins: volumeCopies(got.Origins),
-		NoDisk: got.NoDisk, Grant: got.Grant, Retired: retired(s.store.View().KeptFor(r.Volume)),
+		Parts: parts, PartBytes: got.PartBytes, NoDisk: got.NoDisk, Grant: got.Grant, Retired: retired(s.store.View().KeptFor(r.Volume)),
 	}, nil
 }
 

@@ -216,6 +216,9 @@ func volume(v *store.Volume) openapi.Volume {
 	}
 	out.BlockSizeBytes = int32(v.BlockSize)
 	out.NoLocality = v.NoLocality
+	for _, p := range v.Parts {
+		out.Parts = append(out.Parts, openapi.VolumePart{PartID: p.PartID, Copies: volumeCopies(p.Copies)})
+	}
 	out.Copies, out.WantedCopies, out.Hosts = volumeCopies(v.Copies), int32(v.WantedCopies), hostEntries(v.Hosts, nil)
 	out.Unreconciled, out.Differences = v.Unreconciled, differences(v.Differences)
 	out.Adopting, out.Origins = v.Adopting, originCopies(v.Origins)

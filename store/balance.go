@@ -64,7 +64,9 @@ func (b *balancer) plan(t *tables, repairing bool, now planner.Duration) (copies
 	if copies = b.disks.Plan(disks, t.movableCopies, l, now); len(copies) == 0 {
 		copies = b.local.plan(t, disks, l, now)
 	}
-	copies = slices.DeleteFunc(copies, func(m balance.Move) bool { return slices.ContainsFunc(t.holdersOf(t.sets[m.Owner]), t.hasRepairs) })
+	copies = slices.DeleteFunc(copies, func(m balance.Move) bool {
+		return slices.ContainsFunc(t.holdersOf(t.sets[m.Owner]), func(id string) bool { return t.hasRepairs(id, "") })
+	})
 
 	busy, running := t.logTasks()
 	if repairing {

@@ -13,7 +13,7 @@ import (
 func (t *tables) diskBins() (bins []balance.Bin) {
 	busy, change := t.rebuildingDisks(), map[string]int64{}
 	for copyID, o := range t.copyMoves {
-		set := t.sets[o.VolumeID]
+		set := t.setOf(o.VolumeID, copyID)
 		if set == nil || set.Find(copyID) == nil {
 			continue
 		}
@@ -70,13 +70,16 @@ func (t *tables) holdersOf(set *schema.CopySetRecord) []string {
 	return ids
 }
 
+// wideningCost makes the scatter width count more than any affinity.
+const wideningCost = 16
+
 // movableCopies returns the copies that the balancer may take from a daemon's disk. A copy whose move has failed or was
 // cancelled stays as long as that task is listed.
 func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
 	row, unreachable := t.disks[daemonID], t.unreachableDisks()
 	for _, c := range row.rec.Copies {
-		set, l := t.sets[c.VolumeID], t.logOfVolume(c.VolumeID)
-		if set == nil || set.Find(c.CopyID) == nil || t.tasks[copyMoveID(c.CopyID)] != nil || t.whyImmovable(c.VolumeID) != "" || l != nil && !l.isUndisturbedByMove() {
+		set, l := t.setOf(c.VolumeID, c.CopyID), t.logOfVolume(c.VolumeID)
+		if set == nil || set.Find(c.CopyID) == nil || t.tasks[copyMoveID(c.CopyID)] != nil || t.whyImmovable(c.VolumeID, set) != "" || l != nil && !l.isUndisturbedByMove() {
 			continue
 		}
 		r := t.requestExcluding(set, 1, placementHints{exclude: unreachable})
@@ -86,7 +89,7 @@ func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
 				if !t.takesMovedCopy(to, r) {
 					return 0, false
 				}
-				return t.affinity(l, daemonID) - t.affinity(l, to), true
+				return wideningCost*t.widening(set, c.CopyID, to) + t.affinity(l, daemonID) - t.affinity(l, to), true
 			},
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -20,7 +21,7 @@ type locality struct {
 	next  planner.Duration // of the next scan
 }
 
-// stay is a volume that is served on a host without a copy.
+// stay is a volume that is served on a host.
 type stay struct{ volumeID, host string }
 
 // plan returns the moves to start.
@@ -44,8 +45,11 @@ func (y *locality) plan(t *tables, bins []balance.Bin, l balance.Limits, now pla
 			since = now
 		}
 		if y.since[s] = since; now-since >= stayGraces*l.Delay && len(moves) < l.Moves {
-			if m, ok := t.attract(a, id, disksOn[s.host], unreachable); ok {
-				moves = append(moves, m)
+			for _, set := range t.setsOf(id) {
+				if m, ok := t.attract(a, s, set, disksOn[s.host], unreachable); ok {
+					moves = append(moves, m)
+					break
+				}
 			}
 		}
 	}
@@ -58,15 +62,21 @@ func (t *tables) remoteGatewayHost(volumeID string) string {
 	if set == nil || set.NoLocality || l == nil || l.writer == nil || l.writer.rec.Name != gatewayName {
 		return ""
 	}
-	if slices.ContainsFunc(t.holdersOf(set), func(id string) bool { return t.hostOf(id) == l.writer.rec.Host }) {
+	if !set.IsSpread() && t.hasCopyOn(set, l.writer.rec.Host) {
 		return ""
 	}
 	return l.writer.rec.Host
 }
 
-// attract returns the move of one of a volume's copies to one of the targets.
-func (t *tables) attract(a *balance.Attraction, volumeID string, targets, unreachable []string) (balance.Move, bool) {
-	set := t.sets[volumeID]
+func (t *tables) hasCopyOn(set *schema.CopySetRecord, host string) bool {
+	return slices.ContainsFunc(t.holdersOf(set), func(id string) bool { return t.hostOf(id) == host })
+}
+
+// attract returns the move of one of a part's copies to one of the targets.
+func (t *tables) attract(a *balance.Attraction, s stay, set *schema.CopySetRecord, targets, unreachable []string) (balance.Move, bool) {
+	if t.hasCopyOn(set, s.host) {
+		return balance.Move{}, false
+	}
 	for _, c := range set.Copies {
 		if t.tasks[copyMoveID(c.CopyID)] != nil { // a move has failed, or was cancelled
 			return balance.Move{}, false
@@ -74,11 +84,11 @@ func (t *tables) attract(a *balance.Attraction, volumeID string, targets, unreac
 	}
 	holders, r := t.holdersOf(set), t.requestExcluding(set, 1, placementHints{exclude: unreachable})
 	for _, to := range targets {
-		if !t.takesMovedCopy(to, r) || t.whyImmovable(volumeID) != "" {
+		if !t.takesMovedCopy(to, r) || set.IsSpread() && t.widening(set, "", to) > 0 || t.whyImmovable(s.volumeID, set) != "" {
 			continue
 		}
 		if from, ok := a.Take(holders, r.ReplicaBytes, to); ok {
-			return balance.Move{Item: set.Copies[slices.Index(holders, from)].CopyID, Owner: volumeID, From: from, To: to, Reason: planner.Locality}, true
+			return balance.Move{Item: set.Copies[slices.Index(holders, from)].CopyID, Owner: s.volumeID, From: from, To: to, Reason: planner.Locality}, true
 		}
 	}
 	return balance.Move{}, false

@@ -60,24 +60,44 @@ func (v *View) requestedMove(vol *volumeEntries, from, to string) (m balance.Mov
 	if err := t.requireSpreadLevel(); err != nil {
 		return m, nil, err
 	}
-	set := t.sets[vol.id]
+	set := t.setToMove(vol.id, from, to)
 	if set == nil {
 		return m, nil, &messageError{ErrConflict, fmt.Sprintf("volume %s has no copies on the cluster's own disks; `graven volume move` changes its store", name)}
 	}
 	holders := t.holdersOf(set)
 	i := max(slices.Index(holders, from), slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.CopyID == from }))
 	if i < 0 {
-		return m, nil, invalid("from", "must be a daemon with a copy of volume %s (%s), not %q", name, listNames(holders), clip(from))
+		return m, nil, invalid("from", "must be a daemon with a copy of volume %s (%s), not %q", name, listNames(t.holdersOfVolume(vol.id)), clip(from))
 	}
 	m = balance.Move{Item: set.Copies[i].CopyID, Owner: vol.id, From: holders[i], Reason: ReasonRequested}
 	if o := t.copyMoves[m.Item]; o != nil && (to == "" || to == o.To) {
 		return m, new(o.Operator), nil
 	}
-	if why := t.whyImmovable(vol.id); why != "" {
+	if why := t.whyImmovable(vol.id, set); why != "" {
 		return m, nil, &messageError{ErrConflict, fmt.Sprintf("no copy of volume %s can move now: %s; see `graven volume show %s`", name, why, name)}
 	}
 	m.To, err = t.moveTarget(set, to)
 	return m, nil, err
+}
+
+// setToMove returns the part that a user means. If a daemon has several parts of the volume, that is a part that is moving
+// away from the daemon, or else the largest part that the target lacks.
+func (t *tables) setToMove(volumeID, from, to string) *schema.CopySetRecord {
+	best, most := t.sets[volumeID], int64(-1)
+	for _, set := range t.setsOf(volumeID) {
+		holders, bytes := t.holdersOf(set), t.largest(set)+1
+		i := slices.Index(holders, from)
+		if set.Find(from) != nil || i >= 0 && t.copyMoves[set.Copies[i].CopyID] != nil {
+			return set
+		}
+		if slices.Contains(holders, to) {
+			bytes = 0
+		}
+		if i >= 0 && bytes > most {
+			best, most = set, bytes
+		}
+	}
+	return best
 }
 
 // moveTarget checks the daemon that a user has named, or chooses a daemon.
@@ -110,7 +130,7 @@ func diskRefusal(e *placement.RefusedError) string {
 	case placement.RuleReadOnly:
 		return "its disk has failed"
 	case placement.RuleExclude:
-		return "other daemons can't connect to its disk"
+		return "other daemons can't connect to its disk, or its agent is too old for the volume"
 	case placement.RuleMedia:
 		return "its disk is volatile"
 	case placement.RuleLabel, placement.RuleDomainLabel:
@@ -134,8 +154,7 @@ func (t *tables) whyBusy(volumeID string) string {
 }
 
 // whyImmovable says why no move of a set's copy may start; "" if a move may.
-func (t *tables) whyImmovable(volumeID string) string {
-	set := t.sets[volumeID]
+func (t *tables) whyImmovable(volumeID string, set *schema.CopySetRecord) string {
 	for i := range set.Copies {
 		if o := t.copyMoves[set.Copies[i].CopyID]; o != nil {
 			return fmt.Sprintf("the copy on %s is moving to %s", o.DaemonID, o.To)

@@ -49,7 +49,7 @@ func (w *moveWatch) ends(t *tables, now time.Duration) (ends []planner.End) {
 
 // movedBytes returns the size of a move's new copy.
 func (t *tables) movedBytes(o *schema.TaskRecord) int64 {
-	if set := t.sets[o.VolumeID]; set != nil {
+	if set := t.setOf(o.VolumeID, o.CopyID); set != nil {
 		if i := slices.Index(t.holdersOf(set), o.To); i >= 0 {
 			return t.reported(&set.Copies[i]).Bytes
 		}
@@ -59,7 +59,7 @@ func (t *tables) movedBytes(o *schema.TaskRecord) int64 {
 
 // endOfMove returns the final state of a move, and why; "" if the move goes on.
 func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
-	set := t.sets[o.VolumeID]
+	set := t.setOf(o.VolumeID, o.CopyID)
 	if set == nil {
 		return planner.Cancelled, "the volume was deleted, or has moved to another store"
 	}
@@ -96,12 +96,12 @@ func (t *tables) delaysRepair(volumeID string) bool {
 	if l := t.logOfVolume(volumeID); l != nil && l.writer != nil && !l.writer.rec.Recovering {
 		return false
 	}
-	return t.hasRepairs(t.repairDaemon(t.sets[volumeID]))
+	return t.hasRepairs(t.repairDaemon(t.sets[volumeID]), volumeID)
 }
 
-// hasRepairs reports whether a degraded idle volume waits for a daemon.
-func (t *tables) hasRepairs(daemonID string) bool {
+// hasRepairs reports whether a degraded idle volume waits for a daemon, except for one volume.
+func (t *tables) hasRepairs(daemonID, except string) bool {
 	return slices.ContainsFunc(t.volumesToRepair(daemonID, 0), func(id string) bool {
-		return t.completeAndAvailable(t.sets[id]) < t.sets[id].Wanted()
+		return id != except && t.completeAndAvailable(t.weakestSet(id)) < t.sets[id].Wanted()
 	})
 }

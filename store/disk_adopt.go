@@ -58,7 +58,9 @@ func (s *Store) unlistedCopiesFor(ctx context.Context, id string, use *copyUse) 
 		return nil, fmt.Errorf("no daemon has reported a copy of volume %s: %w", id, ErrNotFound)
 	}
 	use.ident, use.volumeID = ident, id
-	return &copyChange{set: &schema.CopySetRecord{MinCopies: 1, Copies: found}}, nil
+	rec := &schema.CopySetRecord{MinCopies: 1}
+	rec.Include(found)
+	return &copyChange{record: rec}, nil
 }
 
 // CopyVolume returns the volume that lists a copy, for the copy's description, and the number of
@@ -69,7 +71,7 @@ func (v *View) CopyVolume(volumeID, copyID string) (vol Volume, minCopies int, o
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	set := v.t.sets[volumeID]
-	if set == nil || set.Find(copyID) == nil {
+	if !v.t.isListed(&StoredCopy{VolumeID: volumeID, CopyID: copyID}) {
 		return vol, 0, false
 	}
 	if retired := v.t.retired[volumeID]; retired != nil {
@@ -77,6 +79,6 @@ func (v *View) CopyVolume(volumeID, copyID string) (vol Volume, minCopies int, o
 		vol.Log.Owner, vol.Log.Groups = set.Owner, set.Groups
 		return vol, set.MinCopies, true
 	}
-	vol, ok = v.t.volume(volumeID)
+	vol, ok = v.t.volumeWithoutCopies(volumeID)
 	return vol, set.MinCopies, ok && vol.Stores[0].URL == ClusterStore
 }

@@ -21,6 +21,8 @@ type CopyAudit struct {
 	Clones []string
 	// Prune says that Clones is complete, so the daemon removes the objects that no clone needs.
 	Prune bool
+	// Spread says that the volume has several parts. The copy must have the objects that no other part has.
+	Spread bool
 }
 
 // toAudit returns the audits that are due on a daemon's disk.
@@ -31,20 +33,26 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 	}
 	round := max(time.Now().UnixMilli(), t.auditRound)
 	for _, stored := range row.rec.Copies {
-		if t.sets[stored.VolumeID] == nil {
+		rec := t.setOf(stored.VolumeID, stored.CopyID)
+		if rec == nil || !row.audits(rec) {
 			continue
 		}
-		set := t.sets[stored.VolumeID].InGeneration(t.generation)
+		set := rec.InGeneration(t.generation)
 		c := set.Find(stored.CopyID)
 		a, known := t.auditOf(stored.VolumeID)
 		// A copy with missing objects is audited repeatedly, even if it is now marked incomplete,
 		// because the volume may no longer need these objects.
 		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.requestedRound(&set), t.pruneRound(stored.VolumeID, daemonID))) {
-			a.CopyID, a.Round = stored.CopyID, round
+			a.CopyID, a.Round, a.Spread = stored.CopyID, round, set.IsSpread()
 			all = append(all, a)
 		}
 	}
 	return all
+}
+
+// audits reports whether the disk's agent can audit a copy of the set.
+func (r *diskRow) audits(set *schema.CopySetRecord) bool {
+	return r.rec.Audits && (!set.IsSpread() || r.rec.ClientLevel >= schema.SpreadLevel)
 }
 
 // auditOf returns the audit for a volume's complete copies. known is false if the required objects

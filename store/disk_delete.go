@@ -58,8 +58,9 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 	if row == nil || v.t.diskOwners[row.rec.DiskID] != daemonID {
 		return on
 	}
-	for id := range v.t.onDisk[row.rec.DiskID] {
-		name, set := v.t.titleOfVolume(id), v.t.sets[id].InGeneration(v.t.generation)
+	for key := range v.t.onDisk[row.rec.DiskID] {
+		id := volumeOfSet(key)
+		name, set := v.t.titleOfVolume(id), v.t.sets[key].InGeneration(v.t.generation)
 		on.all = append(on.all, name)
 		left := v.t.otherCopiesOf(id, &set, row)
 		if left.unaudited {
@@ -76,8 +77,9 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 			on.last = append(on.last, name)
 		}
 	}
-	for _, names := range [][]string{on.all, on.last, on.damaged, on.unknown, on.unaudited} {
-		slices.Sort(names)
+	for _, names := range []*[]string{&on.all, &on.last, &on.damaged, &on.unknown, &on.unaudited} {
+		slices.Sort(*names)
+		*names = slices.Compact(*names)
 	}
 	return on
 }
@@ -111,7 +113,7 @@ func (t *tables) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk 
 		stored := t.reported(c)
 		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
 		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
-		if audited && t.disks[daemonID].rec.Audits && stored.Damaged <= stored.Missing { // an audit can only clear missing objects
+		if audited && t.disks[daemonID].audits(set) && stored.Damaged <= stored.Missing { // an audit can only clear missing objects
 			o.unaudited = o.unaudited || !auditSatisfies(stored.Audited, disk.rec.AuditRound)
 		}
 	}

@@ -23,7 +23,7 @@ func (v *View) copiesToEvict(r *ReportDiskRequest, before []string) (ids []strin
 	lacking := t.fullThreshold(&r.Disk)*5/4 - r.FreeBytes // so that the next write does not make the disk nearly full again
 	var others []StoredCopy
 	for _, c := range r.Copies {
-		set := t.sets[c.VolumeID]
+		set := t.setOf(c.VolumeID, c.CopyID)
 		switch {
 		case set == nil || set.Find(c.CopyID) == nil:
 			if _, removed := t.unneeded[r.DaemonID][c.CopyID]; removed {
@@ -81,7 +81,7 @@ func (t *tables) canEvict(stored StoredCopy) bool {
 	if v := t.volumes[stored.VolumeID]; v != nil && v.rec != nil && (v.rec.IsMoving() || !v.rec.DeletingSince.IsZero()) {
 		return false
 	}
-	set := t.sets[stored.VolumeID].InGeneration(t.generation)
+	set := t.setOf(stored.VolumeID, stored.CopyID).InGeneration(t.generation)
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		state, _ := t.copyState(c)

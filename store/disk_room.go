@@ -58,13 +58,13 @@ const mediaDurable = "disk"
 // incoming returns how many bytes rebuilds will add to a disk beyond its last report.
 func (t *tables) incoming(row *diskRow) (sum int64) {
 	arriving := t.rebuilding[row.rec.DiskID]
-	for volumeID := range arriving {
-		set := t.sets[volumeID]
+	for id := range arriving {
+		set := t.sets[id]
 		for i := range set.Copies {
 			switch c := &set.Copies[i]; {
 			case c.DiskID != row.rec.DiskID:
 			case c.Complete && row.mod > c.SetRevision:
-				delete(arriving, volumeID)
+				delete(arriving, id)
 			default:
 				sum += t.largest(set) - t.reported(c).Bytes
 			}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -19,7 +20,7 @@ func (t *tables) unlisted(daemonID string) (out []StoredCopy) {
 	}
 	for _, c := range row.rec.Copies {
 		_, removed := t.unneeded[daemonID][c.CopyID]
-		if set := t.sets[c.VolumeID]; !removed && (set == nil || set.Find(c.CopyID) == nil) {
+		if !removed && !t.isListed(&c) {
 			out = append(out, c)
 		}
 	}
@@ -101,11 +102,18 @@ func (v *View) mayRemove(daemonID string, c *StoredCopy) (removing bool, err err
 	if rec == nil {
 		return false, nil
 	}
-	if rec.Find(c.CopyID) != nil {
+	if v.t.isListed(c) {
 		return false, fmt.Errorf("copy %s is one of %s: drain the daemon to move it: %w", c.CopyID, title, ErrConflict)
 	}
-	if set := rec.InGeneration(v.t.generation); set.CompleteCopies() == 0 && v.t.mayHaveObjects(c.VolumeID) {
+	if !v.t.knowsCompleteCopies(c.VolumeID) && v.t.mayHaveObjects(c.VolumeID) {
 		return false, fmt.Errorf("copy %s may have the only data of %s: since etcd was restored, it is not known which copies are complete. Start all agents with copies, and wait until `graven volume show` lists a complete one: %w", c.CopyID, title, ErrConflict)
 	}
 	return false, nil
+}
+
+// knowsCompleteCopies reports whether each part of a volume has a copy that is registered as complete.
+func (t *tables) knowsCompleteCopies(volumeID string) bool {
+	return !slices.ContainsFunc(t.setsOf(volumeID), func(set *schema.CopySetRecord) bool {
+		return set.Generation < t.generation || set.CompleteCopies() == 0
+	})
 }

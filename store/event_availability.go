@@ -110,7 +110,7 @@ func (v *View) affectedBy(daemonID string, t availabilityChange) []subject {
 		}
 	}
 	if row := v.t.disks[daemonID]; row != nil && (t.all || t.disk) {
-		for _, id := range slices.Sorted(maps.Keys(v.t.onDisk[row.rec.DiskID])) {
+		for _, id := range v.t.volumeIDsOn(row.rec.DiskID) {
 			if vol := v.t.volumes[id]; vol != nil && vol.rec != nil { // skip volumes that were deleted before their clones
 				out = append(out, subject{kind: EventVolume, id: id})
 			}

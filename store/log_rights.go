@@ -72,7 +72,7 @@ func (s *Store) mayWrite(ctx context.Context, l *logEntries, recovering bool) er
 	for i, r := range l.rec.Replicas {
 		keys[i] = schema.PrefixDaemons + r.DaemonID
 	}
-	for _, id := range s.view.copyHolders(l.id, &l.rec) {
+	for _, id := range s.view.copyHolders(l.id, &l.rec, p.Name) {
 		keys = append(keys, schema.PrefixDaemons+id)
 	}
 	es, _, err := s.read(ctx, keys...)

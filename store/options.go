@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"os"
@@ -88,6 +89,8 @@ type Options struct {
 	FullPercent int
 	// VolumeCopies is how many copies new volumes have on store disks: 2 or 3; 2 if zero.
 	VolumeCopies int
+	// PartBytes is the size to which a part of a volume grows, at least MinPartBytes; 0 lets each gateway choose.
+	PartBytes int64
 	// AllowDowngrade keeps etcd readable for servers of the previous release, so that one of them
 	// can start when no server of this release runs. Servers of still older releases, which destroy
 	// clones, are then not refused either.
@@ -157,7 +160,7 @@ func (o Options) validate() error {
 	if o.JournalEntries < 1 {
 		return invalid("JournalEntries", "must be positive")
 	}
-	if err := checkCopyCount("VolumeCopies", o.VolumeCopies); err != nil {
+	if err := cmp.Or(checkCopyCount("VolumeCopies", o.VolumeCopies), checkPartBytes(o.PartBytes)); err != nil {
 		return err
 	}
 	if o.FullPercent < 0 || o.FullPercent > 100 {

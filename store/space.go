@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/headroom"
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/store/internal/balance"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
@@ -60,14 +62,14 @@ func (t *tables) space(copies int) Space {
 			rooms[t.hostOf(id)] += max(0, d.FreeBytes-row.incoming-diskReserve(d))
 		}
 	}
-	out.UsableBytes = usableBytes(slices.Collect(maps.Values(rooms)), copies)
+	out.UsableBytes = headroom.Usable(slices.Collect(maps.Values(rooms)), copies)
 	for id, set := range t.sets {
 		if v := t.volumes[id]; v != nil && v.rec != nil {
 			out.PromisedBytes += v.rec.SizeBytes
 		}
-		size := t.largest(set)
-		out.StoredBytes += size
-		t.addBacklog(&out, id, set, size)
+		if set.PartID == partid.First {
+			t.addVolume(&out, id)
+		}
 	}
 	for _, o := range t.copyMoves {
 		if o.Reason == planner.Balance { // otherwise the rules may allow no further move
@@ -78,24 +80,39 @@ func (t *tables) space(copies int) Space {
 	return out
 }
 
-// usableBytes returns how much data fits into hosts with these rooms, if no host has two copies of a byte.
-func usableBytes(rooms []int64, copies int) int64 {
-	var rest int64
-	for _, r := range rooms {
-		rest += r
+// addVolume adds what a volume stores, and what it has to copy.
+func (t *tables) addVolume(s *Space, volumeID string) {
+	var copying VolumeReport
+	if l := t.logOfVolume(volumeID); l != nil && l.writer != nil && t.volumes[volumeID].report != nil {
+		copying = *t.volumes[volumeID].report
 	}
-	slices.Sort(rooms)
-	usable := rest / int64(copies)
-	for i := 1; i < copies && i <= len(rooms); i++ { // the largest hosts take one copy each
-		rest -= rooms[len(rooms)-i]
-		usable = min(usable, rest/int64(copies-i))
+	var counted []*Backlog
+	for _, set := range t.setsOf(volumeID) {
+		size := t.largest(set)
+		s.StoredBytes += size
+		b, lacking, begun := t.backlogOf(s, set)
+		if lacking <= 0 || size == 0 {
+			continue
+		}
+		if lacking == 1 && copying.UncopiedSeconds > 0 && !set.IsSpread() { // a returning copy also has objects that were deleted
+			b.Bytes += copying.UncopiedBytes
+		} else {
+			b.Bytes += max(0, int64(lacking)*size-begun)
+		}
+		if !slices.Contains(counted, b) {
+			counted = append(counted, b)
+		}
 	}
-	return usable
+	for _, b := range counted {
+		if b.Volumes++; copying.UncopiedSeconds > 0 {
+			b.rate += float64(copying.UncopiedBytes) / float64(copying.UncopiedSeconds) / float64(len(counted))
+		}
+	}
 }
 
-// addBacklog adds the bytes that a volume needs until it has enough complete copies that can stay.
-func (t *tables) addBacklog(s *Space, volumeID string, set *schema.CopySetRecord, size int64) {
-	staying, leaving, begun := 0, 0, int64(0)
+// backlogOf returns how many more complete copies that can stay a part needs, how many bytes these have already, and where they count.
+func (t *tables) backlogOf(s *Space, set *schema.CopySetRecord) (b *Backlog, lacking int, begun int64) {
+	staying, leaving := 0, 0
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		switch state, _ := t.copyState(c); {
@@ -107,20 +124,8 @@ func (t *tables) addBacklog(s *Space, volumeID string, set *schema.CopySetRecord
 			leaving++
 		}
 	}
-	if staying >= set.Wanted() || size == 0 {
-		return
-	}
-	b, left := &s.Balance, max(0, int64(set.Wanted()-staying)*size-begun)
-	if staying+leaving < set.Wanted() {
+	if b = &s.Balance; staying+leaving < set.Wanted() {
 		b = &s.Rebuild
 	}
-	if l := t.logOfVolume(volumeID); l != nil && l.writer != nil {
-		if r := t.volumes[volumeID].report; r != nil && r.UncopiedSeconds > 0 {
-			b.rate += float64(r.UncopiedBytes) / float64(r.UncopiedSeconds)
-			if staying+1 == set.Wanted() { // a returning copy also has objects that were deleted
-				left = r.UncopiedBytes
-			}
-		}
-	}
-	b.Volumes, b.Bytes = b.Volumes+1, b.Bytes+left
+	return b, set.Wanted() - staying, begun
 }

@@ -47,8 +47,8 @@ func (t *tables) lossOf(host string) HostLoss {
 			index.Put(d)
 			continue
 		}
-		for _, volumeID := range slices.Sorted(maps.Keys(t.onDisk[row.rec.DiskID])) {
-			if set := t.sets[volumeID]; len(set.Copies) <= set.Wanted() {
+		for _, key := range slices.Sorted(maps.Keys(t.onDisk[row.rec.DiskID])) {
+			if set := t.sets[key]; len(set.Copies) <= set.Wanted() {
 				lost = append(lost, t.requestExcluding(set, 1, placementHints{exclude: unreachable}))
 			}
 		}

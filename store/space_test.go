@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/headroom"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -14,7 +15,7 @@ func TestUsableBytes(t *testing.T) {
 		rooms      []int64
 		two, three int64
 	}{{nil, 0, 0}, {[]int64{90}, 0, 0}, {[]int64{90, 10}, 10, 0}, {[]int64{10, 10, 10}, 15, 10}, {[]int64{10, 90, 20}, 30, 10}, {[]int64{90, 10, 90, 10}, 100, 20}} {
-		if two, three := usableBytes(c.rooms, 2), usableBytes(c.rooms, 3); two != c.two || three != c.three {
+		if two, three := headroom.Usable(c.rooms, 2), headroom.Usable(c.rooms, 3); two != c.two || three != c.three {
 			t.Errorf("%+v: %d and %d", c, two, three)
 		}
 	}

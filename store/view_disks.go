@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/store/internal/scatter"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/placement"
 )
@@ -12,8 +13,11 @@ import (
 type diskTables struct {
 	disks        map[string]*diskRow              // by daemon ID
 	diskOwners   map[string]string                // the daemon that offers each disk, by disk ID
-	sets         map[string]*schema.CopySetRecord // by volume ID
-	onDisk       map[string]map[string]bool       // the IDs of the volumes whose sets have a copy on a disk, by disk ID
+	sets         map[string]*schema.CopySetRecord // of each part, by setID
+	parts        map[string][]schema.PartRecord   // the further parts, by volume ID
+	older        map[string]bool                  // the keys of disks whose agents know no parts
+	scatter      scatter.Graph                    // by disk ID
+	onDisk       map[string]map[string]bool       // the IDs of the sets that have a copy on a disk, by disk ID
 	unneeded     map[string]map[string]int64      // by daemon ID and copy ID, since which revision
 	auditRound   int64                            // the highest round that any record has had
 	rebuilding   map[string]map[string]bool       // like onDisk, for the copies that the disk has not yet reported as complete
@@ -36,6 +40,7 @@ type diskRow struct {
 
 func newDiskTables() diskTables {
 	return diskTables{
+		parts: make(map[string][]schema.PartRecord), older: make(map[string]bool), scatter: scatter.Graph{},
 		disks: make(map[string]*diskRow), diskOwners: make(map[string]string), sets: make(map[string]*schema.CopySetRecord),
 		onDisk: make(map[string]map[string]bool), unneeded: make(map[string]map[string]int64), diskIndex: placement.NewIndex(),
 		rebuilding: make(map[string]map[string]bool), notFullIndex: placement.NewIndex(), copyMoves: make(map[string]*schema.TaskRecord),
@@ -53,6 +58,9 @@ func (t *tables) setDisk(daemonID string, rec *schema.DiskRecord, mod int64) {
 		row.stored += rec.Copies[i].Bytes
 	}
 	t.disks[daemonID], t.auditRound = row, max(t.auditRound, rec.AuditRound)
+	if delete(t.older, daemonID); rec.ClientLevel < schema.SpreadLevel {
+		t.older[daemonID] = true
+	}
 	if other := t.disks[t.diskOwners[rec.DiskID]]; other == nil || other.mod < mod { // the disk may have been moved to this daemon
 		t.diskOwners[rec.DiskID] = daemonID
 	}
@@ -65,6 +73,7 @@ func (t *tables) removeDisk(daemonID string) {
 		return
 	}
 	delete(t.disks, daemonID)
+	delete(t.older, daemonID)
 	if t.diskOwners[row.rec.DiskID] == daemonID {
 		delete(t.diskOwners, row.rec.DiskID)
 		for id, other := range t.disks {
@@ -74,35 +83,6 @@ func (t *tables) removeDisk(daemonID string) {
 		}
 	}
 	t.refresh(daemonID)
-}
-
-func (t *tables) setCopies(volumeID string, rec *schema.CopySetRecord, mod int64) {
-	t.removeCopies(volumeID)
-	t.sets[volumeID], t.auditRound = rec, max(t.auditRound, rec.AuditRound)
-	for i := range rec.Copies {
-		c := &rec.Copies[i]
-		c.SetRevision = mod
-		if t.onDisk[c.DiskID] == nil {
-			t.onDisk[c.DiskID], t.rebuilding[c.DiskID] = make(map[string]bool), make(map[string]bool)
-		}
-		t.onDisk[c.DiskID][volumeID], t.rebuilding[c.DiskID][volumeID] = true, true
-		t.daemonChanged(t.diskOwners[c.DiskID])
-	}
-	for _, c := range rec.Copies {
-		t.placeDisk(t.diskOwners[c.DiskID])
-	}
-}
-
-func (t *tables) removeCopies(volumeID string) {
-	if rec := t.sets[volumeID]; rec != nil {
-		for _, c := range rec.Copies {
-			delete(t.onDisk[c.DiskID], volumeID)
-			delete(t.rebuilding[c.DiskID], volumeID)
-			t.placeDisk(t.diskOwners[c.DiskID])
-			t.daemonChanged(t.diskOwners[c.DiskID])
-		}
-		delete(t.sets, volumeID)
-	}
 }
 
 // setUnneeded adds a copy that is no longer needed. key is its key without the table.
@@ -140,7 +120,7 @@ func (t *tables) disk(daemonID string) *DaemonDisk {
 		out.Damaged += c.Damaged
 	}
 	if t.diskOwners[row.rec.DiskID] == daemonID {
-		out.Volumes = len(t.onDisk[row.rec.DiskID])
+		out.Volumes = len(t.volumeIDsOn(row.rec.DiskID))
 	}
 	if d := t.daemons[daemonID]; d != nil && d.live != nil && out.Error == "" && !out.Offered {
 		out.Error = notOffered

@@ -73,6 +73,14 @@ func (t *tables) removeVolume(id string) {
 
 // volume returns the volume's public form, and false if there is none, or its log is gone.
 func (t *tables) volume(id string) (Volume, bool) {
+	out, ok := t.volumeWithoutCopies(id)
+	if ok {
+		out.Copies, out.Parts, out.Origins = t.volumeCopies(id), t.volumeParts(id), t.origins(id)
+	}
+	return out, ok
+}
+
+func (t *tables) volumeWithoutCopies(id string) (Volume, bool) {
 	v := t.volumes[id]
 	if v == nil || v.rec == nil {
 		return Volume{}, false
@@ -87,10 +95,9 @@ func (t *tables) volume(id string) (Volume, bool) {
 	if set := t.sets[id]; set != nil {
 		out.WantedCopies, out.NoLocality = set.Wanted(), set.NoLocality
 	}
-	out.Copies, out.Hosts = t.volumeCopies(id), v.hosts.InGeneration(t.generation).Entries
+	out.Hosts = v.hosts.InGeneration(t.generation).Entries
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
-	out.Origins = t.origins(id)
 	out.Adopting = v.rec.Adopted && v.report == nil
 	out.Unreconciled, out.Differences = t.reconciliation(v).due, t.differences(v)
 	out.Import = v.unfinishedImport()

@@ -61,7 +61,10 @@ type Volume struct {
 	// Import is nil unless the disk has only a part of an import.
 	Import *UnfinishedImport
 	// Copies are the volume's copies on store disks; nil if the volume uses another object store.
+	// With several parts, they are the copies of the part with the fewest complete, available copies.
 	Copies []VolumeCopy
+	// Parts is nil unless the volume has several parts.
+	Parts []VolumePart
 	// WantedCopies is how many such copies the volume shall have.
 	WantedCopies int
 	// NoLocality says that no copy follows the gateway to its host.

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -229,10 +230,15 @@ func (s *Store) adoptObjects(ctx context.Context, c *adoptionChange, v *volumeCr
 	if !v.rec.UsesStoreDisks() {
 		return nil
 	}
+	all := s.view.unlistedOf(id)
+	set.Copies = nil
+	if set.Include(all); len(set.Parts) >= partid.MaxParts {
+		return &messageError{ErrConflict, fmt.Sprintf("volume %s has more than %d parts: remove its empty copies with `graven store remove`", id, partid.MaxParts)}
+	}
 	if err := s.view.checkServersFor(&set); err != nil {
 		return err
 	}
-	daemons, found, err := s.remaining(ctx, s.view.unlistedOf(id))
+	daemons, found, err := s.remaining(ctx, set.Copies)
 	switch {
 	case err != nil:
 		return err

@@ -109,14 +109,13 @@ func (t *tables) publicCopies(volumeID string, set *schema.CopySetRecord) []Volu
 	return out
 }
 
-// volumeCopies returns the public form of the copies that the view has, or nil.
+// volumeCopies returns the public form of the copies of a volume's weakest part, or nil.
 func (t *tables) volumeCopies(volumeID string) []VolumeCopy {
-	set := t.sets[volumeID]
+	set := t.weakestSet(volumeID)
 	if set == nil {
 		return nil
 	}
-	now := set.InGeneration(t.generation)
-	return t.publicCopies(volumeID, &now)
+	return t.publicCopies(volumeID, set)
 }
 
 func (v *View) volumeCopies(volumeID string) []VolumeCopy {
@@ -128,22 +127,33 @@ func (v *View) volumeCopies(volumeID string) []VolumeCopy {
 // copyHolders returns the daemons with a copy of the volume that a log belongs to.
 func (t *tables) copyHolders(logID string, rec *schema.LogRecord) (ids []string) {
 	id := volumeOfLogName(rec.Name)
-	set := t.sets[id]
-	if set == nil || t.volumeNameOf(logID, rec.Name) == "" {
+	if t.volumeNameOf(logID, rec.Name) == "" {
 		return nil
 	}
-	for i := range set.Copies {
-		if state, daemonID := t.copyState(&set.Copies[i]); state != CopyLost {
-			ids = append(ids, daemonID)
+	return t.holdersOfVolume(id)
+}
+
+// holdersOfVolume returns the daemons with a copy of any part of a volume.
+func (t *tables) holdersOfVolume(id string) (ids []string) {
+	for _, set := range t.setsOf(id) {
+		for i := range set.Copies {
+			if state, daemonID := t.copyState(&set.Copies[i]); state != CopyLost && !slices.Contains(ids, daemonID) {
+				ids = append(ids, daemonID)
+			}
 		}
 	}
 	return ids
 }
 
-func (v *View) copyHolders(logID string, rec *schema.LogRecord) []string {
+// copyHolders returns those of these daemons whose IDs may be bound to a certificate's name.
+func (v *View) copyHolders(logID string, rec *schema.LogRecord, name string) []string {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return v.t.copyHolders(logID, rec)
+	ids := v.t.copyHolders(logID, rec)
+	if len(ids) > maxCopies { // one transaction can't read all of their records
+		ids = slices.DeleteFunc(ids, func(id string) bool { return !v.t.daemons[id].rec.IsBoundTo(name) })
+	}
+	return ids[:min(len(ids), maxCopies)]
 }
 
 // describeCopies names the copies and their daemons in one line.

@@ -1,9 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/gravenio/graven/grant"
@@ -11,7 +13,7 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// CopySet answers ChangeCopies.
+// CopySet answers ChangeCopies. Except for Parts and NoDisk, it describes the first parts of the volume and of its origins.
 type CopySet struct {
 	Number    int64
 	Wanted    int
@@ -23,6 +25,10 @@ type CopySet struct {
 	NoDisk string
 	// Grant allows the use of the copies at their daemons; "" if there are none.
 	Grant string
+	// Parts has the further parts of the volume and of its origins.
+	Parts []VolumePart
+	// PartBytes is as in [Options].
+	PartBytes int64
 }
 
 // ChangeCopies applies the requested change, if any, to a volume's copies on store disks, and
@@ -55,7 +61,15 @@ func (s *Store) ChangeCopies(ctx context.Context, idOrName string, r ChangeCopie
 	if err != nil {
 		return nil, err
 	}
-	return s.copySet(c, &use)
+	out, err := s.copySet(c, &use)
+	if err != nil {
+		return nil, err
+	}
+	// The running gateway of a clone needs only objects that its origin had before the second part.
+	if r.ClientLevel < schema.SpreadLevel && (c.record.IsSpread() || len(out.Parts) > 0 && r.Writer.WriterID == "") {
+		return nil, errPartsUnknown(cmp.Or(s.view.nameOfVolume(use.volumeID), idOrName))
+	}
+	return out, nil
 }
 
 // copyUse holds a client's rights to the copies of a volume.
@@ -100,6 +114,11 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 		return nil, err
 	}
 	use.volumeID, use.logID, use.origin, use.write = v.id, v.rec.LogID, v.rec.Origin, gateway || !v.rec.DeletingSince.IsZero()
+	if use.origin != nil { // a clone takes an object for absent if no part in the answer has it
+		if err := s.view.WaitRevision(ctx, l.asOf.revision); err != nil {
+			return nil, err
+		}
+	}
 	use.owners = use.ownersAt(l.log, l.rec.Owner, l.rec.Groups)
 	rec, err := decodeIf[schema.CopySetRecord](l.extra[0]) // there is none if a server of an older release has cloned the volume
 	if err != nil {
@@ -107,7 +126,7 @@ func (s *Store) copiesFor(ctx context.Context, v *volumeEntries, r *ChangeCopies
 	}
 	set := rec.InGeneration(use.ident.generation)
 	if !r.changes() {
-		return &copyChange{set: &set}, nil
+		return &copyChange{record: &set}, nil
 	}
 	return s.tryChangeCopies(ctx, v, l, &set, r)
 }
@@ -118,9 +137,12 @@ func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &CopySet{Number: c.set.Number, Wanted: c.set.Wanted(), MinCopies: c.set.MinCopies, NoDisk: c.noDisk}
+	out := &CopySet{Number: c.record.Number, Wanted: c.record.Wanted(), MinCopies: c.record.MinCopies, NoDisk: c.noDisk, PartBytes: s.opts.PartBytes}
 	var snapshots map[string]string
-	out.Copies, out.Origins, snapshots = s.view.copiesWithOrigins(use.volumeID, c.set, use.origin)
+	s.view.mu.RLock() // an origin's first part says whether its list of parts is complete, at the same revision
+	out.Copies, out.Origins, snapshots = s.view.t.copiesWithOrigins(use.volumeID, c.record, use.origin)
+	out.Parts = s.view.t.furtherParts(use.volumeID, c.record, slices.Sorted(maps.Keys(snapshots)))
+	s.view.mu.RUnlock()
 	claims := grant.StoreClaims{Cluster: use.ident.clusterID, VolumeID: use.volumeID, Read: idsOfCopies(out.Origins), Owners: use.owners, ClientKey: use.key}
 	if own := idsOfCopies(out.Copies); use.write {
 		claims.Write, claims.LogID = own, use.logID
@@ -136,7 +158,40 @@ func (s *Store) copySet(c *copyChange, use *copyUse) (*CopySet, error) {
 	if len(claims.Write)+len(claims.Read) > 0 {
 		out.Grant, err = g.store(claims)
 	}
+
+	for i := range out.Parts {
+		if p := &out.Parts[i]; err == nil && len(p.Copies) > 0 {
+			p.Grant, err = g.store(use.claimsFor(p, snapshots[p.VolumeID]))
+		}
+	}
 	return out, err
+}
+
+// claimsFor returns the client's rights to a further part. snapshot limits them if the part belongs to an origin.
+func (u *copyUse) claimsFor(p *VolumePart, snapshot string) grant.StoreClaims {
+	claims := grant.StoreClaims{Cluster: u.ident.clusterID, VolumeID: u.volumeID, Owners: u.owners, ClientKey: u.key}
+	switch ids := idsOfCopies(p.Copies); {
+	case p.VolumeID != u.volumeID:
+		claims.Read, claims.Snapshots = ids, slices.Repeat([]string{snapshot}, len(ids))
+	case u.write:
+		claims.Write, claims.LogID = ids, u.logID
+	default:
+		claims.Read = ids
+	}
+	return claims
+}
+
+// furtherParts returns the further parts of a volume, whose record may be newer than the view's, and of its origins.
+func (t *tables) furtherParts(id string, rec *schema.CopySetRecord, origins []string) (all []VolumePart) {
+	for _, p := range rec.Parts {
+		all = append(all, VolumePart{VolumeID: id, PartID: p.PartID, Number: p.Number, Pending: p.Pending, Copies: t.publicCopies(id, rec.Part(p.PartID))})
+	}
+	for _, origin := range origins {
+		if parts := t.volumeParts(origin); parts != nil {
+			all = append(all, parts[1:]...)
+		}
+	}
+	return all
 }
 
 func idsOfCopies(cs []VolumeCopy) []string {
@@ -150,14 +205,13 @@ func idsOfCopies(cs []VolumeCopy) []string {
 // copiesWithOrigins returns the copies of a volume and of its origins, the nearest origin first. If
 // they exceed the limit of a grant, only the best copies of each origin are returned. snapshots
 // has, by the ID of each origin, the snapshot through which the volume descends from that origin.
-func (v *View) copiesWithOrigins(id string, set *schema.CopySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	own, snapshots = v.t.publicCopies(id, set), map[string]string{}
+func (t *tables) copiesWithOrigins(id string, set *schema.CopySetRecord, o *VolumeOrigin) (own, origins []VolumeCopy, snapshots map[string]string) {
+	own, snapshots = t.publicCopies(id, set), map[string]string{}
 	var sets [][]VolumeCopy
-	for seen := map[string]bool{id: true}; o != nil && !seen[o.VolumeID]; o = v.t.originOf(o.VolumeID) {
+	for seen := map[string]bool{id: true}; o != nil && !seen[o.VolumeID]; o = t.originOf(o.VolumeID) {
 		seen[o.VolumeID], snapshots[o.VolumeID] = true, o.SnapshotID
-		if cs := v.t.volumeCopies(o.VolumeID); len(cs) > 0 {
+		if first := t.sets[o.VolumeID]; first != nil {
+			cs := t.publicCopies(o.VolumeID, new(first.InGeneration(t.generation)))
 			slices.SortStableFunc(cs, func(a, b VolumeCopy) int { return b.rank() - a.rank() })
 			sets = append(sets, cs)
 		}

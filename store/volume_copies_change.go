@@ -1,15 +1,14 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -29,10 +28,20 @@ type ChangeCopiesRequest struct {
 	Unlisted bool
 	// ClientLevel is as in [OpenLogRequest].
 	ClientLevel int
+
+	// Part is the part to which Number and the changes apply; "" for the first part.
+	Part string
+	// Create places Part as a new part, but not on FullDisks. Abandon gives Part up, with its objects. Either replaces the changes above.
+	Create, Abandon bool
+	FullDisks       []string
+	// Parts are the further parts that the gateway knows. They are added if a restored etcd lacks them.
+	Parts []string
+	// Discover adds the parts that daemons have reported, if some part has no complete copy. It is for a volume whose log is lost.
+	Discover bool
 }
 
 func (r *ChangeCopiesRequest) changes() bool {
-	return r.Add || len(r.Adopt)+len(r.Incomplete)+len(r.Complete)+len(r.Remove) > 0
+	return r.Add || r.Create || r.Abandon || r.Discover || len(r.Parts)+len(r.Adopt)+len(r.Incomplete)+len(r.Complete)+len(r.Remove) > 0
 }
 
 func (r *ChangeCopiesRequest) check() error {
@@ -49,12 +58,13 @@ func (r *ChangeCopiesRequest) check() error {
 			}
 		}
 	}
-	return checkClientKey(r.Writer.ClientKey)
+	return cmp.Or(r.checkParts(), checkClientKey(r.Writer.ClientKey))
 }
 
 // copyChange accumulates a change of a copy set.
 type copyChange struct {
-	set            *schema.CopySetRecord
+	record         *schema.CopySetRecord // with all parts
+	set            *schema.CopySetRecord // of the part that changes
 	removed, added []schema.CopyRecord
 	details        []string // for the journal entry
 	noDisk         string
@@ -101,41 +111,65 @@ func (c *copyChange) apply(r *ChangeCopiesRequest, adopted []schema.CopyRecord) 
 }
 
 // tryChangeCopies makes the change, and returns nil if it has to be tried again.
-func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEntries, set *schema.CopySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
-	if err := checkClientLevel(r.ClientLevel, v.rec.Name, set); err != nil {
+func (s *Store) tryChangeCopies(ctx context.Context, v *volumeEntries, l *logEntries, rec *schema.CopySetRecord, r *ChangeCopiesRequest) (*copyChange, error) {
+	if err := checkClientLevel(r.ClientLevel, v.rec.Name, rec); err != nil {
 		return nil, err
 	}
-	if r.Number != set.Number {
-		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.rec.Name, set.Number, r.Number, ErrConflict)
+	c := &copyChange{record: new(rec.InGeneration(rec.Generation)), set: rec.Part(r.Part)}
+	if !r.Create && (r.Number != c.set.Number || r.Part != partid.First && rec.FindPart(r.Part) == nil) {
+		return nil, fmt.Errorf("the list of copies of volume %s has the number %d now, not %d: %w", v.rec.Name, c.set.Number, r.Number, ErrConflict)
 	}
-	next := set.InGeneration(set.Generation) // a copy
-	c := &copyChange{set: &next}
-	adopted := s.view.findCopies(v.id, set, r.Adopt)
-	if err := c.apply(r, adopted); err != nil {
-		return nil, err
-	}
-	if len(c.removed) > 0 && len(r.Complete) == 0 { // a recovery abandons unreadable copies
-		if done, err := s.auditBeforeRemoval(ctx, v, l, set, &next); err != nil || !done {
-			return nil, err
-		}
-	}
-	switch err := c.add(s.view, r, l); {
+	err, done := c.keepParts(s.view, v.id, r), true
+	switch {
 	case err != nil:
+	case r.Create:
+		if err = s.view.WaitRevision(ctx, l.asOf.revision); err == nil {
+			err = c.createPart(s.view, v.id, r)
+		}
+	case r.Abandon:
+		c.abandonPart(c.set)
+	default:
+		done, err = s.changeSet(ctx, v, l, c, r)
+	}
+	switch {
+	case err != nil || !done:
 		return nil, err
 	case len(c.details) == 0 && len(r.Incomplete) == 0:
 		return c, nil
 	}
-	next.Number++
-	fresh := append(adopted, c.added...)
-	cmps, exist, err := s.remaining(ctx, fresh)
-	if err != nil || len(exist) < len(fresh) { // the view still shows a daemon that was deleted
+	return s.commitCopies(ctx, v, l, c)
+}
+
+// changeSet changes the copies of one part. Without an error, false means that the change must be retried.
+func (s *Store) changeSet(ctx context.Context, v *volumeEntries, l *logEntries, c *copyChange, r *ChangeCopiesRequest) (bool, error) {
+	c.added = s.view.findCopies(v.id, c.set, r.Adopt)
+	if err := c.apply(r, c.added); err != nil {
+		return false, err
+	}
+	if len(c.removed) > 0 && len(r.Complete) == 0 { // a recovery abandons unreadable copies
+		if done, err := s.auditBeforeRemoval(ctx, v, l, c.record, c.set); err != nil || !done {
+			return false, err
+		}
+	}
+	err := c.add(s.view, r, l)
+	if len(c.details) > 0 || len(r.Incomplete) > 0 {
+		c.set.Number++
+		c.record.SetPart(c.set)
+	}
+	return true, err
+}
+
+// commitCopies returns nil if the change has to be tried again.
+func (s *Store) commitCopies(ctx context.Context, v *volumeEntries, l *logEntries, c *copyChange) (*copyChange, error) {
+	cmps, exist, err := s.remaining(ctx, c.added)
+	if err != nil || len(exist) < len(c.added) { // the view still shows a daemon that was deleted
 		return nil, err
 	}
 	moreCmps, ops, err := s.discard(ctx, v.id, c.removed)
 	if err != nil {
 		return nil, err
 	}
-	cmps, ops = append(append(cmps, moreCmps...), l.log.Unchanged(), l.extra[0].Unchanged()), append(ops, put(schema.PrefixCopies+v.id, next))
+	cmps, ops = append(append(cmps, moreCmps...), l.log.Unchanged(), l.extra[0].Unchanged()), append(ops, put(schema.PrefixCopies+v.id, c.record))
 	cmps, ops = c.guard.add(cmps, ops)
 	if len(c.details) > 0 {
 		journalOp, err := s.logJournalOp(ctx, l, JournalEntry{Kind: JournalVolumeCopies, Volume: v.rec.Name, Detail: clipDetail(strings.Join(c.details, "; "))})
@@ -172,7 +206,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	if err != nil {
 		return err
 	}
-	c.added, c.guard, c.details = added, guard, append(c.details, "added: "+describeCopies(added))
+	c.added, c.guard, c.details = append(c.added, added...), guard, append(c.details, "added: "+describeCopies(added))
 	return nil
 }
 
@@ -194,43 +228,4 @@ func (v *View) findCopies(volumeID string, set *schema.CopySetRecord, ids []stri
 		}
 	}
 	return found
-}
-
-// discard returns the change that marks copies for removal by their daemons.
-func (s *Store) discard(ctx context.Context, volumeID string, copies []schema.CopyRecord) ([]clientv3.Cmp, []clientv3.Op, error) {
-	cmps, exist, err := s.remaining(ctx, s.view.located(copies))
-	if err != nil {
-		return nil, nil, err
-	}
-	var ops []clientv3.Op
-	for _, c := range exist {
-		ops = append(ops, put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{Header: schema.NewHeader(), VolumeID: volumeID, Since: time.Now().UTC()}))
-	}
-	return cmps, ops, nil
-}
-
-// discardAll returns the change that deletes a volume's copy set and marks all its copies for
-// removal.
-func (s *Store) discardAll(ctx context.Context, volumeID string) ([]clientv3.Cmp, []clientv3.Op, error) {
-	es, _, err := s.read(ctx, schema.PrefixCopies+volumeID)
-	if err != nil || !es[0].Exists() {
-		return nil, nil, err
-	}
-	set, err := decodeEntry[schema.CopySetRecord](es[0])
-	if err != nil {
-		return nil, nil, err
-	}
-	cmps, ops, err := s.discard(ctx, volumeID, set.Copies)
-	return append(cmps, es[0].Unchanged()), append(ops, clientv3.OpDelete(es[0].Key)), err
-}
-
-// located returns the copies with the daemons that offer their disks now.
-func (v *View) located(copies []schema.CopyRecord) []schema.CopyRecord {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	copies = slices.Clone(copies)
-	for i := range copies {
-		_, copies[i].DaemonID = v.t.copyState(&copies[i])
-	}
-	return copies
 }

@@ -1,14 +1,17 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Releases before 0.9.0 take a third copy for a spare, and remove it. So their clients may read such a volume, but may
-// neither open it nor change its copies. The version of the copy set's record stops their servers.
+// neither open it nor change its copies. They would take the objects in further parts for lost, so they
+// may not even read a volume with several parts, or its clones. The version of the copy set's record stops their servers.
 
 // checkServersFor returns an error if a running API server can't read the set's record.
 func (v *View) checkServersFor(set *schema.CopySetRecord) error {
@@ -25,13 +28,30 @@ func checkClientLevel(level int, name string, set *schema.CopySetRecord) error {
 	if level >= set.ClientLevel() {
 		return nil
 	}
+	if set.IsSpread() {
+		return errPartsUnknown(name)
+	}
 	return &messageError{ErrInvalid, fmt.Sprintf("volume %s has %d copies, which this program can't maintain: upgrade it to 0.9.0 or later", name, set.Wanted())}
+}
+
+func errPartsUnknown(name string) error {
+	return &messageError{ErrInvalid, fmt.Sprintf("volume %s, or its origin, has several parts, which this program can't read: upgrade it to 0.9.0 or later", name)}
+}
+
+// checkOriginsLevel refuses a client that can't read a volume's origins.
+func (v *View) checkOriginsLevel(volumeID string, level int) error {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if level < schema.SpreadLevel && slices.ContainsFunc(v.t.originIDs(volumeID), func(id string) bool { return len(v.t.setsOf(id)) > 1 }) {
+		return errPartsUnknown(v.t.volumeName(volumeID, ""))
+	}
+	return nil
 }
 
 // protectCopies refuses the open of a volume by such a client, before that client fences the running gateway.
 func (s *Store) protectCopies(ctx context.Context, o *opening, v *volumeEntries) error {
 	o.copiesIf = nil
-	if v == nil || !o.req.Volume || !v.rec.UsesStoreDisks() || o.req.ClientLevel >= schema.ThreeCopiesLevel {
+	if v == nil || !o.req.Volume || !v.rec.UsesStoreDisks() || o.req.ClientLevel >= schema.SpreadLevel {
 		return nil
 	}
 	es, _, err := s.read(ctx, schema.PrefixCopies+v.id)
@@ -43,7 +63,7 @@ func (s *Store) protectCopies(ctx context.Context, o *opening, v *volumeEntries)
 		return err
 	}
 	o.copiesIf = append(o.copiesIf, es[0].Unchanged())
-	return checkClientLevel(o.req.ClientLevel, v.rec.Name, &set)
+	return cmp.Or(checkClientLevel(o.req.ClientLevel, v.rec.Name, &set), s.view.checkOriginsLevel(v.id, o.req.ClientLevel))
 }
 
 // checkWriterLevel returns an error if the volume's writer, which may have lost its lease, can't maintain the set.
@@ -59,7 +79,7 @@ func (l *logEntries) checkWriterLevel(v *volumeEntries, set *schema.CopySetRecor
 // the volume's host, nor become the target of a live migration.
 func (v *View) CheckClientLevel(idOrName string, level int) error {
 	vol, _ := v.Volume(idOrName)
-	return checkClientLevel(level, vol.Name, new(v.copySetOf(vol.VolumeID)))
+	return cmp.Or(checkClientLevel(level, vol.Name, new(v.copySetOf(vol.VolumeID))), v.checkOriginsLevel(vol.VolumeID, level))
 }
 
 // checkNoTarget returns an error during a live migration, because the level of the target's gateway is not known.

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/store/internal/schema"
@@ -77,10 +76,10 @@ func (v *View) placeCopies(set *schema.CopySetRecord, n int, w placementHints) (
 	if err != nil {
 		return nil, guard, err
 	}
+	ids = v.t.narrow(set, ids, w)
+	added = v.t.newCopies(set.PartID, ids)
 	for _, id := range ids {
-		disk := v.t.disks[id].rec
-		added = append(added, schema.CopyRecord{CopyID: uuid.NewString(), DaemonID: id, DiskID: disk.DiskID})
-		if v.t.largest(set) > disk.FreeBytes/smallCopies {
+		if v.t.largest(set) > v.t.disks[id].rec.FreeBytes/smallCopies {
 			guard.seen = v.revision
 		}
 	}
@@ -133,6 +132,9 @@ func (t *tables) placementRequest(set *schema.CopySetRecord, n int, w placementH
 
 // requestExcluding is placementRequest for a caller that has excluded the unreachable disks.
 func (t *tables) requestExcluding(set *schema.CopySetRecord, n int, w placementHints) placement.Request {
+	if set.IsSpread() {
+		w.exclude = slices.Concat(w.exclude, t.olderDisks())
+	}
 	r := placement.Request{
 		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
 		Exclude: w.exclude, Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],

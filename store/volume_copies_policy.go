@@ -70,7 +70,7 @@ func (s *Store) trySetCopyPolicy(ctx context.Context, v *volumeEntries, l *logEn
 	if set.Wanted() == before.Wanted() && set.NoLocality == before.NoLocality {
 		return true, nil
 	}
-	set.Number++ // a removal that was decided for the former count must fail
+	set.Renumber() // a removal that was decided for the former count must fail
 	if set.Wanted() > before.Wanted() {
 		if err := cmp.Or(s.view.checkServersFor(&set), l.checkWriterLevel(v, &set), s.checkNoTarget(ctx, v), s.view.checkOrigins(v.rec.Origin, &set), s.view.checkRoomFor(&set)); err != nil {
 			return false, err
@@ -110,6 +110,6 @@ func (s *Store) restoreCopyCount(ctx context.Context, v *volumeEntries, describe
 		return setChange{}, err
 	}
 	set.Want(described)
-	set.Number++
+	set.Renumber()
 	return setChange{[]clientv3.Cmp{es[0].Unchanged()}, []clientv3.Op{put(es[0].Key, set)}}, s.view.checkServersFor(&set)
 }

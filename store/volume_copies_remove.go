@@ -13,8 +13,9 @@ import (
 // the remaining copies, which are in next. Such a gateway does not detect missing objects itself,
 // but it repairs the objects that a daemon reports, and repeats its request. Until then the error
 // is ErrConflict. Without an error, false means that the change must be retried.
-func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *logEntries, set, next *schema.CopySetRecord) (bool, error) {
-	if l.rec.WriterLevel >= schema.ThreeCopiesLevel && s.view.mayWantMore(v.id, set) {
+func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *logEntries, rec, next *schema.CopySetRecord) (bool, error) {
+	set := rec.Part(next.PartID)
+	if l.rec.WriterLevel >= schema.SpreadLevel && s.view.mayWantMore(v.id, set) {
 		return false, fmt.Errorf("volume %s keeps its third copy until it has been compared with its store: %w", v.rec.Name, ErrConflict)
 	}
 	if !s.view.removalWaits(v.id, next) {
@@ -22,9 +23,9 @@ func (s *Store) auditBeforeRemoval(ctx context.Context, v *volumeEntries, l *log
 		return true, nil
 	}
 	if !auditSatisfies(set.AuditRound, set.AuditRound) {
-		asked := *set
-		asked.AuditRound = s.view.nextAuditRound()
-		if _, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.extra[0].Unchanged()}, []clientv3.Op{put(schema.PrefixCopies+v.id, asked)}); err != nil || !ok {
+		set.AuditRound = s.view.nextAuditRound()
+		rec.SetPart(set)
+		if _, ok, err := s.commit(ctx, []clientv3.Cmp{l.log.Unchanged(), l.extra[0].Unchanged()}, []clientv3.Op{put(schema.PrefixCopies+v.id, rec)}); err != nil || !ok {
 			return false, err
 		}
 	}
@@ -50,7 +51,7 @@ func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bo
 			continue
 		}
 		stored := v.t.reported(c)
-		if v.t.disks[daemonID].rec.Audits && !auditSatisfies(stored.Audited, remaining.AuditRound) {
+		if v.t.disks[daemonID].audits(remaining) && !auditSatisfies(stored.Audited, remaining.AuditRound) {
 			return true
 		}
 		intact, lacking = intact || stored.Missing == 0, lacking || stored.Missing > 0

@@ -8,7 +8,7 @@ import (
 )
 
 // volumesToRepair returns the idle volumes that the daemon must serve to repair their copies.
-// repairDaemon chooses one daemon for each volume.
+// repairDaemon chooses one daemon for each volume, by its first part.
 func (t *tables) volumesToRepair(daemonID string, after time.Duration) []string {
 	row := t.disks[daemonID]
 	if row == nil || !t.offers(daemonID) {
@@ -30,12 +30,19 @@ func (t *tables) volumesToRepair(daemonID string, after time.Duration) []string 
 		}
 		r := t.reconciliation(v)
 		unreconciled := r.due && r.MovedFrom == "" && v.rec.Stores[0].URL == ClusterStore
-		if t.repairDaemon(&set) == daemonID && (unreconciled || t.needsGateway(&set, l.rec.Epoch == 0 && !r.due) || t.copiesDiffer(id, &set) || t.originNeedsGateway(id)) {
+		if t.repairDaemon(&set) == daemonID && (unreconciled || t.somePartNeedsGateway(id, l.rec.Epoch == 0 && !r.due) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+func (t *tables) somePartNeedsGateway(volumeID string, neverOpened bool) bool {
+	return slices.ContainsFunc(t.setsOf(volumeID), func(rec *schema.CopySetRecord) bool {
+		set := rec.InGeneration(t.generation)
+		return t.needsGateway(&set, neverOpened) || t.volumes[volumeID] != nil && t.copiesDiffer(volumeID, &set)
+	})
 }
 
 // originNeedsGateway is needsGateway for the deleted origins that this clone is responsible for.

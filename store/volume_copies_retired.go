@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -48,9 +49,10 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 	if !r.changes() {
 		found := s.view.movedCopies(id, &set)
 		if len(found) == 0 {
-			return &copyChange{set: &set}, nil
+			return &copyChange{record: &set}, nil
 		}
-		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: found, ClientLevel: set.ClientLevel()}
+		first := slices.DeleteFunc(found, func(id string) bool { return partid.Of(id) != partid.First || set.CompleteCopies() > 0 })
+		r = &ChangeCopiesRequest{Writer: r.Writer, Number: set.Number, Adopt: first[:min(len(first), set.Most())], Discover: true, ClientLevel: set.ClientLevel()}
 	}
 	l.extra = es[1:]
 	return s.tryChangeCopies(ctx, &volumeEntries{id: id, rec: schema.VolumeRecord{Name: retired.Name}}, l, &set, r)
@@ -60,7 +62,7 @@ func (s *Store) retiredCopiesFor(ctx context.Context, id string, r *ChangeCopies
 // copy is known to be complete. After a restore of etcd, all copies may have moved since the
 // backup, and no log names them.
 func (v *View) movedCopies(id string, set *schema.CopySetRecord) (ids []string) {
-	if set.CompleteCopies() > 0 {
+	if set.KnowsCompleteCopies() {
 		return nil
 	}
 	v.mu.RLock()
@@ -73,7 +75,7 @@ func (v *View) movedCopies(id string, set *schema.CopySetRecord) (ids []string) 
 		}
 	}
 	slices.Sort(ids)
-	return ids[:min(len(ids), set.Most())]
+	return ids
 }
 
 // cloneServedBy returns the log of the volume that this writer serves, if that volume descends from
@@ -135,7 +137,7 @@ func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool 
 		if d := v.t.daemons[daemonID]; d == nil || d.rec == nil || !d.rec.IsBoundTo(name) {
 			continue
 		}
-		listed := slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool { return c.DiskID == diskID })
+		listed := slices.ContainsFunc(set.AllCopies(), func(c schema.CopyRecord) bool { return c.DiskID == diskID })
 		if listed || set.CompleteCopies() == 0 && slices.ContainsFunc(v.t.unlisted(daemonID), func(c StoredCopy) bool { return c.VolumeID == id }) {
 			return true
 		}
@@ -148,7 +150,7 @@ func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool 
 // prevent agents from opening it.
 func (t *tables) retiredToRepair(daemonID, diskID string) (ids []string) {
 	for id := range t.onDisk[diskID] {
-		if set := t.retiredSet(id); set != nil && t.repairDaemon(set) == daemonID && t.needsGateway(set, false) {
+		if set := t.retiredSet(id); set != nil && t.repairDaemon(set) == daemonID && t.somePartNeedsGateway(id, false) {
 			ids = append(ids, id)
 		}
 	}

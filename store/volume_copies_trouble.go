@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -38,7 +39,10 @@ func (v *View) WeakCopies() []WeakCopies {
 	defer v.mu.RUnlock()
 	var out []WeakCopies
 	for id, rec := range v.t.sets {
-		set := rec.InGeneration(v.t.generation)
+		if rec.PartID != partid.First {
+			continue
+		}
+		set := *v.t.weakestSet(id)
 		if v.t.completeAndAvailable(&set) >= set.Wanted() {
 			continue
 		}

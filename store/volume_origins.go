@@ -68,15 +68,17 @@ func (t *tables) isServed(id string) bool {
 	return w != nil && !w.Recovering
 }
 
-// isUnreadable reports whether a volume has complete copies, and all of them are unavailable.
+// isUnreadable reports whether a part of a volume has complete copies, and all of them are unavailable.
 func (t *tables) isUnreadable(id string) bool {
 	set := t.sets[id]
 	if v := t.volumes[id]; set == nil || set.Generation < t.generation || v != nil && v.rec != nil && v.rec.Stores[0].URL != ClusterStore {
 		return false
 	}
-	return set.CompleteCopies() > 0 && !slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool {
-		state, _ := t.copyState(&c)
-		return c.Complete && (state == CopyOK || state == CopyDraining)
+	return slices.ContainsFunc(t.setsOf(id), func(set *schema.CopySetRecord) bool {
+		return set.CompleteCopies() > 0 && !slices.ContainsFunc(set.Copies, func(c schema.CopyRecord) bool {
+			state, _ := t.copyState(&c)
+			return c.Complete && (state == CopyOK || state == CopyDraining)
+		})
 	})
 }
 

@@ -59,7 +59,7 @@ func newCopyCheck(store objects.Store) *copyCheck {
 func (c *copyCheck) read(ctx context.Context, n format.Name) (intact []byte) {
 	var good needs.Copy
 	var bad []needs.Copy
-	for _, one := range needs.CompleteIn(c.store, n.Volume) {
+	for _, one := range needs.CompleteIn(ctx, c.store, n) {
 		switch b, _, err := c.from(ctx, one, n); {
 		case err == nil:
 			intact, good = b, one

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -22,7 +24,12 @@ import (
 // clone needs. Agents move the copies of her deleted volume while he serves his clone, and they are freed with the last clone.
 func TestCloneOfAnotherClient(t *testing.T) {
 	skipShort(t)
-	c := startDev(t, t.TempDir(), "--tls", "--ttl", "2s", "--pool-size", "512MiB")
+	t.Run("one part", func(t *testing.T) { testCloneOfAnotherClient(t, 4<<20, "1TiB") })
+	t.Run("several parts", func(t *testing.T) { testCloneOfAnotherClient(t, 96<<20, "20MiB") })
+}
+
+func testCloneOfAnotherClient(t *testing.T, size int, partSize string) {
+	c := startDev(t, t.TempDir(), "--tls", "--part-size", partSize, "--ttl", "2s", "--pool-size", "512MiB")
 	dir := t.TempDir()
 	for _, name := range []string{"alice", "bob"} {
 		must(t, "ca", "issue", "client", name, "--dir", filepath.Join(c.data, "tls"), "--out", filepath.Join(c.data, "tls"))
@@ -41,8 +48,8 @@ func TestCloneOfAnotherClient(t *testing.T) {
 		}
 		run("alice", "volume", "import", "v1", image, "--yes")
 	}
-	shared, secret := randomBytes(1, 4<<20), randomBytes(2, 4<<20)
-	run("alice", "volume", "create", "v1", "--size", "4MiB", "--capacity", "64MiB", "--store", "cluster://")
+	shared, secret := randomBytes(1, size), randomBytes(2, size)
+	run("alice", "volume", "create", "v1", "--size", strconv.Itoa(size), "--capacity", "64MiB", "--store", "cluster://")
 	write(shared)
 	run("alice", "volume", "snapshot", "create", "v1@s")
 	run("alice", "volume", "create", "c1", "--from", "v1@s", "--capacity", "64MiB")
@@ -76,6 +83,13 @@ func TestCloneOfAnotherClient(t *testing.T) {
 		if !sawShared {
 			t.Errorf("Bob does not get the snapshot's blocks from daemon %s", at.DaemonID)
 		}
+	}
+
+	if (len(granted.Parts) > 0) != (size > 4<<20) {
+		t.Fatalf("the origin has %d further parts", len(granted.Parts))
+	}
+	for _, p := range granted.Parts {
+		bob.wantNoneOf(secret, &p)
 	}
 
 	run("alice", "volume", "rm", "v1", "--snapshots", "--yes")
@@ -113,7 +127,13 @@ func TestCloneOfAnotherClient(t *testing.T) {
 	run("admin", "daemon", "drain", drained.DaemonID)
 	eventuallyWithin(t, tendPatience, func() string { return "a copy of the deleted volume stays on a drained disk" }, func() bool {
 		now, err := bob.grant("c1", openapi.ChangeCopiesRequest{})
-		return err == nil && !slices.ContainsFunc(now.Origins, func(o openapi.VolumeCopy) bool { return o.CopyID == drained.CopyID })
+		if err != nil {
+			return false
+		}
+		for _, p := range now.Parts {
+			now.Origins = append(now.Origins, p.Copies...)
+		}
+		return !slices.ContainsFunc(now.Origins, func(o openapi.VolumeCopy) bool { return o.DaemonID == drained.DaemonID })
 	})
 	gateway.signal(t, syscall.SIGTERM)
 	gateway.exit(t)
@@ -146,6 +166,7 @@ func newCopyUser(t *testing.T, c *cluster, name string) *copyUser {
 }
 
 func (u *copyUser) grant(volume string, r openapi.ChangeCopiesRequest) (*openapi.CopySet, error) {
+	r.ClientLevel = release.ClientLevel
 	r.ClientKey, _ = u.reach.Proof()
 	rsp, err := apicall.Checked(u.api.ChangeCopiesWithResponse(u.t.Context(), volume, r))
 	if err != nil {
@@ -159,4 +180,26 @@ func (u *copyUser) open(at openapi.VolumeCopy, grant string) *copies.Client {
 	client := copies.NewClient(copies.ClientOptions{Disk: at.DiskID, Copy: at.CopyID, Address: at.Address, Grant: grant, TLS: config})
 	u.t.Cleanup(func() { _ = client.Close() })
 	return client
+}
+
+// wantNoneOf checks that the user lists and reads exactly those segments of a part that have no block of the secret.
+func (u *copyUser) wantNoneOf(secret []byte, p *openapi.GrantedPart) {
+	at, listed := p.Copies[0], map[string]bool{}
+	client, folder := u.open(at, p.Grant), copies.Folder(at.Dir, at.CopyID)
+	if err := client.List(u.t.Context(), "", func(name string, _ int64) error { listed[name] = true; return nil }); err != nil && !p.Pending {
+		u.t.Fatal(err)
+	}
+	files, _ := filepath.Glob(filepath.Join(folder, at.VolumeID, "s", "*"))
+	for _, file := range files {
+		name := strings.TrimPrefix(file, folder+"/")
+		content, _ := os.ReadFile(file)
+		if len(content) < 64<<10 { // only trims
+			continue
+		}
+		middle := len(content) / 2 &^ 4095
+		isSecret := bytes.Contains(secret, content[middle:][:64])
+		if err := client.Get(u.t.Context(), name, 0, make([]byte, 64)); listed[name] == isSecret || errors.Is(err, copies.ErrRights) != isSecret || !isSecret && err != nil {
+			u.t.Errorf("%s is secret: %v, and listed: %v; its read: %v", name, isSecret, listed[name], err)
+		}
+	}
 }

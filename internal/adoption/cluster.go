@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
@@ -56,10 +57,18 @@ func (d Disks) survey(ctx context.Context, text string, set *openapi.CopySet) *V
 	all := holdings{}
 	var daemons []string
 	var failed error
-	for i := range set.Copies {
-		at := &set.Copies[i]
-		daemons = append(daemons, at.DaemonID)
-		client := copies.NewClient(copies.ClientOptions{Disk: at.DiskID, Copy: at.CopyID, Address: at.Address, Grant: set.Grant, TLS: d.TLS})
+	found, grants := slices.Clone(set.Copies), map[string]string{partid.First: set.Grant}
+	for _, p := range set.Parts {
+		if p.VolumeID == text && !p.Pending {
+			found, grants[p.PartID] = append(found, p.Copies...), p.Grant
+		}
+	}
+	for i := range found {
+		at := &found[i]
+		if !slices.Contains(daemons, at.DaemonID) {
+			daemons = append(daemons, at.DaemonID)
+		}
+		client := copies.NewClient(copies.ClientOptions{Disk: at.DiskID, Copy: at.CopyID, Address: at.Address, Grant: grants[partid.Of(at.CopyID)], TLS: d.TLS})
 		defer func() { _ = client.Close() }() // it was only read
 		if at.State != openapi.CopyOK && at.State != openapi.CopyDraining {
 			failed = fmt.Errorf("its copy on %s is %s: start that agent with its disk, or remove it with `graven daemon rm`", at.DaemonID, at.State)

@@ -37,9 +37,10 @@ type Cluster struct {
 	etcd *store.Embedded
 	ends []func() error // in the order of the starts
 
-	control *Cluster            // runs etcd and the agents' API server
-	listen  func() net.Listener // for that server; nil for any port
-	repairs bool                // the agents repair idle volumes, and have the default lease
+	control   *Cluster            // runs etcd and the agents' API server
+	listen    func() net.Listener // for that server; nil for any port
+	partBytes int64               // see store.Options
+	repairs   bool                // the agents repair idle volumes, and have the default lease
 }
 
 // Main runs the tests of a package beside one cluster, and returns the exit status. It calls
@@ -111,7 +112,7 @@ func (c *Cluster) start(dir string) error {
 // startControl starts etcd in a folder, and the agents' API server.
 func (c *Cluster) startControl(ctx context.Context, dir string) (_ *store.Store, err error) {
 	quiet := slog.New(slog.DiscardHandler)
-	c.control = &Cluster{listen: c.listen}
+	c.control = &Cluster{listen: c.listen, partBytes: c.partBytes}
 	if c.etcd, err = store.StartEmbedded(context.WithoutCancel(ctx), dir, store.EmbeddedOptions{Logger: quiet}); err != nil {
 		return nil, err
 	}
@@ -120,7 +121,7 @@ func (c *Cluster) startControl(ctx context.Context, dir string) (_ *store.Store,
 }
 
 func (c *Cluster) startServer(ctx context.Context, log *slog.Logger) (*store.Store, error) {
-	st, err := store.New(c.etcd.Client, store.Options{Logger: log, Lease: c.etcd.Lease})
+	st, err := store.New(c.etcd.Client, store.Options{Logger: log, Lease: c.etcd.Lease, PartBytes: c.partBytes})
 	if err != nil {
 		return nil, err
 	}

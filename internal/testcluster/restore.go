@@ -17,8 +17,14 @@ import (
 // Restorable runs a cluster for one test, which may back up and restore its etcd.
 func Restorable(t *testing.T) *Cluster {
 	t.Helper()
+	return RestorableWithParts(t, 0)
+}
+
+// RestorableWithParts is Restorable with this size for the parts of volumes.
+func RestorableWithParts(t *testing.T, partBytes int64) *Cluster {
+	t.Helper()
 	address, dir := testport.Reserve(t), t.TempDir()
-	c := &Cluster{repairs: true, listen: func() net.Listener { return testport.Listen(t, address) }}
+	c := &Cluster{repairs: true, partBytes: partBytes, listen: func() net.Listener { return testport.Listen(t, address) }}
 	t.Cleanup(func() {
 		if err := c.stop(); err != nil {
 			t.Error(err)

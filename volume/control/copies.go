@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -40,13 +41,15 @@ func (c *Copies) Serve(g Gateway) { c.gateway.Store(&g) }
 func (c *Copies) Change(ctx context.Context, change mirror.Change) (*mirror.State, error) {
 	req := openapi.ChangeCopiesRequest{
 		ClientKey: c.clientKey, Incomplete: texts(change.Incomplete), Complete: texts(change.Complete), Remove: texts(change.Remove), Adopt: texts(change.Adopt), Add: change.Add,
+		Part: change.Part, Parts: change.Parts, Create: change.Create, FullDisks: texts(change.FullDisks), Abandon: change.Abandon, Discover: change.Discover,
+		ClientLevel: release.ClientLevel,
 	}
-	changes := change.Add || len(change.Incomplete)+len(change.Complete)+len(change.Remove)+len(change.Adopt) > 0
+	ctx = apiclient.Optional(ctx, "client_level", "discover")
 	if g := c.gateway.Load(); g != nil {
 		req.WriterID, req.Epoch, req.Nonce = g.WriterID, int64(g.Epoch), g.Nonce
 	}
-	if changes {
-		req.Number, req.ClientLevel = int64(change.Number), release.ClientLevel
+	if !change.IsEmpty() {
+		req.Number = int64(change.Number)
 	} else {
 		ctx = apiclient.Repeatable(ctx)
 	}
@@ -73,10 +76,16 @@ func texts(ids []format.ID) (out []string) {
 }
 
 func stateOf(s *openapi.CopySet) (*mirror.State, error) {
-	out := &mirror.State{Number: uint64(s.Number), Wanted: int(s.WantedCopies), MinCopies: int(s.MinCopies), NoDisk: s.NoDisk, Grant: s.Grant}
+	out := &mirror.State{Number: uint64(s.Number), Wanted: int(s.WantedCopies), MinCopies: int(s.MinCopies), PartBytes: s.PartBytes, NoDisk: s.NoDisk, Grant: s.Grant}
 	var err error
 	if out.Copies, err = copiesOf(s.Copies); err == nil {
 		out.Origins, err = copiesOf(s.Origins)
+	}
+	for _, p := range s.Parts {
+		volume, _ := format.ParseID(p.VolumeID) // its copies repeat it
+		copies, failed := copiesOf(p.Copies)
+		out.Parts = append(out.Parts, mirror.Part{Volume: volume, ID: p.PartID, Number: uint64(p.Number), Pending: p.Pending, Copies: copies, Grant: p.Grant})
+		err = cmp.Or(err, failed)
 	}
 	if err == nil && s.Retired != nil {
 		out.Deleted, err = deletedOf(s.Retired)

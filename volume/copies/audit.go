@@ -39,6 +39,8 @@ type Audit struct {
 	Clones []string
 	// Prune says that the deleted volume has no other clones.
 	Prune bool
+	// Spread says that the volume has several parts; see [Options.Peers].
+	Spread bool
 }
 
 // audit is what is known about the completeness of a copy. It is not stored: a disk that is opened has to be audited anew.
@@ -209,24 +211,36 @@ func (d *Disk) listed(c *volumeCopy) (map[format.Name]int64, error) {
 
 // needed returns what the copy must have.
 func (d *Disk) needed(ctx context.Context, c *volumeCopy, a *Audit, listed map[format.Name]int64) (*needs.Found, error) {
-	read := func(ctx context.Context, name string, most int64) ([]byte, error) {
+	if a.Spread {
+		return d.neededOfPart(ctx, c, a, listed)
+	}
+	return a.find(ctx, c.volume, listed, d.reader(c, listed))
+}
+
+// reader reads the listed objects of a copy.
+func (d *Disk) reader(c *volumeCopy, listed map[format.Name]int64) needs.Reader {
+	return func(ctx context.Context, name string, most int64) ([]byte, error) {
 		if n, _ := format.ParseName(name); listed[n] == 0 { // the folder may still have the file open
 			return nil, objects.ErrNotExist
 		}
 		b, err := d.folder.Tail(ctx, path.Join(c.dir(), name), min(most, MaxObject))
 		return b, errors.Join(err, ctx.Err())
 	}
+}
+
+// find returns what a volume needs, whose objects are listed.
+func (a *Audit) find(ctx context.Context, volume format.ID, listed map[format.Name]int64, read needs.Reader) (*needs.Found, error) {
 	r := needs.Reported{NoSegment: a.Segment == ""}
 	r.Checkpoint, _ = format.ParseNumber(a.Checkpoint)
 	r.Segment, _ = format.ParseNumber(a.Segment)
 	if len(a.Clones) == 0 {
-		return needs.OfCopy(ctx, read, c.volume, listed, r)
+		return needs.OfCopy(ctx, read, volume, listed, r)
 	}
 	clones := make([]format.ID, len(a.Clones))
 	for i, text := range a.Clones {
 		clones[i], _ = format.ParseID(text) // no snapshot is kept for another text
 	}
-	return needs.OfDeleted(ctx, read, c.volume, r.Checkpoint, clones)
+	return needs.OfDeleted(ctx, read, volume, r.Checkpoint, clones)
 }
 
 // audited takes the result of an audit, and corrects what the copy is counted to take. before is the state when the audit began. The error is ErrBusy

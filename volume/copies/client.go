@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/pace"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -29,6 +30,9 @@ type ClientOptions struct {
 	Silence time.Duration
 	// Transport sends the requests in place of connections of the client's own, if it is not nil. TLS and Silence are not used then.
 	Transport http.RoundTripper
+	// Pool has the connections, if it is not nil. The clients of further parts share read lines if they name the same Volume.
+	Pool   *Pool
+	Volume string
 }
 
 // Client is one copy at an agent. Its methods may be called from any goroutine.
@@ -36,8 +40,9 @@ type Client struct {
 	disk, copy string
 	secure     bool
 	transport  http.RoundTripper
-	lines      *linePool // nil with ClientOptions.Transport
-	convoys    *convoys
+	id         format.ID // of the copy
+	ownPool    *Pool     // nil unless only this client uses it
+	*lane
 
 	mu             sync.Mutex
 	address, grant string
@@ -51,11 +56,16 @@ var (
 // NewClient returns a client. It connects when it is used.
 func NewClient(o ClientOptions) *Client {
 	c := &Client{disk: o.Disk, copy: o.Copy, secure: o.TLS != nil, transport: o.Transport, address: o.Address, grant: o.Grant}
-	c.convoys = newConvoys(c.readByLine)
-	if c.transport == nil {
-		c.transport = newTransport(o.TLS, cmp.Or(o.Silence, silence))
-		c.lines = &linePool{idleTime: min(cmp.Or(o.Silence, silence), silence) / 3} // before the agent's limit
+	c.id, _ = format.ParseID(o.Copy)
+	if c.transport != nil {
+		c.lane = &lane{convoys: newConvoys()}
+		return c
 	}
+	if o.Pool == nil {
+		c.ownPool = NewPool(o.TLS, o.Silence)
+	}
+	pool := cmp.Or(o.Pool, c.ownPool)
+	c.transport, c.lane = pool.transport, pool.laneFor(&o)
 	return c
 }
 
@@ -78,7 +88,9 @@ func (c *Client) SetGrant(grant string) {
 // Close implements [objects.Store].
 func (c *Client) Close() error {
 	c.lines.renew()
-	(&http.Client{Transport: c.transport}).CloseIdleConnections()
+	if c.ownPool != nil || c.lines == nil {
+		(&http.Client{Transport: c.transport}).CloseIdleConnections()
+	}
 	return nil
 }
 

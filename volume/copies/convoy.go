@@ -18,7 +18,6 @@ const (
 // another read to arrive or to end: the first only lets the goroutines run that are runnable
 // already. So convoys form when CPU time is scarce, and save system calls and wake-ups on both hosts.
 type convoys struct {
-	read  func(context.Context, []*gather.Part) error
 	yield func()
 	spare sync.Pool // of *follower
 
@@ -38,19 +37,20 @@ type follower struct {
 	buffer [convoyBytes]byte
 }
 
-func newConvoys(read func(context.Context, []*gather.Part) error) *convoys {
-	return &convoys{read: read, yield: runtime.Gosched}
-}
+func newConvoys() *convoys { return &convoys{yield: runtime.Gosched} }
+
+// readParts sends one request.
+type readParts func(context.Context, []*gather.Part) error
 
 // get reads a part. If it follows another read that fails or is cancelled, it is repeated alone.
-func (c *convoys) get(ctx context.Context, part *gather.Part) error {
+func (c *convoys) get(ctx context.Context, part *gather.Part, read readParts) error {
 	if len(part.P) > convoyBytes {
-		return c.read(ctx, []*gather.Part{part})
+		return read(ctx, []*gather.Part{part})
 	}
 	v, f := c.enter(part)
 	defer c.leave()
 	if f == nil && v != nil {
-		return c.lead(ctx, v)
+		return c.lead(ctx, v, read)
 	}
 	if f != nil {
 		select {
@@ -65,7 +65,7 @@ func (c *convoys) get(ctx context.Context, part *gather.Part) error {
 			return nil
 		}
 	}
-	return c.read(ctx, []*gather.Part{part})
+	return read(ctx, []*gather.Part{part})
 }
 
 // enter returns the part's convoy, or nil if no other read is in flight. The follower is nil if the part leads.
@@ -84,7 +84,7 @@ func (c *convoys) enter(part *gather.Part) (*convoy, *follower) {
 	if !ok {
 		f = new(follower)
 	}
-	f.Part = gather.Part{Name: part.Name, Off: part.Off, P: f.buffer[:len(part.P)]}
+	f.Part = gather.Part{Copy: part.Copy, Name: part.Name, Off: part.Off, P: f.buffer[:len(part.P)]}
 	if v.parts = append(v.parts, &f.Part); len(v.parts) == convoyReads {
 		c.open = nil
 	}
@@ -97,7 +97,7 @@ func (c *convoys) leave() {
 	c.reading--
 }
 
-func (c *convoys) lead(ctx context.Context, v *convoy) error {
+func (c *convoys) lead(ctx context.Context, v *convoy, read readParts) error {
 	defer close(v.ended)
 	c.yield()
 	c.mu.Lock()
@@ -105,5 +105,5 @@ func (c *convoys) lead(ctx context.Context, v *convoy) error {
 		c.open = nil
 	}
 	c.mu.Unlock()
-	return c.read(ctx, v.parts)
+	return read(ctx, v.parts)
 }

@@ -25,7 +25,7 @@ type road struct {
 
 func newRoad(t *testing.T) *road {
 	r := &road{t: t, depart: make(chan struct{}), arrive: make(chan struct{})}
-	r.convoys = newConvoys(r.request)
+	r.convoys = newConvoys()
 	r.yield = func() { <-r.depart }
 	return r
 }
@@ -52,7 +52,7 @@ func (r *road) start(ctx context.Context, off int64, n int, want error) (p []byt
 	p = make([]byte, n)
 	r.running.Go(func() {
 		part := gather.Part{Off: off, P: p}
-		err := r.get(ctx, &part)
+		err := r.get(ctx, &part, r.request)
 		if !errors.Is(err, want) || part.Done != (want == nil) || part.Done && bytes.Count(p, []byte{byte(off)}) != n {
 			r.t.Errorf("read %d: done %v, %v", off, part.Done, err)
 		}

@@ -52,6 +52,8 @@ type Options struct {
 	Known Incarnation
 	// Log gives access to the daemon's replicas of logs. Nil: it has none.
 	Log Log
+	// Peers finds the other parts of a volume, for audits and for the rights of clones. Nil: these fail for a volume with several parts.
+	Peers Peers
 
 	statfs func(*unix.Statfs_t) error // in the place of the file system's answer, for tests
 }
@@ -71,6 +73,7 @@ type Disk struct {
 	fs     func(*unix.Statfs_t) error
 	spare  func() uint64 // see Options
 	log    Log
+	peers  Peers
 	built  atomic.Uint64 // see Status.FromLog
 	opened uint64        // at random: an older image of the disk repeats the count of opens
 	close  func() error
@@ -112,7 +115,7 @@ func Open(dir string, o Options) (*Disk, error) {
 		return nil, err
 	}
 	d := &Disk{
-		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log, opened: rand.Uint64(),
+		dir: dir, root: root, lock: lock, folder: objects.FolderIn(root), spare: o.Spare, log: o.Log, peers: o.Peers, opened: rand.Uint64(),
 		copies: map[string]*volumeCopy{}, writing: map[string]struct{}{},
 	}
 	d.close = sync.OnceValue(func() error {

@@ -2,7 +2,7 @@
 //
 // # What it promises
 //
-// A copy holds the objects of one volume. When the PUT of an object succeeds, the object is durable, and its bytes are the ones that its
+// A copy holds the objects of one part of a volume. When the PUT of an object succeeds, the object is durable, and its bytes are the ones that its
 // checksums name. It never creates a copy and never changes a whole object. An absent object is told from an absent copy, from another disk,
 // and from one that can't be read: only [objects.ErrNotExist] says that a copy lacks the object.
 //
@@ -18,6 +18,9 @@
 //
 // A grant that is limited to a snapshot, as that of a clone is for its origins, allows to read only what package volume/internal/scope accepts. It gets no
 // list and no names of damaged objects, and an excerpt in place of each checkpoint but the snapshot's own.
+//
+// Only the first part of a volume has the map. So for a further part, the agent reads the map from other agents, see [Peers], and a clone gets a list
+// of the objects from before its snapshot. The audit of a part's copy expects the needed objects that no other part lists.
 //
 // [Client] is one copy as an [objects.Store].
 //
@@ -45,7 +48,7 @@
 // # On the wire
 //
 // HTTP/1.1. Each request has the header Graven-Disk with the disk's ID, and the grant as Authorization: Bearer GRANT. With Graven-Stream: 1, a
-// stored object does not stay in the system's cache.
+// stored object does not stay in the system's cache. With Graven-Fill: RATE, it belongs to a rebuild; see [Client.Fill].
 //
 //	GET    /v1/copies/COPY/OBJECT      an object, or the part that a Range header with one range names
 //	GET    /v1/copies/COPY/OBJECT/verify    the agent reads the object, and answers with an error if it is damaged or missing
@@ -65,7 +68,8 @@
 // An HTTP request takes ten times the CPU of the block that it reads, so clients read by read lines. The agent answers the upgrade with 101, and names the
 // copy's volume in the header Graven-Volume. The client then sends requests, up to four before it reads their answers. Numbers are little endian:
 //
-//	request   the count of ranges (1 byte, 1 to 64), flags (1 byte; 1 as Graven-Stream), and the ranges, which together have up to 1 MiB
+//	request   the count of ranges (1 byte, 1 to 64), flags (1 byte; 1 as Graven-Stream), and the ranges, which together have up to 1 MiB;
+//	          with flag 2, which is only for further parts, the ID of a copy of the same volume follows for each range (16 bytes)
 //	range     the object's kind (1 byte), number, epoch and nonce (8 bytes each), and the offset and the length (4 bytes each)
 //	answer    the bytes of all ranges, and then a status for each (1 byte): 1 if it was read; else its bytes are zeroes
 //

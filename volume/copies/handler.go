@@ -36,6 +36,8 @@ type handler struct {
 	verified *lru.Cache[string, grant.StoreClaims]
 	puts     chan struct{} // has an element for each PUT that runs
 	guard    *scope.Guard
+	firsts   *lru.Cache[format.ID, *peerPart] // the first parts of volumes whose clones read further parts
+	fills    fillPace
 	excerpts chan struct{} // has an element for each excerpt of a checkpoint that is being sent
 	answers  sync.Pool     // of *lineAnswer
 	silence  time.Duration
@@ -50,12 +52,13 @@ func Handler(d *Disk) http.Handler { return newHandler(d, nil, silence) }
 
 func newHandler(d *Disk, trust Trust, silence time.Duration) http.Handler {
 	verified, err := lru.New[string, grant.StoreClaims](maxVerified)
-	if err != nil {
+	firsts, other := lru.New[format.ID, *peerPart](maxPeerVolumes)
+	if err = errors.Join(err, other); err != nil {
 		panic(err) // only for a size below 1
 	}
 	h := &handler{
 		disk: d, trust: trust, verified: verified, puts: make(chan struct{}, maxPuts),
-		guard: scope.New(), excerpts: make(chan struct{}, maxExcerpts), silence: silence,
+		guard: scope.New(), firsts: firsts, excerpts: make(chan struct{}, maxExcerpts), silence: silence,
 	}
 	mux := http.NewServeMux()
 	const object = "/v1/copies/{copy}/{volume}/{kind}/{number}"
@@ -181,6 +184,9 @@ func (h *handler) put(x *exchange, name format.Name) error {
 	size := x.r.ContentLength
 	if size < 0 || size > MaxObject {
 		return fmt.Errorf("%w: a PUT needs a Content-Length of at most %d", ErrRequest, MaxObject)
+	}
+	if err := h.fills.admit(x.r.Header.Get(headerFill), size); err != nil {
+		return err
 	}
 	return h.storing(x, name, func() error { return h.disk.put(x.copy, name, size, x) })
 }

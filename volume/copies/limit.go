@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/scope"
 	"github.com/gravenio/graven/volume/objects"
@@ -18,7 +19,7 @@ const maxExcerpts = 4
 // getLimited answers a GET whose grant is limited to a snapshot. The object exists. A refusal is an ErrRights, after which a gateway asks other
 // copies and waits. It must not take the object for lost: this copy may only lack the checkpoints.
 func (h *handler) getLimited(x *exchange, name format.Name, size int64) error {
-	s, err := h.limit(x, name)
+	s, err := h.limit(x, x.copy, name)
 	switch {
 	case err == nil:
 		return x.sendObject(name, size)
@@ -29,32 +30,58 @@ func (h *handler) getLimited(x *exchange, name format.Name, size int64) error {
 }
 
 // limit returns the snapshot to which a grant is limited, and an ErrRights if that snapshot does not need the object.
-func (h *handler) limit(x *exchange, name format.Name) (scope.Snapshot, error) {
-	id, ok := format.ParseID(x.snapshot)
-	s := scope.Snapshot{Copy: x.copy.id, Volume: x.copy.volume, ID: id}
-	if !ok {
-		return s, fmt.Errorf("%w: its snapshot %.40q is no UUID", ErrRights, x.snapshot)
+func (h *handler) limit(x *exchange, c *volumeCopy, name format.Name) (scope.Snapshot, error) {
+	s, store, err := h.scopeOf(x, c)
+	if err == nil {
+		err = h.guard.Allows(x.r.Context(), store, s, name)
 	}
-	err := h.guard.Allows(x.r.Context(), stored{h.disk, x.copy}, s, name)
 	if errors.Is(err, scope.ErrOutside) {
 		err = fmt.Errorf("%w: object %s: %w", ErrRights, name, err)
 	}
 	return s, err
 }
 
+// scopeOf returns the snapshot to which a grant is limited, and the objects that say what this snapshot needs.
+func (h *handler) scopeOf(x *exchange, c *volumeCopy) (s scope.Snapshot, store scope.Objects, err error) {
+	id, ok := format.ParseID(x.snapshot)
+	if !ok {
+		err = fmt.Errorf("%w: its snapshot %.40q is no UUID", ErrRights, x.snapshot)
+	}
+	if s = (scope.Snapshot{Copy: c.id, Volume: c.volume, ID: id, Further: partid.Of(c.id) != partid.First}); s.Further {
+		return s, mapped{stored{h.disk, c}, h.firsts}, err
+	}
+	return s, stored{h.disk, c}, err
+}
+
+// listable returns which objects a client may see in a listing. A clone needs listings only to find objects in further parts.
+func (h *handler) listable(x *exchange) (func(name string) bool, error) {
+	if x.snapshot == "" {
+		return func(string) bool { return true }, nil
+	}
+	s, store, err := h.scopeOf(x, x.copy)
+	if err != nil || !s.Further {
+		return nil, fmt.Errorf("%w: a clone may not list the objects of its origin", ErrRights)
+	}
+	shows, err := h.guard.Listable(x.r.Context(), store, s)
+	return func(text string) bool {
+		n, ok := format.ParseName(text)
+		return ok && shows(n)
+	}, err
+}
+
 // length returns how many bytes an object has. If the copy lacks an object that the client may need, an audit becomes due.
 func (h *handler) length(x *exchange, name format.Name) (int64, error) {
 	size, err := h.disk.length(x.copy, name)
-	if errors.Is(err, objects.ErrNotExist) && h.mayNeed(x, name) == nil {
+	if errors.Is(err, objects.ErrNotExist) && h.mayNeed(x, x.copy, name) == nil {
 		h.disk.missed(x.copy, name)
 	}
 	return size, err
 }
 
 // mayNeed returns an ErrRights if the grant is limited to a snapshot that does not need an object.
-func (h *handler) mayNeed(x *exchange, name format.Name) (err error) {
+func (h *handler) mayNeed(x *exchange, c *volumeCopy, name format.Name) (err error) {
 	if x.snapshot != "" {
-		_, err = h.limit(x, name)
+		_, err = h.limit(x, c, name)
 	}
 	return err
 }

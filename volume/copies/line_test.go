@@ -199,7 +199,7 @@ func TestMalformedLineRequests(t *testing.T) {
 	for what, request := range map[string][]byte{
 		"no range":        {0, 0},
 		"too many ranges": {maxRanges + 1, 0},
-		"an unknown flag": {1, 2},
+		"an unknown flag": {1, 4},
 		"too many bytes":  (&lineRequest{ranges: []lineRange{one, one}}).append(nil),
 		"no bytes":        (&lineRequest{ranges: []lineRange{{kind: format.KindSegment}}}).append(nil),
 		"an unknown kind": (&lineRequest{ranges: []lineRange{{kind: '.', n: 1}}}).append(nil),

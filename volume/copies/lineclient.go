@@ -2,6 +2,7 @@ package copies
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,8 +34,8 @@ func (c *Client) getByLine(ctx context.Context, name string, off int64, p []byte
 	if !ok {
 		return errAskHTTP
 	}
-	part := gather.Part{Name: n, Off: off, P: p}
-	if err := c.convoys.get(ctx, &part); err != nil || part.Done {
+	part := gather.Part{Copy: c.id, Name: n, Off: off, P: p}
+	if err := c.convoys.get(ctx, &part, c.readByLine); err != nil || part.Done {
 		return err
 	}
 	return errAskHTTP
@@ -46,7 +47,7 @@ func (c *Client) readByLine(ctx context.Context, parts []*gather.Part) error {
 		return err
 	}
 	stop := context.AfterFunc(ctx, l.close)
-	err = l.read(parts, objects.IsInStream(ctx))
+	err = l.read(parts, c.id, objects.IsInStream(ctx))
 	if stop() && err == nil {
 		c.lines.put(l)
 		return nil
@@ -77,7 +78,7 @@ func (c *Client) takeLine(ctx context.Context) (*line, error) {
 	}
 	if conn, ok := answer.Body.(io.ReadWriteCloser); ok && answer.StatusCode == http.StatusSwitchingProtocols {
 		volume, _ := format.ParseID(answer.Header.Get(headerVolume))
-		return &line{conn: conn, address: answer.Request.URL.Host, volume: volume, generation: generation}, nil
+		return &line{conn: conn, address: answer.Request.URL.Host, copy: c.id, volume: volume, generation: generation}, nil
 	}
 	_, _ = io.CopyN(io.Discard, answer.Body, maxRefusal) // so that the connection can be used again
 	_ = answer.Body.Close()
@@ -91,6 +92,7 @@ func (c *Client) takeLine(ctx context.Context) (*line, error) {
 type line struct {
 	conn       io.ReadWriteCloser
 	address    string
+	copy       format.ID // for which it was opened
 	volume     format.ID // whose objects the copy has
 	generation uint64    // see linePool
 
@@ -109,14 +111,15 @@ type piece struct {
 
 func (l *line) close() { _ = l.conn.Close() } // nothing is being written
 
-// read fills parts, and marks those as done that the agent could read. After an error, the line must be closed.
-func (l *line) read(parts []*gather.Part, stream bool) error {
+// read fills parts, and marks those as done that the agent could read. usual is the copy of the parts that name none.
+// After an error, the line must be closed.
+func (l *line) read(parts []*gather.Part, usual format.ID, stream bool) error {
 	defer func() { clear(l.pieces[:cap(l.pieces)]) }() // an idle line must not keep the caller's buffers
 	l.request.stream = stream
 	for at := 0; len(parts) > 0; {
 		l.out, l.pieces = l.out[:0], l.pieces[:0]
 		for i := 0; i < pipelined && len(parts) > 0; i++ {
-			parts, at = l.addRequest(parts, at)
+			parts, at = l.addRequest(parts, usual, at)
 		}
 		if err := l.exchange(); err != nil {
 			for _, c := range l.pieces {
@@ -129,9 +132,9 @@ func (l *line) read(parts []*gather.Part, stream bool) error {
 }
 
 // addRequest adds a request for as much as fits, from byte at of the first part on. It returns what is left.
-func (l *line) addRequest(parts []*gather.Part, at int) ([]*gather.Part, int) {
+func (l *line) addRequest(parts []*gather.Part, usual format.ID, at int) ([]*gather.Part, int) {
 	r := &l.request
-	r.ranges = r.ranges[:0]
+	r.ranges, r.copies = r.ranges[:0], r.copies[:0]
 	for room := lineBytes; len(parts) > 0 && room > 0 && len(r.ranges) < maxRanges; {
 		part := parts[0]
 		if at == 0 {
@@ -140,12 +143,16 @@ func (l *line) addRequest(parts []*gather.Part, at int) ([]*gather.Part, int) {
 		n := min(room, len(part.P)-at)
 		if part.Done { // until the status of a piece says otherwise
 			r.ranges = append(r.ranges, lineRange{part.Name.Kind, part.Name.Number, uint32(part.Off) + uint32(at), uint32(n)})
+			r.copies = append(r.copies, cmp.Or(part.Copy, usual))
 			l.pieces = append(l.pieces, piece{part: part, p: part.P[at:][:n]})
 			room, at = room-n, at+n
 		}
 		if !part.Done || at == len(part.P) {
 			parts, at = parts[1:], 0
 		}
+	}
+	if !slices.ContainsFunc(r.copies, func(id format.ID) bool { return id != l.copy }) {
+		r.copies = r.copies[:0]
 	}
 	if len(r.ranges) > 0 {
 		l.out, l.pieces[len(l.pieces)-1].ends = r.append(l.out), true

@@ -126,6 +126,7 @@ type lineAnswer [lineBytes + maxRanges]byte
 
 // lineRead is a range that is being read.
 type lineRead struct {
+	copy   *volumeCopy
 	name   format.Name
 	off    int64
 	p      []byte
@@ -146,8 +147,8 @@ func (s *lineServer) answer(r *lineRequest) error {
 	reads, data, status := make([]lineRead, 0, len(r.ranges)), b[:size], b[size:][:len(r.ranges)]
 	clear(status)
 	for i, c := range r.ranges {
-		read := lineRead{format.Name{Volume: s.x.copy.volume, Kind: c.kind, Number: c.number}, int64(c.off), data[:c.n], &status[i]}
-		if data = data[c.n:]; s.x.h.mayNeed(s.x, read.name) == nil {
+		read := lineRead{s.copyOf(r, i), format.Name{Volume: s.x.copy.volume, Kind: c.kind, Number: c.number}, int64(c.off), data[:c.n], &status[i]}
+		if data = data[c.n:]; read.copy != nil && s.x.h.mayNeed(s.x, read.copy, read.name) == nil {
 			reads = append(reads, read)
 		}
 	}
@@ -162,11 +163,22 @@ func (s *lineServer) answer(r *lineRequest) error {
 	return s.send(b[:size+len(status)])
 }
 
+// copyOf returns the copy of a range, or nil. The right to read one copy of a volume covers its other parts on this disk.
+func (s *lineServer) copyOf(r *lineRequest, i int) *volumeCopy {
+	if len(r.copies) == 0 {
+		return s.x.copy
+	}
+	if c, err := s.x.h.disk.find(r.copies[i].String()); err == nil && c.volume == s.x.copy.volume {
+		return c
+	}
+	return nil
+}
+
 // readAll has the disk begin all reads before it waits for the first.
 func (s *lineServer) readAll(reads []lineRead, stream bool) {
-	d, c, ctx := s.x.h.disk, s.x.copy, context.Background()
+	d, ctx := s.x.h.disk, context.Background()
 	finish := func(r lineRead) {
-		if d.readIn(ctx, c, r.name, r.off, r.p) == nil {
+		if d.readIn(ctx, r.copy, r.name, r.off, r.p) == nil {
 			*r.status = rangeDone
 		}
 	}
@@ -178,9 +190,9 @@ func (s *lineServer) readAll(reads []lineRead, stream bool) {
 		return
 	}
 	var others sync.WaitGroup
-	begun, dir := reads[:0], c.dir()
+	begun := reads[:0]
 	for _, r := range reads {
-		switch d.folder.Fetch(dir+"/"+r.name.String(), r.off, r.p) {
+		switch d.folder.Fetch(r.copy.dir()+"/"+r.name.String(), r.off, r.p) {
 		case objects.Done:
 			*r.status = rangeDone
 		case objects.Begun:

@@ -19,6 +19,7 @@ const (
 	rangeSize  = 1 + 3*8 + 2*4
 
 	flagStream = 1 // see objects.InStream
+	flagCopies = 2 // the ID of a copy follows for each range
 	rangeDone  = 1 // the status of a range that was read
 )
 
@@ -26,6 +27,7 @@ const (
 type lineRequest struct {
 	stream bool
 	ranges []lineRange
+	copies []format.ID // of each range; empty if all are in the line's copy
 }
 
 type lineRange struct {
@@ -39,6 +41,9 @@ func (r *lineRequest) append(b []byte) []byte {
 	if r.stream {
 		flags = flagStream
 	}
+	if len(r.copies) > 0 {
+		flags |= flagCopies
+	}
 	b = append(b, byte(len(r.ranges)), flags)
 	for _, c := range r.ranges {
 		b = append(b, byte(c.kind))
@@ -46,6 +51,9 @@ func (r *lineRequest) append(b []byte) []byte {
 			b = binary.LittleEndian.AppendUint64(b, n)
 		}
 		b = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(b, c.off), c.n)
+	}
+	for _, id := range r.copies {
+		b = append(b, id[:]...)
 	}
 	return b
 }
@@ -56,14 +64,14 @@ func (r *lineRequest) decode(from io.Reader, b []byte) error {
 		return err
 	}
 	count, flags := int(b[0]), b[1]
-	if count == 0 || count > maxRanges || flags&^flagStream != 0 {
+	if count == 0 || count > maxRanges || flags&^(flagStream|flagCopies) != 0 {
 		return fmt.Errorf("%w: it has %d ranges and the flags %#x", ErrRequest, count, flags)
 	}
 	b = b[:count*rangeSize]
 	if _, err := io.ReadFull(from, b); err != nil {
 		return err
 	}
-	r.stream, r.ranges = flags == flagStream, r.ranges[:0]
+	r.stream, r.ranges = flags&flagStream != 0, r.ranges[:0]
 	for left := uint32(lineBytes); len(b) > 0; b = b[rangeSize:] {
 		le := binary.LittleEndian
 		c := lineRange{
@@ -75,6 +83,12 @@ func (r *lineRequest) decode(from io.Reader, b []byte) error {
 			return fmt.Errorf("%w: a range has %d bytes of an object of the kind %q, and may have 1 to %d", ErrRequest, c.n, c.kind, left)
 		}
 		r.ranges, left = append(r.ranges, c), left-c.n
+	}
+	for r.copies = r.copies[:0]; flags&flagCopies != 0 && len(r.copies) < count; {
+		r.copies = append(r.copies, format.ID{})
+		if _, err := io.ReadFull(from, r.copies[len(r.copies)-1][:]); err != nil {
+			return err
+		}
 	}
 	return nil
 }

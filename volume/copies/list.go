@@ -17,8 +17,9 @@ import (
 
 // list sends the list in one answer, which breaks off if the disk fails meanwhile.
 func (h *handler) list(x *exchange) error {
-	if x.snapshot != "" {
-		return fmt.Errorf("%w: a clone may not list the objects of its origin", ErrRights)
+	shows, err := h.listable(x)
+	if err != nil {
+		return err
 	}
 	begun := false
 	w := bufio.NewWriterSize(writerFunc(func(p []byte) (int, error) {
@@ -30,9 +31,9 @@ func (h *handler) list(x *exchange) error {
 		return x.w.Write(p)
 	}), buffer)
 	gone := false
-	err := h.disk.eachObject(x.copy, x.r.URL.Query().Get("prefix"), "", func(name string, size func() (int64, error)) error {
+	err = h.disk.eachObject(x.copy, x.r.URL.Query().Get("prefix"), "", func(name string, size func() (int64, error)) error {
 		n, err := size()
-		if err != nil {
+		if err != nil || !shows(name) {
 			return ignore(err, fs.ErrNotExist)
 		}
 		_, err = fmt.Fprintln(w, n, name)

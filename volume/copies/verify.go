@@ -56,7 +56,7 @@ func (f readerFunc) ReadAt(p []byte, off int64) (int, error) { return f(p, off) 
 
 // verify lets a client that may only read have an object repaired. The agent takes nothing on trust.
 func (h *handler) verify(x *exchange, name format.Name) error {
-	if err := h.mayNeed(x, name); err != nil {
+	if err := h.mayNeed(x, x.copy, name); err != nil {
 		return err
 	}
 	err := h.disk.verifyNow(x.copy, name)

@@ -88,6 +88,7 @@ func (s *Set) Needless(id format.ID, n format.Name, lack int) {
 
 // Forget says that an object was deleted.
 func (s *Set) Forget(n format.Name) {
+	delete(s.puts, n) // a failed PUT may have been repeated in another part
 	for _, m := range s.copies {
 		delete(m.lacks, n)
 	}

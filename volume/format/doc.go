@@ -41,7 +41,7 @@
 //	16   u64  upto: the store holds all records below this LSN
 //	24   u64  number of the last segment
 //	32   the checkpoint's number, epoch and nonce, u64 each; zeroes without one
-//	56   u32  number of stores, 1 to 6
+//	56   u32  number of stores, 1 to 1281
 //	60   u32  number of writers, 0 to 32
 //	64   the stores' UUIDs, 16 bytes each
 //	     writers of the segments behind the checkpoint: u64 their first segment, u64 epoch,

@@ -20,8 +20,8 @@ const (
 
 	// MaxStores is the maximum number of stores in a head that releases before 0.9.0 read.
 	MaxStores = 4
-	// maxWideStores is the maximum number of stores in any head.
-	maxWideStores = 6
+	// maxWideStores is the maximum number of stores in any head: one store, and five copies of each of its parts.
+	maxWideStores = 1 + 256*5
 	// MaxRecords is the maximum number of changes of snapshots in a head.
 	MaxRecords = 128
 	// MaxWriters is the maximum number of writers in a head: of the segments behind its

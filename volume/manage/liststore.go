@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/internal/feedback"
@@ -125,7 +126,7 @@ func readCatalog(ctx context.Context, c *gateway.Cluster, known *openapi.VolumeL
 	if place == apicall.ClusterStore {
 		key, config := c.Daemons.Proof()
 		return catalog, at, catalog.ReadDisks(ctx, adoption.Disks{TLS: config, Copies: func(ctx context.Context, id string) (*openapi.CopySet, error) {
-			rsp, err := apicall.Checked(c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), id, openapi.ChangeCopiesRequest{ClientKey: key, Unlisted: true}))
+			rsp, err := apicall.Checked(c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), id, openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel, ClientKey: key, Unlisted: true}))
 			if err != nil {
 				return nil, err
 			}

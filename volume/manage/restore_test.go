@@ -24,7 +24,11 @@ type restorable struct {
 
 func newRestorable(t *testing.T, store string) *restorable {
 	t.Helper()
-	c := testcluster.Restorable(t)
+	return restorableOn(t, testcluster.Restorable(t), store)
+}
+
+func restorableOn(t *testing.T, c *testcluster.Cluster, store string) *restorable {
+	t.Helper()
 	return &restorable{c, t, managerAt(t, c.URL, "h1").WithJobs(), get(openapi.NewClientWithResponses(c.URL))(t), store}
 }
 

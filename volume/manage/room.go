@@ -1,8 +1,9 @@
 package manage
 
 import (
+	"cmp"
 	"context"
-	"math"
+	"maps"
 	"slices"
 
 	"github.com/gravenio/graven/internal/apicall"
@@ -54,28 +55,20 @@ func roomOnDisks(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, own
 		return storeRoom{}, false
 	}
 	list, _ := apicall.Decoded[openapi.DaemonList](body) // an empty list tells nothing
-	return roomAmong(list.Items, v.Copies, max(2, int(v.WantedCopies)), own)
+	return roomAmong(list.Items, max(2, int(v.WantedCopies)), own)
 }
 
-// roomAmong returns the room on the worst of the best disks, since each copy has all of the volume.
-func roomAmong(daemons []openapi.Daemon, copies []openapi.VolumeCopy, wanted int, own uint64) (storeRoom, bool) {
-	r, all := storeRoom{free: math.MaxUint64, place: "each copy on the daemons' disks"}, []uint64{}
+// roomAmong returns the room on all disks, over which a volume's parts can spread.
+func roomAmong(daemons []openapi.Daemon, wanted int, own uint64) (storeRoom, bool) {
+	byHost := map[string]int64{}
 	for i := range daemons {
-		d := &daemons[i]
-		if d.Store == nil || d.Store.SizeBytes == 0 {
-			continue
-		}
-		free, size := uint64(d.Store.FreeBytes), uint64(d.Store.SizeBytes)
-		if slices.ContainsFunc(copies, func(c openapi.VolumeCopy) bool { return c.DaemonID == d.DaemonID }) {
-			r.free, all = min(r.free, usable(free, size)), append(all, usable(free+own, size))
-		} else if d.State == openapi.DaemonUp && d.Store.Error == "" {
-			all = append(all, usable(free, size))
+		if d := &daemons[i]; d.Store != nil && d.Store.SizeBytes > 0 && d.Store.Error == "" && d.State == openapi.DaemonUp {
+			byHost[cmp.Or(d.Labels["host"], d.DaemonID)] += int64(usable(uint64(d.Store.FreeBytes), uint64(d.Store.SizeBytes)))
 		}
 	}
-	if len(all) == 0 {
-		return r, false
+	if len(byHost) == 0 {
+		return storeRoom{}, false
 	}
-	slices.Sort(all)
-	r.most = all[max(0, len(all)-wanted)]
-	return r, true
+	free := uint64(headroom.Usable(slices.Collect(maps.Values(byHost)), min(wanted, len(byHost))))
+	return storeRoom{free, free + own - own/32, "the store on the daemons' disks"}, true
 }

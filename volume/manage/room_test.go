@@ -13,10 +13,8 @@ func TestRoomAmongDisks(t *testing.T) {
 		return openapi.Daemon{DaemonID: id, State: state, Store: &openapi.DaemonStore{FreeBytes: free * gib, SizeBytes: 100 * gib}}
 	}
 	all := []openapi.Daemon{daemon("a", openapi.DaemonUp, 1), daemon("b", openapi.DaemonUp, 9), daemon("c", openapi.DaemonUp, 3), daemon("d", openapi.DaemonDown, 90), {}}
-	copies := []openapi.VolumeCopy{{DaemonID: "a"}, {DaemonID: "b"}}
-	for own, want := range map[uint64]uint64{0: 3 * gib, 4 * gib: 5 * gib} {
-		if r, known := roomAmong(all, copies, 2, own); !known || r.most != usable(want, 100*gib) || r.free != usable(gib, 100*gib) {
-			t.Errorf("with %d bytes to free: %+v, want %d", own, r, want)
-		}
+	want := usable(gib, 100*gib) + usable(3*gib, 100*gib) // b has a copy of everything
+	if r, known := roomAmong(all, 2, 32*gib); !known || r.free != want || r.most != want+31*gib {
+		t.Errorf("%+v, want %d bytes free", r, want)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
@@ -37,7 +39,7 @@ func (a *auditor) checkHealth(ctx context.Context, m *member) error {
 	a.registry.mu.Lock()
 	defer a.registry.mu.Unlock()
 	for _, text := range damaged {
-		if n, ok := format.ParseName(text); ok && n.Volume == a.opts.Volume && !a.losses.isGivenUp(n) {
+		if n, ok := format.ParseName(text); ok && n.Volume == a.opts.Volume && !a.losses.isGivenUp(n) && (a.opts.Part == nil || a.opts.Part.Claims(n)) {
 			a.registry.set.Damaged(m.id, n)
 		}
 	}
@@ -70,7 +72,7 @@ func (a *auditor) compare(ctx context.Context, m *member, thorough bool) (wanted
 		delete(wanted, n)
 	}
 	a.registry.mu.Unlock()
-	has, err := m.names(ctx)
+	has, err := a.names(ctx, m)
 	if err != nil {
 		return nil, fmt.Errorf("list the copy: %w", err)
 	}
@@ -100,6 +102,33 @@ func (a *auditor) compare(ctx context.Context, m *member, thorough bool) (wanted
 	return wanted, nil
 }
 
+// names lists a copy, and tells the volume's other parts.
+func (a *auditor) names(ctx context.Context, m *member) (map[format.Name]int64, error) {
+	complete := m.registered().Complete
+	all, err := m.names(ctx)
+	if err == nil && a.opts.Part != nil && a.opts.Part.Listed(all, complete) {
+		a.registry.doubtAll()
+	}
+	return all, err
+}
+
+// survey implements [Store.Survey].
+func (a *auditor) survey(ctx context.Context) bool {
+	var g errgroup.Group
+	for _, m := range a.registry.all() {
+		if m.registered().Condition == Lost {
+			continue
+		}
+		g.Go(func() error {
+			if _, err := a.names(ctx, m); !isGone(err) {
+				return err
+			}
+			return nil
+		})
+	}
+	return g.Wait() == nil
+}
+
 // namesOfOthers returns what the other complete copies have. For an incomplete copy, one of them has to answer.
 func (a *auditor) namesOfOthers(ctx context.Context, m *member) (map[format.Name]int64, error) {
 	all, answered := map[format.Name]int64{}, m.registered().Complete
@@ -109,7 +138,7 @@ func (a *auditor) namesOfOthers(ctx context.Context, m *member) (map[format.Name
 			if o == m || !o.registered().Complete || o.answers() != likely || !likely && answered {
 				continue
 			}
-			names, err := o.names(ctx)
+			names, err := a.names(ctx, o)
 			if err != nil {
 				failed = err
 				continue
@@ -138,13 +167,13 @@ func (a *auditor) addNeeded(wanted, has map[format.Name]int64, needed *needs.Set
 }
 
 // inspect reads an object from all copies, and notes which are damaged.
-func (a *auditor) inspect(ctx context.Context, n format.Name) {
+func (a *auditor) inspect(ctx context.Context, n format.Name, repairs bool) {
 	all, own := a.registry.sources(n)
 	for _, m := range all {
 		if f := m.folder.Load(); f != nil {
 			f.Forget(n.String())
 		}
-		if !own { // this gateway may not repair it
+		if !own || !repairs { // this gateway may not repair it
 			_ = m.verify(ctx, n.String()) // the daemon has it repaired
 			continue
 		}

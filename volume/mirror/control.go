@@ -24,6 +24,17 @@ type Change struct {
 	Number                              uint64
 	Incomplete, Complete, Remove, Adopt []format.ID
 	Add                                 bool
+
+	// These are for a volume with several parts.
+	Part                      string
+	Parts                     []string
+	Create, Abandon, Discover bool
+	FullDisks                 []format.ID
+}
+
+// IsEmpty reports whether the request only asks for the set.
+func (c *Change) IsEmpty() bool {
+	return !c.Add && !c.Create && !c.Abandon && len(c.Incomplete)+len(c.Complete)+len(c.Remove)+len(c.Adopt)+len(c.Parts) == 0
 }
 
 // State is a copy set on record, with what is needed to use it.
@@ -42,6 +53,10 @@ type State struct {
 	Grant string
 	// Deleted is nil unless the volume was deleted before its clones.
 	Deleted *Deleted
+	// Parts are the further parts of the volume and of its origins. The other fields describe first parts.
+	Parts []Part
+	// PartBytes is the size to which a part grows; 0 if that depends on the volume and the disks.
+	PartBytes int64
 }
 
 // Deleted says what a deleted volume still needs.

@@ -58,7 +58,7 @@ func listed(some []*member) map[*member]bool {
 	return all
 }
 
-// confirmOrigins returns nil if the copies that were asked for an object of an origin are still those on record. Another gateway changes them without telling this one,
+// confirmOrigins returns nil if the copies that were asked for an object of an origin are still those that are registered. Another gateway changes them without telling this one,
 // so until then no answer of theirs is final. If they have changed, the error is [objects.ErrLeft].
 func (r *reader) confirmOrigins(ctx context.Context, n format.Name, asked map[*member]bool) error {
 	if err := r.registry.reload(ctx); err != nil {

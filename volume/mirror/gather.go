@@ -19,61 +19,83 @@ const (
 // route is the copy that is asked for an object, and the copy for a hedge. Either may be nil.
 type route struct{ first, second *member }
 
-// gather implements [Store.Gather].
-func (r *reader) gather(ctx context.Context, parts []*gather.Part) {
-	routes, asked := map[format.Name]route{}, map[route][]*gather.Part{}
+// batch is the ranges that one round trip reads.
+type batch struct {
+	via   *member
+	parts []*gather.Part
+}
+
+// include adds a range to the batch whose lines reach a copy.
+func include(all []batch, m *member, p *gather.Part) []batch {
+	i := slices.IndexFunc(all, func(b batch) bool { return b.via.client.SharesLines(m.client) })
+	if i < 0 {
+		i, all = len(all), append(all, batch{via: m})
+	}
+	p.Copy, all[i].parts = m.id, append(all[i].parts, p)
+	return all
+}
+
+// read reports whether all ranges were read.
+func (b batch) read(ctx context.Context) bool {
+	b.via.client.Gather(ctx, b.parts)
+	return !slices.ContainsFunc(b.parts, func(p *gather.Part) bool { return !p.Done })
+}
+
+// gather implements [Store.GatherFrom].
+func (r *reader) gather(ctx context.Context, parts []*gather.Part, routeOf func(format.Name) route) {
+	routes := map[format.Name]route{}
+	var asked []batch
 	for _, p := range parts {
 		via, known := routes[p.Name]
 		if !known {
-			via = r.routeOf(ctx, p.Name)
+			via = routeOf(p.Name)
 			routes[p.Name] = via
 		}
 		if via.first != nil {
-			asked[via] = append(asked[via], p)
+			asked = include(asked, via.first, p)
 		}
 	}
 	brief, cancel := context.WithTimeout(ctx, gatherTime)
 	defer cancel()
-	ask := func(via route) {
-		if r.gatherBy(brief, via, asked[via]); brief.Err() != nil && ctx.Err() == nil {
-			via.first.late.Store(new(time.Now()))
+	ask := func(b batch) {
+		if r.gatherBy(brief, b, routes); brief.Err() != nil && ctx.Err() == nil {
+			for _, p := range b.parts {
+				routes[p.Name].first.late.Store(new(time.Now()))
+			}
 		}
 	}
 	var wg sync.WaitGroup
-	for via := range asked {
-		if len(asked) == 1 {
-			ask(via)
+	for i, b := range asked {
+		if i == len(asked)-1 {
+			ask(b)
 		} else {
-			wg.Go(func() { ask(via) })
+			wg.Go(func() { ask(b) })
 		}
 	}
 	wg.Wait()
 }
 
-// gatherBy reads parts from the route's first copy, or from its second copy if the first is late.
-func (r *reader) gatherBy(ctx context.Context, via route, parts []*gather.Part) {
-	if via.second == nil {
-		via.first.client.Gather(ctx, parts)
-		return
-	}
-	from := func(ctx context.Context, m *member, parts []*gather.Part) bool {
-		m.client.Gather(ctx, parts)
-		return !slices.ContainsFunc(parts, func(p *gather.Part) bool { return !p.Done })
-	}
+// gatherBy reads a batch, or reads its ranges from their second copies if it is late.
+func (r *reader) gatherBy(ctx context.Context, b batch, routes map[format.Name]route) {
 	size := 0
-	for _, p := range parts {
-		size += len(p.P)
+	for _, p := range b.parts {
+		if size += len(p.P); routes[p.Name].second == nil {
+			b.read(ctx)
+			return
+		}
 	}
 	var spare []*gather.Part
-	outrun := r.gathers.of(size).race(ctx, func(ctx context.Context) bool { return from(ctx, via.first, parts) }, func(ctx context.Context) bool {
-		for _, p := range parts {
+	outrun := r.gathers.of(size).race(ctx, b.read, func(ctx context.Context) bool {
+		var hedges []batch
+		for i, p := range b.parts {
 			spare = append(spare, &gather.Part{Name: p.Name, Off: p.Off, P: make([]byte, len(p.P))})
+			hedges = include(hedges, routes[p.Name].second, spare[i])
 		}
-		return from(ctx, via.second, spare)
+		return !slices.ContainsFunc(hedges, func(h batch) bool { return !h.read(ctx) })
 	})
 	if outrun {
-		via.first.outrun.Store(new(time.Now()))
-		for i, p := range parts {
+		for i, p := range b.parts {
+			routes[p.Name].first.outrun.Store(new(time.Now()))
 			copy(p.P, spare[i].P)
 			p.Done = true
 		}

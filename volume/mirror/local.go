@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,13 +33,19 @@ var errHangs = errors.New("the disk does not answer")
 
 func newLocal(f *objects.Folder, dir string, o *Options) *local {
 	l := &local{Folder: f, dir: dir, log: o.Logger, patience: o.Patience, closed: make(chan struct{})}
-	go l.watch()
+	go l.watch(cmp.Or(o.folders, new(atomic.Int64)))
 	return l
 }
 
-// watch finds reads that last for more than a turn.
-func (l *local) watch() {
-	for {
+// watch finds reads that last for more than a turn. It also keeps the open files within this folder's share.
+func (l *local) watch(folders *atomic.Int64) {
+	folders.Add(1)
+	defer folders.Add(-1)
+	for known := int64(1); ; {
+		if n := folders.Load(); n != known {
+			known = n
+			l.ShareFiles(int(n))
+		}
 		select {
 		case <-idle.Beat(soon):
 		case <-l.closed:

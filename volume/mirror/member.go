@@ -35,13 +35,15 @@ type member struct {
 	free    uint64 // bytes of its disk
 	size    uint64
 	full    bool
-	doubts  string // see copies.Health
+	checked time.Time // when free was read
+	doubts  string    // see copies.Health
 }
 
 func newMember(o *Options, c Copy, grant string) *member {
 	m := &member{id: c.ID, volume: c.Volume, disk: c.Disk, options: o, copy: c, newest: grant, used: grant}
 	m.client = copies.NewClient(copies.ClientOptions{
 		Disk: c.Disk.String(), Copy: c.ID.String(), Address: c.Address, Grant: grant, TLS: o.TLS, Silence: o.requestTimeout, Transport: o.Transport,
+		Pool: o.Pool, Volume: c.Volume.String(),
 	})
 	return m
 }
@@ -205,7 +207,7 @@ func (m *member) check(ctx context.Context) (damaged []string, err error) {
 		if m.doubts != "" && m.doubts != h.Doubts {
 			m.doubted.Store(true)
 		}
-		m.free, m.size, m.doubts = h.Free, h.Size, h.Doubts
+		m.free, m.size, m.doubts, m.checked = h.Free, h.Size, h.Doubts, time.Now()
 		m.full = m.full && h.Free < min(fullBelow, h.Size/2)
 	}
 	return h.Damaged, err

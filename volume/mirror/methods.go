@@ -49,7 +49,7 @@ func (s *Store) Complete(volume format.ID) (all []needs.Copy) {
 // Gather reads many ranges with one round trip to each copy. It asks the copy that Get would ask first, and only if that copy is on another host and
 // answers. A late answer does not mark the copy as silent, because a disk may need long for so many ranges.
 func (s *Store) Gather(ctx context.Context, parts []*gather.Part) {
-	s.reader.gather(ctx, parts)
+	s.GatherFrom(ctx, parts, func(format.Name) *Store { return s })
 }
 
 // GathersAll reports whether all copies of the volume and of its origins are on other hosts.
@@ -120,7 +120,8 @@ func (s *Store) Delete(ctx context.Context, text string) error {
 
 // Room implements [objects.Roomy]: the least that a complete copy has.
 func (s *Store) Room() (left, size uint64, err error) {
-	return s.writer.room()
+	l := s.Load()
+	return l.Free, l.Size, nil
 }
 
 // KeepsReserve says that a PUT leaves the reserve on each disk: a copy whose disk has no more moves to another disk.

@@ -2,8 +2,10 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 )
 
@@ -55,6 +57,9 @@ func New(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the volume's copies: %w", err)
 	}
+	if slices.ContainsFunc(state.Parts, func(p Part) bool { return !p.Pending }) {
+		return nil, errors.New("the volume, or its origin, has several parts: open it with package volume/manage")
+	}
 	return newStore(o, state), nil
 }
 
@@ -71,7 +76,7 @@ func newStore(o Options, state *State) *Store {
 	s.auditor = &auditor{common: c, losses: lost, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
 	s.salvager = &salvager{common: c, losses: lost, reader: s.reader, registry: s.registry, requirements: s.requirements}
 	s.rebuilder = &rebuilder{common: c, auditor: s.auditor, heads: s.heads, losses: lost, registry: s.registry, requirements: s.requirements, salvager: s.salvager}
-	s.reconciler = &reconciler{common: c, auditor: s.auditor, heads: s.heads, policy: s.policy, rebuilder: s.rebuilder, recovery: s.recovery, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
+	s.reconciler = &reconciler{due: make(signal, 1), common: c, auditor: s.auditor, heads: s.heads, policy: s.policy, rebuilder: s.rebuilder, recovery: s.recovery, registry: s.registry, requirements: s.requirements, suspects: s.suspects}
 	return s
 }
 

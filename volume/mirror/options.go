@@ -5,10 +5,12 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/parts"
 )
 
 // Options of New.
@@ -41,6 +43,11 @@ type Options struct {
 	// Every is how often the control plane and the copies are asked how they are; 5 s if zero.
 	Every time.Duration
 
+	// Part and Pool are set if the store is one part of a volume; see [Options.Shared].
+	Part parts.Member
+	Pool *copies.Pool
+
+	folders *atomic.Int64 // counts the open copies on this host; nil without Shared
 	// requestTimeout limits one request to a daemon or to the control plane; Patience if zero.
 	// Tests shorten only Patience, so that a slow disk under the test is no failed host.
 	requestTimeout time.Duration

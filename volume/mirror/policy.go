@@ -100,7 +100,7 @@ func (p *policy) areAudited(audited []*member) bool {
 	})
 }
 
-// hasOtherComplete reports whether a complete copy besides this one answers. If the only other one is away, and stays so, the lost disk may be found again. The lock
+// hasOtherComplete reports whether a complete copy besides this one answers. If the only other copy stays unavailable, the lost disk may be found again. The lock
 // is held.
 func (p *policy) hasOtherComplete(id format.ID) bool {
 	return slices.ContainsFunc(p.set.Complete(), func(other format.ID) bool { return other != id && p.members[other].answers() })

@@ -67,7 +67,7 @@ func (r *reader) fetch(text string, off int64, p []byte) objects.Fetched {
 	return objects.NotBegun
 }
 
-// read asks copies for an object until one has it. An error that a copy gives for good counts only if no other one can give the object later.
+// read asks copies for an object until one has it. A permanent error of a copy counts only if no other one can give the object later.
 // hedged, unless nil, makes the read a quick one, and replaces f for the first copy if a second copy is as good.
 func (r *reader) read(ctx context.Context, text string, hedged func(m, second *member) error, f func(context.Context, objects.Store) error) error {
 	n, err := name(text)

@@ -1,9 +1,11 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -96,6 +98,16 @@ func (b *rebuilder) sizes(ctx context.Context, m *member) map[format.Name]int64 
 
 // copyAll copies objects to a copy. One that can't be copied does not keep others waiting.
 func (b *rebuilder) copyAll(ctx context.Context, m *member, missing []format.Name, sizes map[format.Name]int64, limit *rate.Limiter) error {
+	if b.opts.Part != nil {
+		intact := slices.DeleteFunc(b.registry.all(), func(o *member) bool { return o == m || !o.registered().Complete || !o.answers() })
+		shared, done, err := b.opts.Part.Fill(ctx, m.disk, len(intact))
+		if err != nil {
+			return err
+		}
+		defer done()
+		limit = shared
+		b.progress.begin(m.id, missing, sizes) // the wait does not count
+	}
 	var g errgroup.Group
 	g.SetLimit(parallelCopies)
 	var mu sync.Mutex
@@ -103,6 +115,10 @@ func (b *rebuilder) copyAll(ctx context.Context, m *member, missing []format.Nam
 	for _, n := range missing {
 		if ctx.Err() != nil {
 			break
+		}
+		if m.silence() > b.opts.Patience { // other parts wait for the turn
+			_ = g.Wait() // no function fails
+			return cmp.Or(first, m.failure(errDown))
 		}
 		g.Go(func() error {
 			size, err := b.copyOne(ctx, m, n, limit)
@@ -150,7 +166,7 @@ func (b *rebuilder) putTo(ctx context.Context, m *member, n format.Name, object 
 	if err := limit.WaitN(ctx, len(object)); err != nil {
 		return err
 	}
-	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Put(ctx, n.String(), object) })
+	err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Fill(ctx, n.String(), object, b.opts.Rate) })
 	if errors.Is(err, objects.ErrFull) {
 		m.setFull()
 	}

@@ -28,6 +28,7 @@ type reconciler struct {
 	requirements *requirements
 	suspects     *suspects
 
+	due     signal // a poll is due
 	started sync.Once
 	running sync.WaitGroup
 }
@@ -43,6 +44,8 @@ func (r *reconciler) run() {
 	for turn := idle.Beat(r.opts.Every); ; {
 		select {
 		case <-r.wake:
+		case <-r.due:
+			r.poll()
 		case <-turn:
 			turn = idle.Beat(r.opts.Every)
 			if turns++; r.settled.Load() && turns%idleTurns != 0 {
@@ -58,7 +61,7 @@ func (r *reconciler) run() {
 		if n, some := r.suspects.next(); some && !busy {
 			busy = true
 			r.running.Go(func() {
-				r.auditor.inspect(r.ctx, n)
+				r.auditor.inspect(r.ctx, n, true)
 				finished <- struct{}{}
 			})
 		}
@@ -165,7 +168,7 @@ func (r *reconciler) auditBeforeRemoval() (all []*member) {
 	if !some {
 		return nil
 	}
-	if _, err := r.requirements.current(r.ctx); err != nil {
+	if _, err := r.requirements.current(r.ctx); err != nil || r.opts.Part != nil && !r.opts.Part.MayShrink(r.ctx) {
 		return nil
 	}
 	for _, m := range r.registry.all() {

@@ -12,6 +12,9 @@ import (
 	"github.com/gravenio/graven/volume/format"
 )
 
+// ErrNoCopy ends Begin in a recovery.
+var ErrNoCopy = errors.New("no copy of the volume can be read: start one of the daemons that have them")
+
 // refusedError ends Begin.
 type refusedError struct{ error }
 
@@ -32,6 +35,9 @@ func (r *recovery) awaitComplete(ctx context.Context, isNew bool) error {
 		if refused := (*refusedError)(nil); errors.As(err, &refused) {
 			return refused.error
 		}
+		if r.opts.GiveUp != nil && r.isFurtherAndUnreadable() {
+			return ErrNoCopy
+		}
 		if !told {
 			r.log.Warn("the volume's copies can't be used yet; retrying", "err", err)
 		}
@@ -41,6 +47,11 @@ func (r *recovery) awaitComplete(ctx context.Context, isNew bool) error {
 			return join(err, context.Cause(ctx))
 		}
 	}
+}
+
+// isFurtherAndUnreadable reports whether this is a part that a recovery may give up, and no daemon offers a copy of it.
+func (r *recovery) isFurtherAndUnreadable() bool {
+	return r.opts.Part != nil && !r.opts.Part.Claims(format.Name{Kind: format.KindCheckpoint}) && !slices.ContainsFunc(r.registry.all(), (*member).answers)
 }
 
 // establish finds out which copies are complete, if the control plane does not know: the volume is new, or etcd was restored to an earlier state.
@@ -94,7 +105,7 @@ func (r *recovery) giveUp(ctx context.Context) error {
 		}
 	}
 	if len(lost) == len(all) {
-		return &refusedError{errors.New("no copy of the volume can be read: start one of the daemons that have them")}
+		return &refusedError{ErrNoCopy}
 	}
 	if err := r.opts.GiveUp(ctx, lost); err != nil {
 		return &refusedError{err}

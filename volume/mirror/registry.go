@@ -149,7 +149,7 @@ func (r *registry) reset(m *member) {
 	}
 }
 
-// isUnsure reports whether other copies than those on record may count: etcd was restored to an earlier state, and this gateway has not found out yet.
+// isUnsure reports whether other copies than the registered copies may count: etcd was restored to an earlier state, and this gateway has not found out yet.
 func (r *registry) isUnsure() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -29,8 +29,16 @@ type requirements struct {
 	until  time.Time  // when the maps have to be read again, because a part of them was unreadable; zero otherwise
 }
 
-// current returns what the volume needs. It returns nil if nobody says that: the volume was deleted, and the API server is of an older release.
+// current returns what the copies must have.
 func (q *requirements) current(ctx context.Context) (*needs.Set, error) {
+	if q.opts.Part != nil {
+		return q.opts.Part.Needs(ctx)
+	}
+	return q.ofVolume(ctx)
+}
+
+// ofVolume returns what the volume needs. It returns nil if nobody says that: the volume was deleted, and the API server is of an older release.
+func (q *requirements) ofVolume(ctx context.Context) (*needs.Set, error) {
 	if source := q.source.Load(); source != nil {
 		if set := (*source)(); set != nil {
 			return set, nil

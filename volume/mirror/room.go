@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"time"
 
 	"github.com/gravenio/graven/volume/internal/reserve"
 )
@@ -16,13 +17,28 @@ func (m *member) room() (free, size uint64) {
 	return m.free, m.size
 }
 
-// reserve returns an ErrFull if an object of n bytes would leave too little of the disk.
+// reserve is fits for an object that is sent now.
 func (m *member) reserve(ctx context.Context, n int) error {
+	err := m.fits(ctx, n)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.checked = (time.Time{}); err == nil && reserve.Halves(ctx, n) > 0 {
+		m.free -= min(m.free, uint64(n)) // until the disk is asked again
+	}
+	return err
+}
+
+// fits returns an ErrFull if an object of n bytes would leave too little of the disk.
+func (m *member) fits(ctx context.Context, n int) error {
 	halves := reserve.Halves(ctx, n)
 	if halves == 0 {
 		return nil
 	}
-	if free, _ := m.room(); free < fullBelow {
+	const justNow = 5 * time.Millisecond
+	m.mu.Lock()
+	asks := m.free < fullBelow && (m.options.Part == nil || time.Since(m.checked) > justNow)
+	m.mu.Unlock()
+	if asks {
 		if _, err := m.check(ctx); err != nil {
 			return err
 		}
@@ -32,7 +48,6 @@ func (m *member) reserve(ctx context.Context, n int) error {
 	if m.size > 0 && m.free < uint64(n)+reserve.Bytes(m.size, halves) {
 		return &daemonError{m.copy.Daemon, reserve.ErrReached}
 	}
-	m.free -= min(m.free, uint64(n)) // until the disk is asked again
 	return nil
 }
 

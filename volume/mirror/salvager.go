@@ -93,6 +93,11 @@ func (s *salvager) reconstruct(ctx context.Context, n format.Name, damaged [][]b
 	if b == nil {
 		b = s.otherCheckpoint(ctx, n)
 	}
+	if s.opts.Part != nil && (b == nil || lost > 0) {
+		if other, err := s.opts.Part.Elsewhere(ctx, n); !errors.Is(err, objects.ErrNotExist) {
+			return other, err
+		}
+	}
 	why := fmt.Errorf("%d of its blocks are damaged in all copies", lost)
 	switch {
 	case b != nil && lost == 0:

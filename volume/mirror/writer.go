@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/copyset"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/parts"
 	"github.com/gravenio/graven/volume/internal/reserve"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -63,6 +65,9 @@ func (w *writer) delete(ctx context.Context, text string) error {
 	done := false
 	for _, m := range from {
 		err := m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.Delete(ctx, text) })
+		if f := m.folder.Load(); f != nil { // an open file keeps its space
+			f.Forget(text)
+		}
 		if done = done || err == nil; err != nil {
 			m.missedDelete.Store(true)
 			errs = append(errs, err)
@@ -125,14 +130,26 @@ func (w *writer) makeRoom(ctx context.Context, number uint64, failed error) erro
 	return failed
 }
 
-// room implements [Store.Room].
-func (w *writer) room() (left, size uint64, err error) {
+// load implements [Store.Load].
+func (w *writer) load() (l parts.Load) {
 	w.registry.mu.Lock()
 	defer w.registry.mu.Unlock()
-	for _, id := range w.registry.set.Complete() {
-		if free, all := w.registry.members[id].room(); all > 0 && (size == 0 || free < left) {
-			left, size = free, all
+	complete, available := 0, 0
+	for _, m := range w.registry.members {
+		if !m.registered().Complete {
+			continue
+		}
+		if complete++; m.answers() {
+			available++
+		}
+		l.Local = l.Local || m.folder.Load() != nil
+		if free, size := m.room(); size > 0 {
+			if l.Size == 0 || free < l.Free {
+				l.Fullest, l.Free, l.Size = m.disk, free, size
+			}
+			l.Smallest = min(cmp.Or(l.Smallest, size), size)
 		}
 	}
-	return left, size, nil
+	l.Usable, l.Healthy = available > 0, available == complete && available >= copyset.Wanted
+	return l
 }

@@ -53,3 +53,6 @@ func (f *Folder) open(name string) (*openObject, error) {
 	}
 	return file, nil
 }
+
+// ShareFiles says that n folders together may keep as many objects open as two folders may.
+func (f *Folder) ShareFiles(n int) { f.files.Resize(max(1, 2*filesToKeep()/max(2, n))) }

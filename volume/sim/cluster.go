@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/mirror"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -25,9 +26,10 @@ const (
 // cluster is a shelf: agents with disks, where each volume has copies, and the control plane that has these on record.
 type cluster struct {
 	*chance
-	dir    string    // of all disks
-	origin format.ID // the volume from which all others are cloned
-	needs  func() map[string]bool
+	dir       string    // of all disks
+	origin    format.ID // the volume from which all others are cloned
+	needs     func() map[string]bool
+	partBytes int64
 
 	deciding atomic.Int64 // requests on their way by which a gateway finds out, or says, which copies count
 
@@ -105,7 +107,7 @@ func (c *cluster) fence(volume format.ID, epoch uint64) {
 func (c *cluster) connect(volume format.ID, epoch uint64, calm bool) way {
 	w := &wire{cluster: c, volume: volume, epoch: epoch, calm: calm}
 	for {
-		s, err := mirror.New(context.Background(), mirror.Options{
+		s, err := spread.New(context.Background(), mirror.Options{
 			Volume: volume, Control: w, Transport: w, Logger: slog.New(slog.DiscardHandler), Patience: patience, Grace: grace, Every: time.Second,
 			Confirm: w.confirm,
 		})
@@ -118,7 +120,7 @@ func (c *cluster) connect(volume format.ID, epoch uint64, calm bool) way {
 
 // mirrored is a gateway's store on the copies of its volume.
 type mirrored struct {
-	*mirror.Store
+	*spread.Store
 	wire *wire
 }
 
@@ -220,7 +222,7 @@ func (c *cluster) alone(volume format.ID) objects.Store {
 		_, isThere := c.listCopy(r, volume)
 		return !r.complete || !isThere
 	})
-	if len(from) > 0 && len(c.vanished) == 0 {
+	if len(from) > 0 && len(c.vanished) == 0 && len(c.sets[volume].parts) == 0 {
 		from = from[c.n(len(from)):][:1]
 	} else { // also those that a restored record lacks, or that alone have an object
 		from = c.everywhere(volume)
@@ -270,7 +272,7 @@ func (c *cluster) describe(volume format.ID) string {
 		if h := c.holder(r.disk); h != nil {
 			on = h.name
 		}
-		all = append(all, fmt.Sprintf("%x on %s, complete: %v", r.id[1:3], on, r.complete))
+		all = append(all, fmt.Sprintf("%x on %s, complete: %v", r.id[2:6], on, r.complete))
 	}
 	return strings.Join(all, "; ")
 }

@@ -21,3 +21,16 @@ func copiesMutations() []mutate.Mutation {
 		one("what is damaged in one copy is read from another", "store.go", "range s.copies.Each(name) {", "range s.copies.Each(name)[:0] {"),
 	}
 }
+
+// partsMutations lists the rules of package spread.
+func partsMutations() []mutate.Mutation {
+	one := func(rule, file, old, weak string) mutate.Mutation {
+		return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/internal/spread/" + file, Old: old, New: weak}}}
+	}
+	return []mutate.Mutation{
+		one("only a successful PUT counts", "write.go", "b, recipe); err == nil {", "b, recipe); err == nil || len(failed) > 0 {"),
+		one("heads name the copies of all parts", "heads.go", "range s.own.all() {\n\t\tids =", "range s.own.all()[:1] {\n\t\tids ="),
+		one("the first complete copy confirms the list of parts", "directory.go", "c.Parts = d.known(); return nil", "return nil"),
+		one("a part that can't be asked may have an object", "read.go", "unavailable = err", "final = objects.ErrNotExist"),
+	}
+}

@@ -79,9 +79,17 @@ func TestCopiesMutation(t *testing.T) {
 	mutate.Worlds{Test: "TestSimSpread", Most: 300}.Notice(t, "../..", copiesMutations())
 }
 
+// TestPartsMutation is TestMutation for the rules of volumes with several parts.
+func TestPartsMutation(t *testing.T) {
+	if os.Getenv("GRAVEN_FULL") == "" {
+		t.Skip("plays hundreds of worlds; `make test-full` runs it")
+	}
+	mutate.Worlds{Test: "TestSimParts", Most: 300}.Notice(t, "../..", partsMutations())
+}
+
 func TestMutationsFit(t *testing.T) {
 	t.Parallel()
-	for _, m := range slices.Concat(mutations(), largeMutations(), copiesMutations()) {
+	for _, m := range slices.Concat(mutations(), largeMutations(), copiesMutations(), partsMutations()) {
 		mutate.Fit(t, "../..", m)
 	}
 }

@@ -1,11 +1,14 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )
@@ -21,8 +24,10 @@ type copySet struct {
 	number, epoch uint64
 	former        uint64 // the epoch of a fenced gateway that a restored etcd takes for the present one; 0 for none
 	wanted        int
-	life          int // the cluster generation of the last change
-	copies        []copyRecord
+	life          int          // the cluster generation of the last change
+	copies        []copyRecord // of all parts
+	parts         map[string]partRecord
+	id            string // in a result of part
 }
 
 // registry is what etcd has.
@@ -38,7 +43,7 @@ func (r registry) clone() registry {
 // of returns a volume's set as it counts now: after a restore of etcd, no copy is known to be complete.
 func (c *cluster) of(volume format.ID) copySet {
 	s := *c.sets[volume]
-	s.copies = slices.Clone(s.copies)
+	s.copies, s.parts = slices.Clone(s.copies), maps.Collect(maps.All(s.parts))
 	for i := range s.copies {
 		s.copies[i].complete = s.copies[i].complete && s.life == c.life
 	}
@@ -62,11 +67,6 @@ var (
 	errOther = errors.New("another gateway has the volume")
 )
 
-// changes reports whether a gateway wants to change something, and not only to look.
-func changes(ch *mirror.Change) bool {
-	return ch.Add || len(ch.Adopt)+len(ch.Complete)+len(ch.Incomplete)+len(ch.Remove) > 0
-}
-
 // change changes the copies of a volume for its gateway.
 func (c *cluster) change(volume format.ID, epoch uint64, ch mirror.Change) (*mirror.State, error) {
 	c.mu.Lock()
@@ -74,45 +74,67 @@ func (c *cluster) change(volume format.ID, epoch uint64, ch mirror.Change) (*mir
 	if c.away || c.sets[volume] == nil {
 		return nil, errAway
 	}
-	s, noDisk := c.of(volume), ""
-	if changes(&ch) {
-		if epoch != s.epoch && (epoch != s.former || s.life == c.life) {
-			return nil, errOther
-		}
-		if ch.Number != s.number {
-			return nil, mirror.ErrChanged
-		}
-		removed, ok := s.apply(ch, c.find(volume, &s, ch.Adopt))
-		if !ok {
-			return nil, mirror.ErrChanged
-		}
-		if ch.Add && !c.place(&s) {
-			noDisk = "no other host has a disk"
-		}
-		if before := c.of(volume); len(ch.Incomplete) > 0 || !slices.Equal(before.copies, s.copies) {
-			s.number++
-			s.life = c.life
-			c.sets[volume] = &s
-			if len(removed) > 0 {
-				if s.complete() < min(s.wanted, before.complete()) {
-					c.fails("a complete copy was removed, and %d of %d remain", s.complete(), s.wanted)
-				}
-				c.heal()
-			}
-			for _, r := range removed {
-				c.condemned[copyRecord{id: r.id, disk: r.disk}] = true
-			}
-			c.older = append(c.older, c.clone())
-			c.note("epoch %d of %x: %s", epoch, volume[:2], c.describe(volume))
-			if c.oneIn(3) {
-				select {
-				case c.changed <- struct{}{}:
-				default: // nobody waits for it
-				}
-			}
-		}
+	s, before, noDisk := c.of(volume), c.of(volume), ""
+	if ch.IsEmpty() {
+		return c.state(volume, &s, ""), nil
+	}
+	if epoch != s.epoch && (epoch != s.former || s.life == c.life) {
+		return nil, errOther
+	}
+	removed, placed, err := c.edit(volume, &s, &ch)
+	if err != nil {
+		return nil, err
+	}
+	if !placed {
+		noDisk = "no other host has a disk"
+	}
+	if s.number != before.number || !maps.Equal(s.parts, before.parts) {
+		c.commit(volume, &s, removed)
+		c.note("epoch %d of %x: %s", epoch, volume[:2], c.describe(volume))
 	}
 	return c.state(volume, &s, noDisk), nil
+}
+
+// edit applies a request to a volume's record.
+func (c *cluster) edit(volume format.ID, s *copySet, ch *mirror.Change) (removed []copyRecord, placed bool, err error) {
+	one, before := s.part(ch.Part), s.part(ch.Part)
+	if ch.Number != one.number || ch.Create && s.part(partid.First).complete() == 0 {
+		return nil, false, mirror.ErrChanged
+	}
+	if c.keepParts(s, ch.Parts); ch.Create {
+		removed, placed = c.createPart(s, ch.Part)
+		return removed, placed, nil
+	}
+	removed, ok := one.apply(*ch, c.find(volume, one, ch.Adopt))
+	if !ok {
+		return nil, false, mirror.ErrChanged
+	}
+	placed = !ch.Add || c.place(one)
+	if len(ch.Incomplete) > 0 || !slices.Equal(before.copies, one.copies) {
+		one.number++
+		s.setPart(one)
+	}
+	if len(removed) > 0 && one.complete() < min(s.wanted, before.complete()) {
+		c.fails("a complete copy was removed, and %d of %d remain", one.complete(), s.wanted)
+	}
+	return removed, placed, nil
+}
+
+func (c *cluster) commit(volume format.ID, s *copySet, removed []copyRecord) {
+	s.life, c.sets[volume] = c.life, s
+	if len(removed) > 0 {
+		c.heal()
+	}
+	for _, r := range removed {
+		c.condemned[copyRecord{id: r.id, disk: r.disk}] = true
+	}
+	c.older = append(c.older, c.clone())
+	if c.oneIn(3) {
+		select {
+		case c.changed <- struct{}{}:
+		default: // nobody waits for it
+		}
+	}
 }
 
 // want changes the number of the origin's copies.
@@ -121,7 +143,10 @@ func (c *cluster) want(n int) {
 		return
 	}
 	s := *c.sets[c.origin]
-	s.wanted, s.number = n, s.number+1
+	s.wanted, s.number, s.parts = n, s.number+1, maps.Clone(s.parts)
+	for id, p := range s.parts {
+		s.parts[id] = partRecord{p.number + 1, p.pending}
+	}
 	c.sets[c.origin] = &s
 	c.note("%d copies are wanted", n)
 }
@@ -203,16 +228,21 @@ func (c *cluster) place(s *copySet) bool {
 		return false
 	}
 	c.ids++
-	s.copies = append(s.copies, copyRecord{id: format.ID{4, byte(c.ids >> 8), byte(c.ids)}, disk: free[c.n(len(free))].id})
+	id := format.ID{4}
+	if s.id != partid.First {
+		id, _ = format.ParseID(partid.NewCopy(s.id))
+	}
+	id[4], id[5] = byte(c.ids>>8), byte(c.ids)
+	s.copies = append(s.copies, copyRecord{id: id, disk: free[c.n(len(free))].id})
 	return true
 }
 
 // state returns what a gateway learns.
 func (c *cluster) state(volume format.ID, s *copySet, noDisk string) *mirror.State {
-	out := &mirror.State{Number: s.number, Wanted: s.wanted, MinCopies: 1, NoDisk: noDisk, Copies: c.shown(volume, s)}
+	out := &mirror.State{Number: s.number, Wanted: s.wanted, MinCopies: 1, PartBytes: cmp.Or(c.partBytes, math.MaxInt64), NoDisk: noDisk, Copies: c.shown(volume, s.part(partid.First)), Parts: c.shownParts(volume, s)}
 	if volume != c.origin && c.sets[c.origin] != nil {
 		from := c.of(c.origin)
-		out.Origins = c.shown(c.origin, &from)
+		out.Origins, out.Parts = c.shown(c.origin, from.part(partid.First)), append(out.Parts, c.shownParts(c.origin, &from)...)
 	}
 	return out
 }

@@ -78,7 +78,7 @@ func (c *cluster) damage(r copyRecord, name string) {
 	must(err)
 	c.rotten[file] = &rot{at: int64(c.n(int(info.Size())))}
 	flip(file, c.rotten[file].at)
-	c.note("copy %x has a damaged %s", r.id[1:3], name)
+	c.note("copy %x has a damaged %s", r.id[2:6], name)
 }
 
 // heal takes back damage of which the gateway did not know when it decided something: it has come later, so to speak.
@@ -103,7 +103,7 @@ func (c *cluster) healLast() {
 				file := filepath.Join(c.folder(r), name)
 				flip(file, c.rotten[file].at)
 				delete(c.rotten, file)
-				c.note("copy %x has %s intact again", r.id[1:3], name)
+				c.note("copy %x has %s intact again", r.id[2:6], name)
 			}
 		}
 	}

@@ -21,7 +21,14 @@ func TestSim(t *testing.T) { play(t, worlds(10, 500), small) }
 func TestSimLarge(t *testing.T) { play(t, max(1, worlds(10, 500)/100), large) }
 
 // TestSimSpread plays worlds whose store is copies on the disks of agents. Each takes seconds.
-func TestSimSpread(t *testing.T) { play(t, worlds(1, 50), spread) }
+func TestSimSpread(t *testing.T) { play(t, worlds(1, 50), copied) }
+
+// TestSimParts is TestSimSpread with volumes and clones that grow several parts.
+func TestSimParts(t *testing.T) {
+	s := copied
+	s.partBytes = 128 << 10
+	play(t, worlds(1, 50), s)
+}
 
 // worlds returns how many to play: usually, or in a full test.
 func worlds(usual, full int) int {

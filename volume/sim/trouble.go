@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/parts"
 )
 
 // trouble has things happen to the agents, their disks and etcd, until it is stopped. After each, it checks the copies.
@@ -129,7 +131,7 @@ func (c *cluster) obey() {
 			more, err = h.disk.Remove(r.id.String())
 			must(err)
 		}
-		c.note("copy %x is removed from its disk", r.id[1:3])
+		c.note("copy %x is removed from its disk", r.id[2:6])
 		delete(c.condemned, r)
 		delete(c.was, r.id)
 	}
@@ -142,27 +144,29 @@ func (c *cluster) mayGo(h *host, needed map[string]bool) bool {
 		return false
 	}
 	for volume := range c.sets {
-		if c.sets[volume].life != c.life {
-			return false
-		}
-		mine, other := false, false
-		for _, r := range c.of(volume).copies {
-			o := c.holder(r.disk)
-			_, isThere := c.listCopy(r, volume)
-			mine = mine || o == h
-			other = other || r.complete && isThere && o != h && o.serve != nil && len(c.damagedOf(r))+len(c.vanishedOf(r, needed)) == 0
-		}
-		if mine && !other {
+		s := c.of(volume)
+		if !c.isKnown(volume) || slices.ContainsFunc(s.used(), func(one *copySet) bool { return c.dependsOn(h, volume, one, needed) }) {
 			return false
 		}
 	}
 	return true
 }
 
+func (c *cluster) dependsOn(h *host, volume format.ID, part *copySet, needed map[string]bool) bool {
+	mine, other := false, false
+	for _, r := range part.copies {
+		o := c.holder(r.disk)
+		_, isThere := c.listCopy(r, volume)
+		mine = mine || o == h
+		other = other || r.complete && isThere && o != h && o.serve != nil && len(c.damagedOf(r))+len(c.vanishedOf(r, needed)) == 0
+	}
+	return mine && !other
+}
+
 // rot damages an object in a copy, if another complete one has it, and nothing else is damaged.
 func (c *cluster) rot(volume format.ID, name string) {
 	s := c.of(volume)
-	if s.life != c.life || c.deciding.Load() > 0 {
+	if !c.isKnown(volume) || c.deciding.Load() > 0 {
 		return
 	}
 	var having []copyRecord
@@ -170,7 +174,7 @@ func (c *cluster) rot(volume format.ID, name string) {
 		if len(c.damagedOf(r)) > 0 {
 			return
 		}
-		if r.complete && c.has(r, name) {
+		if r.complete && c.has(r, name) && (len(having) == 0 || having[0].part() == r.part()) {
 			having = append(having, r)
 		}
 	}
@@ -213,19 +217,26 @@ func (c *cluster) check(needed map[string]bool) {
 		}
 		for name := range c.was[r.id] {
 			if !names[name] && !r.complete {
-				c.fails("copy %x is incomplete, and has lost %s", r.id[1:3], name)
+				c.fails("copy %x is incomplete, and has lost %s", r.id[2:6], name)
 			}
 		}
 		for name := range needed {
-			if !r.complete {
-				break
+			if n, _ := format.ParseName(name); !r.complete || c.partBytes > 0 && (parts.IsData(n) || r.part() != partid.First) {
+				continue
 			}
 			if !names[name] && !c.hasVanished(r, name) {
-				c.fails("copy %x is called complete, and lacks %s", r.id[1:3], name)
+				c.fails("copy %x is called complete, and lacks %s", r.id[2:6], name)
 				return
 			}
 		}
 	}
+	if c.partBytes > 0 {
+		c.checkParts(needed)
+	}
+	c.checkIntact(needed)
+}
+
+func (c *cluster) checkIntact(needed map[string]bool) {
 	intact := map[string]bool{}
 	for _, r := range c.everywhere(c.origin) {
 		names, _ := c.listCopy(r, c.origin)

@@ -11,20 +11,23 @@ import (
 // as when a host returns from an older image.
 func (c *cluster) vanish(needed map[string]bool) {
 	s := c.of(c.origin)
-	if s.life != c.life || c.deciding.Load() > 0 || len(needed) == 0 {
+	if !c.isKnown(c.origin) || c.deciding.Load() > 0 || len(needed) == 0 {
 		return
 	}
-	all := slices.Sorted(maps.Keys(needed))
+	part := s.used()[c.n(len(s.used()))]
+	all := slices.DeleteFunc(slices.Sorted(maps.Keys(needed)), func(name string) bool {
+		return !slices.ContainsFunc(part.copies, func(r copyRecord) bool { return c.has(r, name) })
+	})
 	var whole []copyRecord
 	for _, r := range s.copies {
 		if len(c.damagedOf(r))+len(c.vanishedOf(r, needed)) > 0 {
 			return
 		}
-		if r.complete && !slices.ContainsFunc(all, func(name string) bool { return !c.has(r, name) }) {
+		if r.complete && r.part() == part.id && !slices.ContainsFunc(all, func(name string) bool { return !c.has(r, name) }) {
 			whole = append(whole, r)
 		}
 	}
-	if len(whole) < 2 {
+	if len(whole) < 2 || len(all) == 0 {
 		return
 	}
 	r, some := whole[c.n(len(whole))], all[c.n(len(all)):]
@@ -42,7 +45,7 @@ func (c *cluster) vanish(needed map[string]bool) {
 			must(err)
 		}
 		delete(c.was[r.id], name)
-		c.note("copy %x loses %s", r.id[1:3], name)
+		c.note("copy %x loses %s", r.id[2:6], name)
 	}
 }
 
@@ -76,7 +79,7 @@ func (c *cluster) unvanish(needed map[string]bool) {
 				file := filepath.Join(c.folder(r), name)
 				must(os.MkdirAll(filepath.Dir(file), 0o700))
 				must(os.WriteFile(file, []byte(c.vanished[file]), 0o600))
-				c.note("copy %x has %s again", r.id[1:3], name)
+				c.note("copy %x has %s again", r.id[2:6], name)
 			}
 		}
 	}
@@ -89,7 +92,7 @@ func (c *cluster) checkRepaired() {
 	defer c.mu.Unlock()
 	for _, r := range c.of(c.origin).copies {
 		if lost := c.vanishedOf(r, needed); r.complete && len(lost) > 0 {
-			c.fails("copy %x has lost %s, and is not repaired", r.id[1:3], lost[0])
+			c.fails("copy %x has lost %s, and is not repaired", r.id[2:6], lost[0])
 		}
 	}
 }

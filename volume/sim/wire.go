@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/mirror"
 )
@@ -190,7 +191,7 @@ func (w *wire) Change(ctx context.Context, ch mirror.Change) (*mirror.State, err
 	var state *mirror.State // a late request sets these after the return
 	var err error
 	life := w.generation()
-	if lost := w.send(ctx, patience/5, changes(&ch), func() {
+	if lost := w.send(ctx, patience/5, !ch.IsEmpty(), func() {
 		if w.generation() != life {
 			return // the request has ended with the servers that had it
 		}
@@ -206,7 +207,8 @@ func (w *wire) Change(ctx context.Context, ch mirror.Change) (*mirror.State, err
 	if state == nil && err == nil {
 		err = errAway
 	}
-	if err == nil && w.volume == w.origin && w.epoch == w.epochOf(w.volume) {
+	toFirst := w.partBytes == 0 || ch.Part == partid.First && !ch.IsEmpty() // any part may have polled
+	if err == nil && toFirst && w.volume == w.origin && w.epoch == w.epochOf(w.volume) {
 		w.remember(state)
 	}
 	return state, err

@@ -34,6 +34,7 @@ type scale struct {
 	life       time.Duration // after which a gateway is killed or fenced, at most
 	latency    time.Duration // of the log, at most
 	spread     bool          // the store is copies on the disks of agents
+	partBytes  int64         // the size to which a part grows; 0 for volumes with one part
 }
 
 var (
@@ -43,8 +44,8 @@ var (
 	large = scale{disk: 40 << 20, ring: 64 << 20, segment: format.MaxBlocks, checkpoint: 3, lives: 4, requests: 20, longest: 600, stream: 26 << 20, packAfter: time.Second, think: 2 * time.Millisecond, life: 30 * time.Millisecond, latency: 200 * time.Microsecond}
 )
 
-// spread worlds have copies on the disks of agents. Their lives are longer, for much is decided by time there; read-only.
-var spread = scale{
+// copied worlds have copies on the disks of agents. Their lives are longer, for much is decided by time there; read-only.
+var copied = scale{
 	disk: 96 * format.BlockSize, ring: 4 << 20, segment: 24, checkpoint: 5, lives: 6, requests: 60, longest: 40, packAfter: 500 * time.Millisecond,
 	think: 2 * time.Second, life: 20 * time.Second, latency: 10 * time.Millisecond, spread: true,
 }
@@ -139,6 +140,7 @@ func run(seed uint64, s scale) string {
 	w.log = w.newLog()
 	if s.spread {
 		c := newCluster(w.chance, w.id, w.needs)
+		c.partBytes = s.partBytes
 		defer c.close()
 		stop, stopped := make(chan struct{}), make(chan struct{})
 		w.version, w.store, w.calm = format.Version2, c, sync.OnceFunc(func() {

@@ -28,8 +28,8 @@ export const space = {
 /** @param {Space["host_loss"]} l */
 function hostLoss(l) {
   const lacks = [
-    l.no_domain_count && `no failure domain for ${count(l.no_domain_count, "volume")}`,
-    l.no_room_count && `no room for ${count(l.no_room_count, "volume")} (${size(l.no_room_bytes)})`,
+    l.no_domain_count && `no failure domain for ${count(l.no_domain_count, "part")}`,
+    l.no_room_count && `no room for ${count(l.no_room_count, "part")} (${size(l.no_room_bytes)})`,
   ].filter(Boolean);
   if (!lacks.length) return ["the copies on ", own(l.host), " can be rebuilt elsewhere"];
   return [tag("warning"), " a rebuild of ", own(l.host), ` would find ${lacks.join(", and ")}`];

@@ -3101,6 +3101,8 @@ export interface components {
             last_segment?: string;
             /** @description For a deleted volume, the clones for which it is kept. The copy must have only what they need. */
             clones?: components["schemas"]["UUID"][];
+            /** @description The volume has several parts. The copy must have the objects that no other part has. */
+            spread?: boolean;
             /** @description The deleted volume has no other clones, so the daemon removes the objects that these don't need. */
             prune?: boolean;
         };
@@ -3520,8 +3522,13 @@ export interface components {
             clone_count?: number;
             /** @description These volumes, by name. Only in the answer of `getVolume`. */
             clones?: components["schemas"]["Clone"][];
-            /** @description Its copies on the cluster's own disks; absent if the volume's store is elsewhere. */
+            /**
+             * @description Its copies on the cluster's own disks; absent if the volume's store is elsewhere. With several parts, these are the copies of the
+             *     part that has the fewest complete, available copies.
+             */
             copies?: components["schemas"]["VolumeCopy"][];
+            /** @description All of its parts; absent unless it has several. */
+            parts?: components["schemas"]["VolumePart"][];
             /** @description The host that has the volume, and during a live migration the one to which it moves. Absent if there is none. */
             hosts?: components["schemas"]["VolumeHost"][];
             lost_gateway?: components["schemas"]["LostGateway"];
@@ -3653,7 +3660,7 @@ export interface components {
          * @enum {string}
          */
         VolumeCopyState: "ok" | "draining" | "down" | "failed" | "lost";
-        /** @description A volume from which a clone descends, and its copies. */
+        /** @description A volume from which a clone descends, and the copies of its weakest part. */
         OriginCopies: {
             volume_id: components["schemas"]["UUID"];
             /** @description Its name. */
@@ -3732,6 +3739,40 @@ export interface components {
             unlisted?: boolean;
             /** @description Another copy is wanted, on a host that has none. It is incomplete. */
             add?: boolean;
+            /** @description The further part to which `number` and the changes apply; absent for the first part. */
+            part?: components["schemas"]["PartID"];
+            /** @description Places `part` as a new, pending part, or answers with `no_disk`. It replaces any other pending part. */
+            create?: boolean;
+            /** @description Disks that the new part must avoid. The gateway knows that they are full before their daemons report it. */
+            full_disks?: components["schemas"]["UUID"][];
+            /** @description Gives `part` up, with its objects, because none of its copies can be read. */
+            abandon?: boolean;
+            /** @description The further parts that the gateway knows. Those that a restored etcd lacks are added. */
+            parts?: components["schemas"]["PartID"][];
+            /** @description No log names the volume's parts. If some part has no complete copy, the parts that daemons have reported are added. */
+            discover?: boolean;
+        };
+        /** @description Names a further part of a volume. The IDs of the part's copies begin with it. */
+        PartID: string;
+        /** @description A share of a volume's objects, with copies of its own. The first part has no ID, and holds the volume's map. */
+        VolumePart: {
+            part_id?: components["schemas"]["PartID"];
+            copies: components["schemas"]["VolumeCopy"][];
+        };
+        /** @description A further part of a volume or of an origin, with the grant to use its copies. */
+        GrantedPart: {
+            volume_id: components["schemas"]["UUID"];
+            part_id: components["schemas"]["PartID"];
+            /**
+             * Format: int64
+             * @description Each change of the part gives it another number.
+             */
+            number: number;
+            /** @description The part has never had a complete copy, so it has no objects. */
+            pending?: boolean;
+            copies: components["schemas"]["VolumeCopy"][];
+            /** @description Empty if the part has no copies. */
+            grant: string;
         };
         CopySet: {
             /**
@@ -3752,6 +3793,16 @@ export interface components {
             copies: components["schemas"]["VolumeCopy"][];
             /** @description Copies of the volumes from which this one was cloned. The grant allows to read only what the cloned snapshots need. */
             origins?: components["schemas"]["VolumeCopy"][];
+            /**
+             * @description The further parts of the volume and of its origins; the other members describe the first parts. A volume's parts are all
+             *     listed if its first part has a complete copy.
+             */
+            parts?: components["schemas"]["GrantedPart"][];
+            /**
+             * Format: int64
+             * @description The size to which a part grows, if the server was told one.
+             */
+            part_bytes?: number;
             /** @description Why no copy was added although one is wanted. */
             no_disk?: string;
             /** @description Only for a deleted volume. Clones that are being deleted are left out. */
@@ -3980,7 +4031,7 @@ export interface components {
         };
         /**
          * Format: int32
-         * @description Which volumes the caller can maintain. Level 1 knows three copies.
+         * @description Which volumes the caller can maintain. Level 1 knows three copies, and parts.
          */
         ClientLevel: number;
         /**

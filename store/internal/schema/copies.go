@@ -13,11 +13,11 @@ const (
 	DefaultCopies = 2
 	// MaxWanted is the highest number of copies that a volume can want.
 	MaxWanted = 3
-	// SpreadVersion is the schema version of a copy set that wants three copies. It stops servers
-	// older than 0.9.0, which would have the third copy removed.
+	// SpreadVersion is the schema version of a copy set that wants three copies, or has several parts. It stops
+	// servers older than 0.9.0, which would have the third copy removed, and drop the parts.
 	SpreadVersion = 2
-	// ThreeCopiesLevel is the first level of clients that maintain three copies.
-	ThreeCopiesLevel = 1
+	// SpreadLevel is the first level of clients that maintain three copies, and know parts.
+	SpreadLevel = 1
 )
 
 // CopySetRecord lists the copies of a volume. It exists as long as the volume or a clone needs the
@@ -46,6 +46,12 @@ type CopySetRecord struct {
 	WantedCopies int `json:"wanted_copies,omitempty"`
 	// NoLocality says that no copy moves to the host of the volume's gateway for that reason.
 	NoLocality bool `json:"no_locality,omitempty"`
+	// Parts are the volume's further parts. Number, Copies and AuditRound above belong to its first part.
+	Parts []PartRecord `json:"parts,omitempty"`
+
+	// PartID and Spread are set in a result of Part.
+	PartID string `json:"-"`
+	Spread bool   `json:"-"`
 }
 
 func (CopySetRecord) newestSchema() int { return SpreadVersion }
@@ -59,6 +65,9 @@ func (c *CopySetRecord) Want(n int) {
 	if n > DefaultCopies {
 		c.V, c.WantedCopies = SpreadVersion, n
 	}
+	if c.IsSpread() {
+		c.V = SpreadVersion
+	}
 }
 
 // Most returns how many copies the set can have while all but one are being replaced.
@@ -66,8 +75,8 @@ func (c *CopySetRecord) Most() int { return 2*c.Wanted() - 1 }
 
 // ClientLevel returns the lowest level of the clients that may change the set.
 func (c *CopySetRecord) ClientLevel() int {
-	if c.Wanted() > DefaultCopies {
-		return ThreeCopiesLevel
+	if c.Wanted() > DefaultCopies || c.IsSpread() {
+		return SpreadLevel
 	}
 	return 0
 }
@@ -75,12 +84,19 @@ func (c *CopySetRecord) ClientLevel() int {
 // InGeneration returns a copy of the set that is valid in this cluster generation.
 func (c CopySetRecord) InGeneration(generation uint64) CopySetRecord {
 	c.Want(c.Wanted())
-	c.MinCopies, c.Copies = max(1, c.MinCopies), slices.Clone(c.Copies)
-	for i := range c.Copies {
-		c.Copies[i].Complete = c.Copies[i].Complete && c.Generation >= generation
+	restores := generation - min(generation, c.Generation)
+	current := func(number int64, copies []CopyRecord) (int64, []CopyRecord) {
+		copies = slices.Clone(copies)
+		for i := range copies {
+			copies[i].Complete = copies[i].Complete && restores == 0
+		}
+		return number + int64(restores)*numbersPerGeneration, copies // no request from before a restore may match
 	}
-	if c.Generation < generation { // no request from before the restore may match
-		c.Number, c.Generation = c.Number+int64(generation-c.Generation)*numbersPerGeneration, generation
+	c.MinCopies, c.Generation, c.Parts = max(1, c.MinCopies), c.Generation+restores, slices.Clone(c.Parts)
+	c.Number, c.Copies = current(c.Number, c.Copies)
+	for i := range c.Parts {
+		p := &c.Parts[i]
+		p.Number, p.Copies = current(p.Number, p.Copies)
 	}
 	return c
 }

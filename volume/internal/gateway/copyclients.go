@@ -8,15 +8,16 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
 
-// EachCopy calls f for each copy of a volume whose daemon is up, one after the other. It returns
+// EachCopy calls f for each copy of a volume's first part whose daemon is up, one after the other. It returns
 // an error unless f has succeeded for a copy, or no disk has its copy any more.
 func (c *Cluster) EachCopy(ctx context.Context, volumeID string, f func(*copies.Client) error) error {
 	key, config := c.Daemons.Proof()
-	rsp, err := apicall.Checked(c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), volumeID, openapi.ChangeCopiesRequest{ClientKey: key}))
+	rsp, err := apicall.Checked(c.API.ChangeCopiesWithResponse(apiclient.Repeatable(ctx), volumeID, openapi.ChangeCopiesRequest{ClientLevel: release.ClientLevel, ClientKey: key}))
 	if err != nil {
 		return err
 	}

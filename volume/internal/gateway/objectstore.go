@@ -13,6 +13,7 @@ import (
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/mirror"
 	"github.com/gravenio/graven/volume/move"
 	"github.com/gravenio/graven/volume/objects"
@@ -20,7 +21,7 @@ import (
 
 var (
 	_ volume.Copies = (*move.Store)(nil)
-	_ move.Copies   = (*mirror.Store)(nil)
+	_ move.Copies   = (*spread.Store)(nil)
 )
 
 // OpenStore opens all stores of a volume as one store, without the volume's gateway.
@@ -76,7 +77,7 @@ func OpenStoreAt(ctx context.Context, v *openapi.Volume, at *openapi.VolumeStore
 }
 
 // openCopies opens the copies of a volume on the daemons' disks.
-func (c *Cluster) openCopies(ctx context.Context, volumeID string, o mirror.Options) (*mirror.Store, *control.Copies, error) {
+func (c *Cluster) openCopies(ctx context.Context, volumeID string, o mirror.Options) (*spread.Store, *control.Copies, error) {
 	id, ok := format.ParseID(volumeID)
 	if !ok {
 		return nil, nil, fmt.Errorf("the volume's ID %q is no UUID", volumeID)
@@ -87,7 +88,7 @@ func (c *Cluster) openCopies(ctx context.Context, volumeID string, o mirror.Opti
 	if config != nil {
 		o.TLS = config
 	}
-	store, err := mirror.New(ctx, o)
+	store, err := spread.New(ctx, o)
 	if err != nil {
 		return nil, nil, err
 	}

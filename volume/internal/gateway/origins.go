@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/mirror"
 )
 
@@ -27,13 +28,13 @@ type origins struct {
 
 	mu     sync.Mutex
 	looked bool
-	stores map[format.ID]*mirror.Store
+	stores map[format.ID]*spread.Store
 }
 
-func (o *origins) start(g *Gateway, own *mirror.Store, who control.Gateway) {
+func (o *origins) start(g *Gateway, own *spread.Store, who control.Gateway) {
 	var ctx context.Context
 	ctx, o.cancel = context.WithCancel(context.Background())
-	o.stores = map[format.ID]*mirror.Store{}
+	o.stores = map[format.ID]*spread.Store{}
 	o.running.Go(func() {
 		type attempt struct {
 			id      format.ID
@@ -70,7 +71,7 @@ func (o *origins) serve(ctx context.Context, g *Gateway, who control.Gateway, id
 	key, config := g.Daemons.Proof()
 	c := control.NewCopies(g.API, id.String(), key)
 	c.Serve(who)
-	store, err := mirror.New(ctx, mirror.Options{Volume: id, Control: c, Logger: g.Logger, TLS: config, Grace: g.grace(), Rate: int(g.CopyRate), Lost: g.lost})
+	store, err := spread.New(ctx, mirror.Options{Volume: id, Control: c, Logger: g.Logger, TLS: config, Grace: g.grace(), Rate: int(g.CopyRate), Lost: g.lost})
 	if err != nil { // it exists, and only its own gateway may do this, or it was another client's
 		g.Logger.Debug("the copies of the volume from which this one was cloned are not this gateway's", "volume", id, "err", err)
 		return
@@ -84,7 +85,7 @@ func (o *origins) serve(ctx context.Context, g *Gateway, who control.Gateway, id
 }
 
 // repairDeletedCopies rebuilds and moves the copies of a deleted volume until the store is closed. No log names them, so each name counts at once.
-func repairDeletedCopies(ctx context.Context, store *mirror.Store) error {
+func repairDeletedCopies(ctx context.Context, store *spread.Store) error {
 	return store.Begin(ctx, nil, false, func() { store.Named(store.ToName()) }, func() {})
 }
 

@@ -3,7 +3,7 @@ package gateway
 import (
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/readcache"
-	"github.com/gravenio/graven/volume/mirror"
+	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/move"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -21,7 +21,7 @@ func (s cachedStore) ReadCache() *readcache.Cache { return s.cache }
 // IsRemote is false for a folder, because all gateways share the page cache for its files.
 func (s cachedStore) IsRemote(volume format.ID) bool {
 	switch store := s.Current().Store.(type) {
-	case *mirror.Store:
+	case *spread.Store:
 		return store.IsRemote(volume)
 	case *objects.S3:
 		return true

@@ -8,6 +8,7 @@ import (
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/mirror"
 	"github.com/gravenio/graven/volume/move"
 	"github.com/gravenio/graven/volume/objects"
@@ -96,8 +97,8 @@ func (g *Gateway) lost(object string, why error) {
 }
 
 // own returns the volume's copies on the daemons' disks, or nil if it is elsewhere.
-func (g *Gateway) own() *mirror.Store {
-	m, _ := g.store.Current().Store.(*mirror.Store)
+func (g *Gateway) own() *spread.Store {
+	m, _ := g.store.Current().Store.(*spread.Store)
 	return m
 }
 

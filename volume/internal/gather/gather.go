@@ -12,6 +12,7 @@ type Part struct {
 	Off  int64
 	P    []byte // gets the bytes; it may have any content unless Done is set
 	Done bool
+	Copy format.ID // set by the store: the copy to read, if it is not the client's own
 }
 
 // Store is a store for which each request is a round trip.

@@ -13,6 +13,12 @@ type Inspected interface {
 	Complete(volume format.ID) []Copy
 }
 
+// Parted is an Inspected store in which a copy has only some of the volume's objects.
+type Parted interface {
+	// CompleteWith returns the complete copies of the part that has an object.
+	CompleteWith(ctx context.Context, n format.Name) []Copy
+}
+
 // Copy is one copy of a volume's objects.
 type Copy struct {
 	ID     format.ID
@@ -24,14 +30,16 @@ type Copy struct {
 	Verify func(ctx context.Context, name string) error
 }
 
-// CompleteIn returns the complete copies that a store has of a volume; none if the store keeps no copies.
-func CompleteIn(store objects.Store, volume format.ID) (all []Copy) {
+// CompleteIn returns the complete copies that must have an object; none if the store keeps no copies.
+func CompleteIn(ctx context.Context, store objects.Store, n format.Name) (all []Copy) {
 	switch s := store.(type) {
+	case Parted:
+		return s.CompleteWith(ctx, n)
 	case Inspected:
-		return s.Complete(volume)
+		return s.Complete(n.Volume)
 	case objects.Joined: // while a volume is being moved, its copies need not have everything
 		if places := s.Stores(); len(places) == 1 {
-			return CompleteIn(places[0], volume)
+			return CompleteIn(ctx, places[0], n)
 		}
 	}
 	return nil

@@ -8,7 +8,7 @@
 //
 // [Guard.Excerpt] returns what a clone's first gateway needs of any other checkpoint. It has no map, no later object and no other snapshot.
 //
-// The guard learns everything from the copy that is read, so it needs only the snapshot's ID, whichever release has made the clone. It examines an
+// The guard learns everything from the copy that is read and from the volume's first part, so it needs only the snapshot's ID, whichever release has made the clone. It examines an
 // object once; further reads cost one lookup in memory.
 //
 // # What it assumes

@@ -35,6 +35,16 @@ type Objects interface {
 type Snapshot struct {
 	Copy       string
 	Volume, ID format.ID
+	// Further says that the copy belongs to a further part. All such copies use the map in the first part.
+	Further bool
+}
+
+// ofTree returns the key of the snapshot's tree.
+func (s Snapshot) ofTree() Snapshot {
+	if s.Further {
+		s.Copy = ""
+	}
+	return s
 }
 
 // Guard remembers what it has found out about snapshots. Make it with New.
@@ -78,9 +88,19 @@ func (g *Guard) Allows(ctx context.Context, store Objects, s Snapshot, name form
 	return nil
 }
 
+// Listable returns which segments and merged objects a clone may see in a listing: those that an excerpt would name.
+func (g *Guard) Listable(ctx context.Context, store Objects, s Snapshot) (func(format.Name) bool, error) {
+	t, err := g.treeOf(ctx, store, s.ofTree())
+	return func(n format.Name) bool {
+		_, merged := slices.BinarySearch(t.merged, n.Number.Number)
+		return n.Kind == format.KindMerged && merged || n.Kind == format.KindSegment && t.had(n)
+	}, err
+}
+
 // examine judges an object by the snapshot's tree. Before it refuses an object by a remembered tree of a clone, it reads the tree again: the clone
 // may have been flattened since. The tree of a map-only snapshot counts as that of a clone, because its table is from another checkpoint.
 func (g *Guard) examine(ctx context.Context, store Objects, s Snapshot, name format.Name) (verdict, error) {
+	s = s.ofTree()
 	known, _ := g.trees.Peek(s)
 	t, err := g.treeOf(ctx, store, s)
 	if err != nil {

@@ -20,6 +20,7 @@ type tree struct {
 	format.Snapshot
 	volume format.ID
 	top    *format.Checkpoint // the snapshot's own; nil if it can't be read
+	merged []uint64           // the numbers of the merged objects with blocks from before the snapshot, sorted
 }
 
 func (t *tree) memory() uint64 {
@@ -55,6 +56,12 @@ func (g *Guard) treeOf(ctx context.Context, store Objects, s Snapshot) (*tree, e
 	if t.top, err = readEither(ctx, store, s.Volume, entry.Checkpoint); err != nil && !isLost(err) {
 		return nil, err
 	}
+	for i := range top.Objects {
+		if o := &top.Objects[i]; s.Further && o.Merged && o.First.Number() <= t.LastSegment {
+			t.merged = append(t.merged, o.Number)
+		}
+	}
+	slices.Sort(t.merged)
 	t.takeFlattened(top)
 	t.borrowTable(top)
 	g.keep(s, t)

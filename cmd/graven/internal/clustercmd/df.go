@@ -121,10 +121,10 @@ func fillBar(used, free int64) string {
 func hostLossText(l *openapi.HostLoss) string {
 	var lacks []string
 	if l.NoDomainCount > 0 {
-		lacks = append(lacks, "no failure domain for "+words.Count(uint64(l.NoDomainCount), "volume"))
+		lacks = append(lacks, "no failure domain for "+words.Count(uint64(l.NoDomainCount), "part"))
 	}
 	if l.NoRoomCount > 0 {
-		lacks = append(lacks, fmt.Sprintf("no room for %s (%s)", words.Count(uint64(l.NoRoomCount), "volume"), words.Size(l.NoRoomBytes)))
+		lacks = append(lacks, fmt.Sprintf("no room for %s (%s)", words.Count(uint64(l.NoRoomCount), "part"), words.Size(l.NoRoomBytes)))
 	}
 	if lacks == nil {
 		return fmt.Sprintf("the copies on the largest host, %s, can be rebuilt elsewhere", l.Host)

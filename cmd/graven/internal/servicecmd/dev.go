@@ -38,6 +38,7 @@ type devFlags struct {
 	tls, thin, sized             bool // sized: --pool-size is set
 	downgrade                    bool
 	full                         percent
+	part                         partSize
 	origins, jobStores           []string
 	strangers                    bool // GRAVEN_API or the config file names another cluster
 }
@@ -83,6 +84,7 @@ with the command printed for it.`,
 	f.BoolVar(&fl.tls, "tls", false, "use TLS and certificates everywhere: API, daemons and etcd")
 	jobStoreFlag(f, &fl.jobStores)
 	fullFlag(f, &fl.full)
+	fl.part.register(f)
 	downgradeFlag(f, &fl.downgrade)
 	ui.AsSettings(f, "api")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -213,7 +215,7 @@ func (d *dev) run(ctx context.Context) error {
 	}
 	defer d.etcd.Close()
 	d.say(d.Out, "etcd    pid %-7d %s", os.Getpid(), d.etcd.Endpoint())
-	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, FullPercent: int(d.full), AllowDowngrade: d.downgrade, Lease: d.etcd.Lease}); err != nil {
+	if d.store, err = store.New(d.etcd.Client, store.Options{Logger: log, DaemonTTL: d.ttl, WriterTTL: d.ttl, PartBytes: int64(d.part.Size), FullPercent: int(d.full), AllowDowngrade: d.downgrade, Lease: d.etcd.Lease}); err != nil {
 		return err
 	}
 	volumes, err := d.volumeStore(ctx)

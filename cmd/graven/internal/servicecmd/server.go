@@ -30,6 +30,7 @@ type ServerFlags struct {
 	ttl                           time.Duration
 	downgrade                     bool
 	full                          percent
+	part                          partSize
 	copies                        ui.CopyCount
 	Identity                      IdentityFlags
 }
@@ -46,6 +47,7 @@ func (fl *ServerFlags) Register(f *pflag.FlagSet) {
 	fl.copies = 2
 	f.Var(&fl.copies, "volume-copies", "copies that new volumes have on the daemons' disks, 2 or 3")
 	fullFlag(f, &fl.full)
+	fl.part.register(f)
 	downgradeFlag(f, &fl.downgrade)
 	ui.AsSettings(f)
 }
@@ -102,7 +104,7 @@ rights.`,
 			return err
 		}
 		defer watchExpiry(cmd.Context(), a.Loaded, fl.Identity.etcdLoaded)()
-		return serveExternal(cmd.Context(), fl.Endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, FullPercent: int(fl.full), VolumeCopies: int(fl.copies), AllowDowngrade: fl.downgrade}, o)
+		return serveExternal(cmd.Context(), fl.Endpoints, dial, ln, store.Options{DaemonTTL: fl.ttl, WriterTTL: fl.ttl, PartBytes: int64(fl.part.Size), FullPercent: int(fl.full), VolumeCopies: int(fl.copies), AllowDowngrade: fl.downgrade}, o)
 	}
 	return cmd
 }

@@ -2,7 +2,9 @@ package volumecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -29,8 +31,8 @@ func newCopyMove(a *ui.App) *cobra.Command {
 		Use:   "move NAME DAEMON",
 		Short: "Move one copy of a volume to another daemon's disk",
 		Long: `Move the copy that a volume has on DAEMON, which can also be the ID of a copy.
-The volume stays available. The old copy is removed when the new copy is
-complete.
+If DAEMON has several parts of the volume, its largest part moves. The volume
+stays available. The old copy is removed when the new copy is complete.
 
 A task does this, and outlives the command. A repeated command waits for the
 same task, and ` + "`graven operator cancel`" + ` stops it.`,
@@ -88,6 +90,8 @@ func awaitCopyMove(ctx context.Context, api *openapi.ClientWithResponses, task *
 			if unknown++; unknown == maxUnknown {
 				return fault.WithHint(err, "repeat the command")
 			}
+		} else if p, ok := errors.AsType[*openapi.ProblemError](err); ok && p.Problem.Status < http.StatusRequestTimeout {
+			return fault.WithHint(err, "the move continues; see `graven operator ls`")
 		}
 	}
 	if task.State != openapi.OperatorDone {

@@ -115,6 +115,9 @@ func placesText(v *openapi.Volume) string {
 	if !apicall.InCluster(v) || len(v.Copies) == 0 {
 		return storeURLs(v)
 	}
+	if len(v.Parts) > 0 {
+		return partsText(v) + originsText(v)
+	}
 	return "disks of " + holdersText(v.Copies, v.Log.Epoch > 0) + originsText(v)
 }
 

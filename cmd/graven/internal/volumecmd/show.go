@@ -15,7 +15,8 @@ import (
 )
 
 func newShow(a *ui.App) *cobra.Command {
-	return &cobra.Command{
+	var parts bool
+	cmd := &cobra.Command{
 		Use:     "show NAME",
 		Short:   "Show one volume with its gateway, log, and store or copies",
 		Example: `  graven volume show v1`,
@@ -34,9 +35,15 @@ func newShow(a *ui.App) *cobra.Command {
 				return err
 			}
 			noteOutdated(a, v)
-			return a.Show(rsp.Body, func(t *ui.Table) { volumeDetails(t, &v) })
+			return a.Show(rsp.Body, func(t *ui.Table) {
+				if volumeDetails(t, &v); parts {
+					partRows(t, &v)
+				}
+			})
 		},
 	}
+	cmd.Flags().BoolVar(&parts, "parts", false, "also list each copy of each part")
+	return cmd
 }
 
 func volumeDetails(t *ui.Table, v *openapi.Volume) {
@@ -83,6 +90,9 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	}
 	unreadableRow(t, v)
 	t.Row("store", storeURLs(v))
+	if len(v.Parts) > 0 {
+		t.Row("spread", partsText(v)+"; --parts lists them")
+	}
 	if v.NoLocality {
 		t.Row("locality", "off")
 	}
@@ -156,7 +166,11 @@ func uncopiedText(r *openapi.VolumeReport) string {
 
 // copyRows lists a volume's copies on the daemons' disks.
 func copyRows(t *ui.Table, v *openapi.Volume) {
-	copyTable(t, "COPY ON", v.Copies, v.Log.Epoch > 0)
+	if len(v.Parts) > 0 {
+		holdingRows(t, v)
+	} else {
+		copyTable(t, "COPY ON", v.Copies, v.Log.Epoch > 0)
+	}
 	originRows(t, v)
 }
 

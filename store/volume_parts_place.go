@@ -1,0 +1,148 @@
+package store
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/placement"
+)
+
+const (
+	// leastPartRoom is the space that a new part needs on each of its disks, beyond the reserve.
+	leastPartRoom = 16 << 20
+	// nearBonus is how much fuller a disk on the gateway's host may be, and still get a new part. More would start the balancer.
+	nearBonus = 0.03
+	// widthPenalty is how much emptier a disk must be, for each partner beyond the target scatter width, to be chosen anyway.
+	widthPenalty = 0.02
+)
+
+// placePart returns the copies for a new part, or says why the volume gets none.
+func (t *tables) placePart(volumeID string, rec *schema.CopySetRecord, part string, fullDisks []string) ([]schema.CopyRecord, error) {
+	set := rec.Part(part)
+	switch older := t.olderDisks(); {
+	case len(rec.PartIDs()) >= partid.MaxParts:
+		return nil, fmt.Errorf("the volume has the maximum number of parts, %d", partid.MaxParts)
+	case len(t.disks) <= set.Wanted():
+		return nil, errors.New("each disk has a copy of the volume")
+	case len(older) > 0 && !rec.IsSpread():
+		return nil, fmt.Errorf("the agents %s are older than 0.9.0: upgrade them", listNames(older))
+	}
+	if err := t.requireSpreadLevel(); err != nil {
+		return nil, err
+	}
+	var w placementHints
+	for _, id := range fullDisks {
+		w.exclude = append(w.exclude, t.diskOwners[id])
+	}
+	r := t.placementRequest(set, 1, w)
+	r.ReplicaBytes = leastPartRoom
+	bias := t.partBias(volumeID)
+	for _, index := range []*placement.Index{t.notFullIndex, t.diskIndex} {
+		if ids := t.chooseDisks(index, r, set.Wanted(), nil, set.Wanted(), bias); ids != nil {
+			return t.newCopies(part, ids), nil
+		}
+	}
+	return nil, fmt.Errorf("fewer than %d failure domains have a disk with room", set.Wanted())
+}
+
+// partBias returns what is added to the fill of disks when a volume gets a new part: the volume's other parts will grow to
+// their target size, and the gateway reads its own host's disks fastest.
+func (t *tables) partBias(volumeID string) map[string]float64 {
+	bias := map[string]float64{}
+	for _, set := range t.setsOf(volumeID) {
+		smallest := MaxBytes
+		for _, id := range t.holdersOf(set) {
+			if row := t.disks[id]; row != nil {
+				smallest = min(smallest, row.rec.SizeBytes)
+			}
+		}
+		for i, id := range t.holdersOf(set) {
+			if row := t.disks[id]; row != nil {
+				bias[id] += float64(max(0, partid.TargetBytes(0, smallest)-t.reported(&set.Copies[i]).Bytes)) / row.share()
+			}
+		}
+	}
+	if l := t.logOfVolume(volumeID); l != nil && l.writer != nil {
+		for id := range t.disks {
+			if t.hostOf(id) == l.writer.rec.Host {
+				bias[id] -= nearBonus
+			}
+		}
+	}
+	return bias
+}
+
+// share returns the disk's capacity, scaled by its weight.
+func (r *diskRow) share() float64 {
+	return float64(max(1, r.rec.UsedBytes+r.rec.FreeBytes)) * cmp.Or(r.rec.Weight, 1)
+}
+
+// chooseDisks returns n disks for a part that wants this number of copies, or nil. Each is the emptiest disk that keeps the
+// scatter width. partners are the disk IDs of the part's copies that stay.
+func (t *tables) chooseDisks(index *placement.Index, r placement.Request, wanted int, partners []string, n int, bias map[string]float64) (ids []string) {
+	r.Replicas, r.Beside, partners = 1, slices.Clone(r.Beside), slices.Clone(partners)
+	for range n {
+		best, least := "", math.Inf(1)
+		for id, row := range t.disks {
+			cost := float64(row.rec.UsedBytes+row.incoming)/row.share() + bias[id]
+			if cost >= least {
+				continue
+			}
+			cost += widthPenalty * float64(t.scatter.Excess(wanted, partners, row.rec.DiskID))
+			if cost < least && len(t.onDisk[row.rec.DiskID]) < MaxStoredCopies && index.Check(r, id) == nil {
+				best, least = id, cost
+			}
+		}
+		if best == "" {
+			return nil
+		}
+		ids, r.Beside, partners = append(ids, best), append(r.Beside, best), append(partners, t.disks[best].rec.DiskID)
+	}
+	return ids
+}
+
+// narrow replaces the chosen disks that would exceed the target scatter width, if other disks are not nearly full.
+func (t *tables) narrow(set *schema.CopySetRecord, chosen []string, w placementHints) []string {
+	var partners []string
+	for i := range set.Copies {
+		c := &set.Copies[i]
+		if t.copyMoves[c.CopyID] != nil { // the task has chosen
+			return chosen
+		}
+		if state, _ := t.copyState(c); state == CopyOK {
+			partners = append(partners, c.DiskID)
+		}
+	}
+	for i, id := range chosen {
+		if t.scatter.Excess(set.Wanted(), partners, t.disks[id].rec.DiskID) > 0 {
+			r := t.placementRequest(set, 1, w)
+			r.Beside = append(r.Beside, chosen[:i]...)
+			copy(chosen[i:], t.chooseDisks(t.notFullIndex, r, set.Wanted(), partners, len(chosen)-i, nil))
+			break
+		}
+		partners = append(partners, t.disks[id].rec.DiskID)
+	}
+	return chosen
+}
+
+// widening returns by how much the move of a copy to a disk would exceed the target scatter width.
+func (t *tables) widening(set *schema.CopySetRecord, copyID, to string) int {
+	staying := slices.DeleteFunc(slices.Clone(set.Copies), func(c schema.CopyRecord) bool { return c.CopyID == copyID })
+	return t.scatter.Excess(set.Wanted(), disksOf(staying), t.disks[to].rec.DiskID)
+}
+
+func (t *tables) newCopies(part string, disks []string) (added []schema.CopyRecord) {
+	for _, id := range disks {
+		added = append(added, schema.CopyRecord{CopyID: partid.NewCopy(part), DaemonID: id, DiskID: t.disks[id].rec.DiskID})
+	}
+	return added
+}
+
+// olderDisks returns the disks whose agents take each copy for a whole volume.
+func (t *tables) olderDisks() []string { return slices.Sorted(maps.Keys(t.older)) }

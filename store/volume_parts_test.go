@@ -1,0 +1,163 @@
+package store
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/internal/partid"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// spreadVolume is a served volume in a cluster of its own, whose agents know parts.
+type spreadVolume struct {
+	t     *testing.T
+	s     *Store
+	v     *Volume
+	w     WriterRef
+	disks []ReportDiskRequest
+}
+
+func newSpreadVolume(t *testing.T) *spreadVolume {
+	t.Helper()
+	t.Parallel()
+	s, stop, err := start(own(t, t.TempDir()), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { stop() })
+	c := &spreadVolume{t: t, s: s}
+	c.disks = withDisks(t, c.s, 4)
+	v, r := diskVolume(t, c.s, c.disks[:2]...)
+	c.v, c.w = v, r.Writer
+	if set := c.change(ChangeCopiesRequest{Part: partid.New(), Create: true}); len(set.Parts) > 0 || !strings.Contains(set.NoDisk, "older than 0.9.0") {
+		t.Fatalf("beside older agents: %+v", set)
+	}
+	for i := range c.disks {
+		c.disks[i].ClientLevel = schema.SpreadLevel
+		report(t, c.s, c.disks[i])
+	}
+	return c
+}
+
+func (c *spreadVolume) try(r ChangeCopiesRequest) (*CopySet, error) {
+	r.Writer, r.ClientLevel = c.w, schema.SpreadLevel
+	return c.s.ChangeCopies(c.t.Context(), c.v.VolumeID, r)
+}
+
+func (c *spreadVolume) change(r ChangeCopiesRequest) *CopySet {
+	c.t.Helper()
+	set, err := c.try(r)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return set
+}
+
+func (c *spreadVolume) create() VolumePart {
+	c.t.Helper()
+	all := c.change(ChangeCopiesRequest{Part: partid.New(), Create: true}).Parts
+	return all[len(all)-1]
+}
+
+func (c *spreadVolume) rewrite(edit func(*schema.CopySetRecord)) {
+	c.t.Helper()
+	key := schema.PrefixCopies + c.v.VolumeID
+	rec, _ := recordIn[schema.CopySetRecord](c.t, c.s, key)
+	edit(rec)
+	if _, ok, err := c.s.commit(c.t.Context(), nil, []clientv3.Op{put(key, rec)}); err != nil || !ok {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *spreadVolume) toRemove() (ids []string) {
+	for _, d := range c.disks {
+		ids = append(ids, c.s.view.diskTasks(d.DaemonID, c.s.opts).Remove...)
+	}
+	return ids
+}
+
+func (c *spreadVolume) reportStored(o VolumeCopy) {
+	d := &c.disks[slices.IndexFunc(c.disks, func(d ReportDiskRequest) bool { return d.DiskID == o.DiskID })]
+	d.Copies = append(d.Copies, StoredCopy{CopyID: o.CopyID, VolumeID: o.VolumeID, Bytes: 1})
+	report(c.t, c.s, *d)
+}
+
+func TestPartIsPendingUntilACopyIsComplete(t *testing.T) {
+	c := newSpreadVolume(t)
+	interrupted := c.create()
+	c.reportStored(interrupted.Copies[0])
+	p := c.create()
+	if v, _ := c.s.View().Volume(c.v.VolumeID); !p.Pending || v.Parts != nil || !slices.Equal(c.toRemove(), idsOfCopies(interrupted.Copies[1:])) {
+		t.Errorf("only the empty copy of the first attempt may go: %v, %+v, %+v", c.toRemove(), p, v.Parts)
+	}
+	for name, r := range map[string]ChangeCopiesRequest{
+		"a late request for the first attempt": {Part: interrupted.PartID, Number: interrupted.Number, Complete: idsOfCopies(interrupted.Copies)},
+		"a repeated creation":                  {Part: p.PartID, Create: true},
+		"an unknown part":                      {Part: partid.New(), Add: true},
+	} {
+		if _, err := c.try(r); !errors.Is(err, ErrConflict) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	c.change(ChangeCopiesRequest{Part: p.PartID, Number: p.Number, Complete: idsOfCopies(p.Copies[:1])})
+	v, _ := c.s.View().Volume(c.v.VolumeID)
+	if len(v.Parts) != 2 || v.Copies[0].CopyID != p.Copies[0].CopyID || len(c.s.View().WeakCopies()) != 1 {
+		t.Errorf("the volume must show its degraded part: %+v", v)
+	}
+	if _, err := c.s.ChangeCopies(t.Context(), v.VolumeID, ChangeCopiesRequest{}); !errors.Is(err, ErrInvalid) {
+		t.Errorf("an older reader: %v", err)
+	}
+	if on := c.s.view.volumesOn(p.Copies[0].DaemonID); len(on.last) != 1 {
+		t.Errorf("the disk has the last complete copy of a part: %+v", on)
+	}
+}
+
+func TestRestoredRecordGetsItsPartsBack(t *testing.T) {
+	c := newSpreadVolume(t)
+	reported, named := c.create(), partid.New()
+	c.reportStored(reported.Copies[0])
+	c.rewrite(func(rec *schema.CopySetRecord) {
+		rec.Parts, rec.Copies[0].Complete, rec.Copies[1].Complete = nil, false, false
+	})
+	if _, err := c.try(ChangeCopiesRequest{Part: partid.New(), Create: true}); !errors.Is(err, ErrConflict) {
+		t.Errorf("a new part while the list may be old: %v", err)
+	}
+	set := c.change(ChangeCopiesRequest{})
+	set = c.change(ChangeCopiesRequest{Number: set.Number, Complete: idsOfCopies(set.Copies), Parts: []string{named}, Discover: true})
+	if len(set.Parts) != 2 || len(set.Parts[0].Copies) != 1 || set.Parts[1].PartID != named {
+		t.Fatalf("%+v", set.Parts)
+	}
+	late := reported.Copies[1]
+	c.reportStored(late)
+	if err := c.s.RemoveCopy(t.Context(), late.DaemonID, late.CopyID); !errors.Is(err, ErrConflict) {
+		t.Errorf("the removal of an unlisted copy while its part has no complete copy: %v", err)
+	}
+}
+
+func TestLargestVolumeIsDiscardedInOneTransaction(t *testing.T) {
+	c := newSpreadVolume(t)
+	c.rewrite(func(rec *schema.CopySetRecord) {
+		for range partid.MaxParts - 1 {
+			part := partid.New()
+			for i := range maxCopies {
+				d := c.disks[i%len(c.disks)]
+				rec.Include([]schema.CopyRecord{{CopyID: partid.NewCopy(part), DaemonID: d.DaemonID, DiskID: d.DiskID, Complete: true}})
+			}
+		}
+	})
+	if set := c.change(ChangeCopiesRequest{Part: partid.New(), Create: true}); !strings.Contains(set.NoDisk, "maximum number of parts") {
+		t.Errorf("one more part: %q", set.NoDisk)
+	}
+	cmps, ops, err := c.s.discardAll(t.Context(), c.v.VolumeID)
+	if err == nil {
+		const callers = 50 // operations that a deletion may add
+		_, _, err = c.s.commit(t.Context(), cmps, append(ops, slices.Repeat([]clientv3.Op{clientv3.OpGet(schema.KeyCluster)}, callers)...))
+	}
+	if want := newCopies + (partid.MaxParts-1)*maxCopies; err != nil || len(c.toRemove()) != want {
+		t.Errorf("%d of %d copies are discarded: %v", len(c.toRemove()), want, err)
+	}
+}
