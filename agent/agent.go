@@ -27,13 +27,12 @@ type Agent struct {
 	wanted     *newReplicas
 	api        *apiclient.Client
 	results    results
-	neighbours atomic.Pointer[neighbours] // of the store disk; nil before it is opened
 	recoveries *recoveries
 	trust      *trust
 	watermarks *watermarks
 	reach      *reach
 	scrubs     *scrubber
-	store      *storeDisk // nil for none
+	store      *storeDisks // nil for none
 	tends      *tends
 	monitor    *monitor
 	forgets    string        // why the pool is lost when the machine restarts; empty if it is not known to be
@@ -96,7 +95,7 @@ func (a *Agent) init() error {
 	a.wanted = &newReplicas{a: a, wake: make(chan struct{}, 1)}
 	a.scrubs, a.monitor, a.reach = newScrubber(a), newMonitor(a), newReach(a)
 	a.tends = newTends(a)
-	if a.store, err = newStoreDisk(a); err != nil {
+	if a.store, err = newStoreDisks(a); err != nil {
 		return err
 	}
 	a.metrics.badBlocks = a.lookAtBadBlocks(sysfs)

@@ -28,8 +28,13 @@ func firstStart(o Options) error {
 		}
 		defer ln.Close()
 	}
-	if o.StoreDir == "" || CreatesStore(o.Dir, o.StoreDir) {
-		return nil
+	for _, dir := range o.storeDirs() {
+		if CreatesStore(o.Dir, dir) {
+			continue
+		}
+		if err := examineStore(absolute(dir), &copies.Options{Size: uint64(o.StoreSize)}); err != nil {
+			return err
+		}
 	}
-	return examineStore(absolute(o.StoreDir), &copies.Options{Size: uint64(o.StoreSize)})
+	return nil
 }

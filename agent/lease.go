@@ -56,8 +56,8 @@ func (l *lease) run(ctx context.Context) error {
 		err := l.register(ctx)
 		if err == nil {
 			l.a.metrics.lease.Store(true)
-			if l.a.store != nil {
-				signal(l.a.store.news)
+			for _, d := range l.a.store.each() {
+				signal(d.news)
 			}
 			err = l.renew(ctx)
 			l.a.metrics.lease.Store(false)
@@ -268,8 +268,8 @@ func (l *lease) heartbeat(ctx context.Context) error {
 	l.a.takeTasks(r.Operators)
 	l.a.wanted.want(r.NewReplicas)
 	l.a.reach.others(r.Untried)
-	if l.a.store != nil {
-		l.a.store.audits.heard(r.AuditRound)
+	for _, d := range l.a.store.each() {
+		d.audits.heard(r.AuditRound)
 	}
 	keep, err := l.a.trust.follow(&r.Grants, false)
 	if err != nil {

@@ -107,6 +107,8 @@ type Options struct {
 	// creates one in Dir at its first start; another one must have been formatted. If its file system is not mounted later, or fails, the
 	// agent serves its replicas all the same, and reports what is wrong.
 	StoreDir string
+	// MoreStoreDirs are the folders of further store disks. StoreSize and StoreWeight apply to each disk.
+	MoreStoreDirs []string
 
 	// StoreSize is how many bytes the copies may take; 0 for what the disk's file system has.
 	StoreSize int64

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -25,16 +25,17 @@ var errOpening = errors.New("the agent is reading the disk")
 // storeDisk keeps copies of volumes on a disk, and serves them. Nothing else waits for the disk: one that fails, or is not mounted, is
 // reported and tried again, and the replicas are served all the same.
 type storeDisk struct {
-	a       *Agent
-	dir     string
-	options copies.Options
-	address string                       // at which gateways reach it
-	serving atomic.Pointer[http.Handler] // nil while the disk can't be used
-	removes chan struct{}                // there is something to remove
-	news    chan struct{}                // there is something to report
-	looked  chan struct{}                // closed after the first attempt to open the disk
-	tests   *diskTests                   // of other daemons' disks
-	audits  *audits
+	a          *Agent
+	dir        string
+	options    copies.Options
+	group      *storeDisks
+	neighbours atomic.Pointer[neighbours]   // nil before the disk is opened
+	serving    atomic.Pointer[http.Handler] // nil while the disk can't be used
+	removes    chan struct{}                // there is something to remove
+	news       chan struct{}                // there is something to report
+	looked     chan struct{}                // closed after the first attempt to open the disk
+	tests      *diskTests                   // of other daemons' disks
+	audits     *audits
 
 	descriptions *descriptions
 
@@ -50,13 +51,11 @@ type storeDisk struct {
 	unneeded map[string]bool // copies that the control plane wants to be removed
 }
 
-// newStoreDisk returns nil if the options name no disk, and an error if they name a wrong one.
-func newStoreDisk(a *Agent) (*storeDisk, error) {
-	if a.opts.StoreDir == "" {
-		return nil, nil
-	}
+// newStoreDisk returns an error if the folder can't be meant.
+func newStoreDisk(group *storeDisks, dir string) (*storeDisk, error) {
+	a := group.a
 	d := &storeDisk{
-		a: a, dir: absolute(a.opts.StoreDir), err: errOpening,
+		a: a, group: group, dir: dir, err: errOpening,
 		removes: make(chan struct{}, 1), news: make(chan struct{}, 1), looked: make(chan struct{}),
 	}
 	d.tests, d.audits = newDiskTests(a, d.news), newAudits(a.log, d.now, d.news)
@@ -70,7 +69,7 @@ func newStoreDisk(a *Agent) (*storeDisk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.options = copies.Options{Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Known: d.status.Incarnation, Spare: a.spare, Log: a.logPart}
+	d.options = copies.Options{Peers: peers.find, Daemon: a.id, Size: uint64(a.opts.StoreSize), Known: d.status.Incarnation, Spare: d.spare, Log: a.logPart}
 	if err := d.createFirst(); err != nil {
 		return nil, bad("StoreDir", "%v", err)
 	}
@@ -91,19 +90,6 @@ func (d *storeDisk) createFirst() error {
 		err = os.Rename(unfinished, d.dir)
 	}
 	return errors.Join(err, syncDir(filepath.Dir(d.dir)))
-}
-
-// run serves the disk until ctx ends. The disk is closed after the last request.
-func (d *storeDisk) run(ctx context.Context, ln net.Listener) error {
-	apart, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var wg sync.WaitGroup
-	for _, part := range []func(context.Context){d.watch, d.remove, d.report, d.tests.run, d.audits.run, d.descriptions.run} {
-		wg.Go(func() { part(apart) })
-	}
-	err := d.serve(ctx, ln)
-	stop()
-	wg.Wait()
-	return err
 }
 
 // watch opens the disk, and looks after it until ctx ends.
@@ -176,7 +162,7 @@ func (d *storeDisk) found(s *copies.Status, err error) {
 		d.a.log.Info("the store disk can be used again", "dir", d.dir)
 	case more:
 		d.a.log.Error("objects on the store disk are damaged or missing; the gateways of their volumes replace them", "dir", d.dir, "objects", damaged)
-	case filled:
+	case filled, err == nil && was != nil && len(d.group.all) > 1: // it may have been reported as being read
 	default:
 		return
 	}
@@ -195,17 +181,22 @@ func (d *storeDisk) tellSpeed(rate uint64) {
 
 // open opens the disk and starts to serve and to scrub it.
 func (d *storeDisk) open(ctx context.Context) (*copies.Disk, error) {
-	d.a.findNeighbours()
+	d.findNeighbours()
 	disk, err := copies.Open(d.dir, d.options)
 	if err != nil {
 		return nil, err
 	}
 	s := disk.Status()
+	d.group.opening.Lock()
+	defer d.group.opening.Unlock()
+	if other := d.group.openAs(s.Disk); other != nil {
+		return nil, errors.Join(fmt.Errorf("%s is an image of the disk in %s; empty one of them, and format it with graven store format", d.dir, other.dir), disk.Close())
+	}
 	d.options.Known = s.Incarnation
-	if err := saveDisk(d.a.opts.Dir, d.dir, s.Incarnation); err != nil {
+	if err := saveDisk(d.a.opts.Dir, d.dir, len(d.group.all) == 1, s.Incarnation); err != nil {
 		d.a.log.Warn("can't store the record of the store disk; an older image of it would not be detected", "err", err)
 	}
-	log := d.a.log.With("dir", d.dir, "disk", s.Disk, "addr", d.address, "place", s.Place.Text, "copies", len(disk.Copies()), "free_bytes", s.Free, "size_bytes", s.Size)
+	log := d.a.log.With("dir", d.dir, "disk", s.Disk, "addr", d.group.address, "place", s.Place.Text, "copies", len(disk.Copies()), "free_bytes", s.Free, "size_bytes", s.Size)
 	if log.Info("serving copies of volumes"); s.Volatile() {
 		log.Warn("the store disk is volatile: all copies on it are lost when the machine restarts; give the agent a folder on a disk")
 	}
@@ -247,4 +238,11 @@ func (d *storeDisk) now() *copies.Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.disk
+}
+
+// identity returns the ID of the disk that is open, or was open last.
+func (d *storeDisk) identity() (id string, open bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.status.Disk, d.disk != nil
 }

@@ -260,7 +260,7 @@ func TestOldServerKnowsNoStores(t *testing.T) {
 	desk.mu.Lock()
 	desk.old = false
 	desk.mu.Unlock()
-	signal(a.store.news)
+	signal(a.store.all[0].news)
 	desk.until(t, "a disk", works)
 }
 

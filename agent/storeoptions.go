@@ -34,7 +34,7 @@ func (o *Options) storeDefaults() {
 
 func (o *Options) validateStore() error {
 	if o.StoreDir == "" {
-		for field, set := range map[string]bool{"StoreSize": o.StoreSize != 0, "StoreWeight": o.StoreWeight != nil, "StoreListen": o.StoreListen != "", "StoreAdvertise": o.StoreAdvertise != ""} {
+		for field, set := range map[string]bool{"MoreStoreDirs": len(o.MoreStoreDirs) > 0, "StoreSize": o.StoreSize != 0, "StoreWeight": o.StoreWeight != nil, "StoreListen": o.StoreListen != "", "StoreAdvertise": o.StoreAdvertise != ""} {
 			if set {
 				return bad(field, "can't be set without StoreDir")
 			}
@@ -53,6 +53,27 @@ func (o *Options) validateStore() error {
 	if o.StoreAdvertise != "" {
 		if _, _, err := splitAdvertise("StoreAdvertise", o.StoreAdvertise); err != nil {
 			return err
+		}
+	}
+	return checkStoreDirs(o.storeDirs())
+}
+
+func (o *Options) storeDirs() []string {
+	if o.StoreDir == "" {
+		return nil
+	}
+	return append([]string{o.StoreDir}, o.MoreStoreDirs...)
+}
+
+func checkStoreDirs(dirs []string) error {
+	if len(dirs) > maxStoreDisks {
+		return bad("StoreDir", "names %d folders, and may name %d", len(dirs), maxStoreDisks)
+	}
+	for i, dir := range dirs {
+		for _, other := range dirs[:i] {
+			if resolved(dir) == resolved(other) {
+				return bad("StoreDir", "%s and %s are the same folder; name each disk once", other, dir)
+			}
 		}
 	}
 	return nil

@@ -30,9 +30,7 @@ const (
 // report tells the control plane how the store disk is: after each registration, regularly, and when something has changed. It hands on what
 // the answers ask for.
 func (d *storeDisk) report(ctx context.Context) {
-	select {
-	case <-d.looked:
-	case <-ctx.Done():
+	if !d.group.awaitFirstReport(ctx, d) {
 		return
 	}
 	api, every, said := d.a.api.Apart(), firstReports, ""
@@ -48,7 +46,7 @@ func (d *storeDisk) report(ctx context.Context) {
 			}
 			next, said = every, ""
 			d.unneed(tasks.Remove)
-			d.a.tends.asked(tasks.Tend)
+			d.group.answered(d, tasks)
 			d.tests.asked(tasks.Test)
 			d.audits.asked(tasks.Audit)
 			d.descriptions.asked(tasks.Describe)
@@ -99,9 +97,12 @@ func (d *storeDisk) state() openapi.ReportStoreRequest {
 	d.toldFree = s.Free
 	d.mu.Unlock()
 	out := openapi.ReportStoreRequest{
-		Incarnation: int64(d.a.Incarnation()), Address: d.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
+		Incarnation: int64(d.a.Incarnation()), Address: d.group.address, Dir: cut(d.dir, maxStoreDir), Place: cut(s.Place.Text, maxPlace), Volatile: s.Volatile(),
 		Untested: d.a.opts.AdvertiseUntried, ClientLevel: release.ClientLevel, Audits: true, Describes: true, SlowBytesPerSecond: int64(s.SlowRate), FewInodes: s.FewInodes, Weight: d.a.opts.StoreWeight,
 		DiskID: cmp.Or(s.Disk, noDisk(d.a.id)), SizeBytes: int64(s.Size), UsedBytes: int64(s.Used), FreeBytes: steady(int64(s.Free)),
+	}
+	if out.Several = len(d.group.all) > 1; out.Several && (s.Disk == "" || cmp.Or(d.group.openAs(s.Disk), d) != d) { // its former disk may be in another folder now
+		out.DiskID = noDisk(d.a.id + ":" + d.dir)
 	}
 	if err != nil {
 		out.Error = cut(err.Error(), maxDiskError)

@@ -15,7 +15,7 @@ import (
 	"github.com/gravenio/graven/rdmaio/tcp"
 )
 
-// maxGateways is how many connections to the store disk are open at a time; more wait to be accepted.
+// maxGateways is how many connections for each store disk are open at a time; more wait to be accepted.
 const maxGateways = 2048
 
 // listenForGateways listens for clients of the store disk.
@@ -24,7 +24,7 @@ func (a *Agent) listenForGateways() (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	ln = netutil.LimitListener(ln, maxGateways)
+	ln = netutil.LimitListener(ln, maxGateways*len(a.store.all))
 	if a.opts.TLS != nil {
 		ln = tls.NewListener(ln, tcp.ServerTLS(a.opts.TLS))
 	}
@@ -32,14 +32,14 @@ func (a *Agent) listenForGateways() (net.Listener, error) {
 }
 
 // serve serves HTTP on ln until ctx ends, and then lets running requests end.
-func (d *storeDisk) serve(ctx context.Context, ln net.Listener) error {
+func (s *storeDisks) serve(ctx context.Context, ln net.Listener) error {
 	srv := &http.Server{
-		Handler: d, ReadHeaderTimeout: readTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaders, ErrorLog: httplog.New(d.a.log),
+		Handler: s, ReadHeaderTimeout: readTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaders, ErrorLog: httplog.New(s.a.log),
 	}
 	ended := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(ended)
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), d.a.opts.LeaveTimeout/2)
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.a.opts.LeaveTimeout/2)
 		defer cancel()
 		if srv.Shutdown(last) != nil {
 			_ = srv.Close() // cuts off what still runs

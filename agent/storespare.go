@@ -16,9 +16,9 @@ const shared = 10 << 30
 
 // spare returns how many free bytes of the store disk's file system copies of volumes must not take. If the pool is there too, its file will
 // still grow to its full size.
-func (a *Agent) spare() uint64 {
-	dir := absolute(a.opts.StoreDir)
-	n := a.neighbours.Load()
+func (d *storeDisk) spare() uint64 {
+	a, dir := d.a, d.dir
+	n := d.neighbours.Load()
 	if n == nil {
 		return 0
 	}
@@ -42,12 +42,12 @@ type neighbours struct {
 }
 
 // findNeighbours looks at what is mounted now. A file's device number is no guide: each Btrfs subvolume and ZFS dataset has its own.
-func (a *Agent) findNeighbours() {
+func (d *storeDisk) findNeighbours() {
 	mounts, err := mountinfo.GetMounts(nil)
 	if err != nil { // one file system, for all that is known
 		mounts = []*mountinfo.Info{{Mountpoint: "/", Root: "/"}}
 	}
-	a.neighbours.Store(new(neighboursIn(mounts, resolved(a.opts.StoreDir), resolved(a.opts.poolPath()))))
+	d.neighbours.Store(new(neighboursIn(mounts, resolved(d.dir), resolved(d.a.opts.poolPath()))))
 }
 
 // resolved returns an absolute path without symbolic links, as far as it exists.

@@ -127,8 +127,9 @@ func TestThinPoolStaysThin(t *testing.T) {
 		if self := a.pool.Identity(); self.Size != poolSize || (self.ThinSize > 0) != (i > 0) {
 			t.Errorf("start %d: the pool is %+v", i, self)
 		}
-		a.neighbours.Store(&neighbours{pool: true})
-		if spare := a.spare(); spare > poolSize || spare < poolSize/2 {
+		d := &storeDisk{a: a}
+		d.neighbours.Store(&neighbours{pool: true})
+		if spare := d.spare(); spare > poolSize || spare < poolSize/2 {
 			t.Errorf("start %d: the store disk leaves %d bytes", i, spare)
 		}
 		if err := a.Close(); err != nil {

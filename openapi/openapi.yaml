@@ -417,6 +417,43 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/daemons/{daemon_id}/disks/{number}:
+    parameters:
+      - $ref: '#/components/parameters/DaemonRef'
+      - name: number
+        in: path
+        required: true
+        description: The number of the store disk; 1 if the daemon has only one.
+        schema: {$ref: '#/components/schemas/DiskNumber'}
+    put:
+      operationId: drainDisk
+      x-roles: [admin]
+      tags: [daemons]
+      summary: Begin or end the drain of one store disk
+      description: A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/DrainDiskRequest'}
+      responses: &diskChanged
+        '204':
+          description: Done.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: An API server is older than 0.9.0, or the disk that is to be forgotten is in use.
+          x-problem-types: [conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: forgetDisk
+      x-roles: [admin]
+      tags: [daemons]
+      summary: Remove a former store disk from the cluster's list
+      description: No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+      responses: *diskChanged
   /v1/placements:
     get:
       operationId: getPlacement
@@ -3716,6 +3753,8 @@ components:
         copy_id:
           type: string
           description: The copy that moves away from `daemon_id`.
+        from_disk: {type: integer, description: 'The number of the disk that the copy leaves, unless it is 1.'}
+        to_disk: {type: integer, description: 'The number of the disk that gets the copy, unless it is 1.'}
         waits_for:
           type: string
           description: Why a planned task has not started yet, as text.
@@ -4333,6 +4372,27 @@ components:
           x-go-type-skip-optional-pointer: false
           description: Since when the daemon is down; null while it has a valid lease.
         store: {$ref: '#/components/schemas/DaemonStore'}
+        disks:
+          type: array
+          description: Its store disks, if it has several. `store` then has their sums, and the other members of the first disk that works.
+          items: {$ref: '#/components/schemas/DaemonStore'}
+    DiskNumber:
+      type: integer
+      description: Tells the store disks of a daemon apart; absent if the daemon has only one.
+      minimum: 1
+      maximum: 64
+      example: 2
+    DiskRef:
+      type: string
+      description: An ID, or a store disk as `DAEMON:NUMBER`.
+      pattern: '^[a-z0-9][a-z0-9._-]{0,62}(:[0-9]{1,2})?$'
+    DrainDiskRequest:
+      type: object
+      required: [draining]
+      additionalProperties: false
+      properties:
+        draining: {type: boolean, description: False ends the drain.}
+      example: {draining: true}
     DaemonStore:
       type: object
       description: The disk that a daemon offers for copies of volumes, as last reported.
@@ -4340,6 +4400,8 @@ components:
       required: [disk_id, size_bytes, used_bytes, free_bytes, copy_count, damaged_count, reported_at]
       properties:
         disk_id: {$ref: '#/components/schemas/UUID'}
+        number: {$ref: '#/components/schemas/DiskNumber'}
+        draining: {type: boolean, description: Its copies are to move to other disks.}
         address: &storeAddress
           type: string
           description: Host and port at which gateways reach it.
@@ -4441,6 +4503,7 @@ components:
           description: The daemon audits copies when an answer asks for it. Daemons of older releases don't.
         weight: *storeWeight
         client_level: {$ref: '#/components/schemas/ClientLevel'}
+        several: {type: boolean, description: 'The daemon has other disks, too, each with its own reports.'}
         few_inodes:
           type: boolean
           description: The file system has so few free inodes that they limit `free_bytes`.
@@ -4572,6 +4635,7 @@ components:
       type: object
       required: [remove, tend, report_every_seconds]
       properties:
+        several_disks: {type: boolean, description: 'All API servers know several disks for a daemon. Until then, it reports only one.'}
         remove:
           type: array
           description: Copies that are no longer needed. The daemon removes them with all their objects.
@@ -5330,6 +5394,7 @@ components:
         volume_id: {$ref: '#/components/schemas/UUID'}
         daemon_id: {$ref: '#/components/schemas/ID'}
         disk_id: {$ref: '#/components/schemas/UUID'}
+        disk_number: {$ref: '#/components/schemas/DiskNumber'}
         complete:
           type: boolean
           description: Whether it has got everything that the volume needs. `damaged` and `missing` count what it has lost since.
@@ -5691,13 +5756,13 @@ components:
       additionalProperties: false
       properties:
         from:
-          description: The ID of the copy, or of its daemon.
+          description: The ID of the copy, its daemon, or its disk.
           allOf:
-            - $ref: '#/components/schemas/ID'
+            - $ref: '#/components/schemas/DiskRef'
         to:
-          description: The daemon that gets the copy. By default, the server chooses it.
+          description: The daemon or the disk that gets the copy. By default, the server chooses it.
           allOf:
-            - $ref: '#/components/schemas/ID'
+            - $ref: '#/components/schemas/DiskRef'
       example: {from: d2, to: d4}
     ReconcileVolumeRequest:
       type: object

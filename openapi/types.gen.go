@@ -1685,6 +1685,9 @@ type Daemon struct {
 	// Example: d1
 	DaemonID ID `json:"daemon_id"`
 
+	// Disks Its store disks, if it has several. `store` then has their sums, and the other members of the first disk that works.
+	Disks []DaemonStore `json:"disks,omitempty,omitzero"`
+
 	// DownSince Since when the daemon is down; null while it has a valid lease.
 	DownSince  *time.Time  `json:"down_since"`
 	FlushModes []FlushMode `json:"flush_modes"`
@@ -1793,11 +1796,19 @@ type DaemonStore struct {
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	DiskID UUID `json:"disk_id"`
 
+	// Draining Its copies are to move to other disks.
+	Draining bool `json:"draining,omitempty,omitzero"`
+
 	// Error Why nothing can be stored there at present; absent if it can.
 	Error string `json:"error,omitempty,omitzero"`
 
 	// FreeBytes What can still be stored.
 	FreeBytes int64 `json:"free_bytes"`
+
+	// Number Tells the store disks of a daemon apart; absent if the daemon has only one.
+	//
+	// Example: 2
+	Number DiskNumber `json:"number,omitempty,omitzero"`
 
 	// Place What kind of file system it is on.
 	Place string `json:"place,omitempty,omitzero"`
@@ -1845,6 +1856,20 @@ type Difference struct {
 
 // DifferenceKind defines model for DifferenceKind.
 type DifferenceKind string
+
+// DiskNumber Tells the store disks of a daemon apart; absent if the daemon has only one.
+//
+// Example: 2
+type DiskNumber = int
+
+// DiskRef An ID, or a store disk as `DAEMON:NUMBER`.
+type DiskRef = string
+
+// DrainDiskRequest Example: {"draining":true}
+type DrainDiskRequest struct {
+	// Draining False ends the drain.
+	Draining bool `json:"draining"`
+}
 
 // Endpoint A replica and where to reach it.
 type Endpoint struct {
@@ -2859,11 +2884,11 @@ type Media string
 
 // MoveCopyRequest Example: {"from":"d2","to":"d4"}
 type MoveCopyRequest struct {
-	// From The ID of the copy, or of its daemon.
-	From ID `json:"from"`
+	// From The ID of the copy, its daemon, or its disk.
+	From DiskRef `json:"from"`
 
-	// To The daemon that gets the copy. By default, the server chooses it.
-	To ID `json:"to,omitempty,omitzero"`
+	// To The daemon or the disk that gets the copy. By default, the server chooses it.
+	To DiskRef `json:"to,omitempty,omitzero"`
 }
 
 // NewOperatorLimits The `OperatorLimits` of a request, which take no other members.
@@ -3182,8 +3207,11 @@ type OperatorStatus struct {
 	EndedAt  time.Time `json:"ended_at,omitempty,omitzero"`
 
 	// Error The last error, as text.
-	Error string          `json:"error,omitempty,omitzero"`
-	Kind  OperatorPurpose `json:"kind"`
+	Error string `json:"error,omitempty,omitzero"`
+
+	// FromDisk The number of the disk that the copy leaves, unless it is 1.
+	FromDisk int             `json:"from_disk,omitempty,omitzero"`
+	Kind     OperatorPurpose `json:"kind"`
 
 	// LearnerID The new replica, once a replacement has started.
 	LearnerID string `json:"learner_id,omitempty,omitzero"`
@@ -3205,6 +3233,9 @@ type OperatorStatus struct {
 
 	// To The daemon of the new replica or copy.
 	To string `json:"to,omitempty,omitzero"`
+
+	// ToDisk The number of the disk that gets the copy, unless it is 1.
+	ToDisk int `json:"to_disk,omitempty,omitzero"`
 
 	// Volume Its name when the task started.
 	Volume string `json:"volume,omitempty,omitzero"`
@@ -3805,6 +3836,9 @@ type ReportStoreRequest struct {
 	// Place What kind of file system it is on.
 	Place string `json:"place,omitempty,omitzero"`
 
+	// Several The daemon has other disks, too, each with its own reports.
+	Several bool `json:"several,omitempty,omitzero"`
+
 	// SizeBytes What copies may take in all.
 	SizeBytes int64 `json:"size_bytes"`
 
@@ -4302,6 +4336,9 @@ type StoreTasks struct {
 	Remove             []UUID  `json:"remove"`
 	ReportEverySeconds float64 `json:"report_every_seconds"`
 
+	// SeveralDisks All API servers know several disks for a daemon. Until then, it reports only one.
+	SeveralDisks bool `json:"several_disks,omitempty,omitzero"`
+
 	// Tend Idle volumes whose copies need repair. The daemon keeps each volume open until its copies are complete, and yields to any client. A volume
 	// that was deleted before its clones has no log to open.
 	Tend []UUID `json:"tend"`
@@ -4595,6 +4632,11 @@ type VolumeCopy struct {
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	DiskID UUID `json:"disk_id"`
+
+	// DiskNumber Tells the store disks of a daemon apart; absent if the daemon has only one.
+	//
+	// Example: 2
+	DiskNumber DiskNumber `json:"disk_number,omitempty,omitzero"`
 
 	// Missing How many objects the volume needs that the copy lacks, at least, as the daemon's last audit has found. `damaged` counts them, too.
 	Missing int32 `json:"missing,omitempty,omitzero"`
@@ -5422,6 +5464,9 @@ type MoveVolumeStoreParams struct {
 
 // RegisterDaemonJSONRequestBody defines body for RegisterDaemon for application/json ContentType.
 type RegisterDaemonJSONRequestBody = RegisterRequest
+
+// DrainDiskJSONRequestBody defines body for DrainDisk for application/json ContentType.
+type DrainDiskJSONRequestBody = DrainDiskRequest
 
 // HeartbeatDaemonJSONRequestBody defines body for HeartbeatDaemon for application/json ContentType.
 type HeartbeatDaemonJSONRequestBody = HeartbeatRequest

@@ -178,7 +178,7 @@ func daemonAlarms(d *store.Daemon) []alarm {
 	if n := len(d.Quarantined); n > 0 {
 		add(openapi.AlarmQuarantine, "daemon %s has %d quarantined replicas (%d bytes): they match no log's record and are not served; `graven store ls` lists volumes that etcd has lost, and `graven volume adopt` takes them back; export the records that you need, then remove the replicas with `graven pool remove`", d.DaemonID, n, d.QuarantinedBytes)
 	}
-	return slices.Concat(out, diskAlarms(d), slowDiskAlarm(d))
+	return append(out, diskAlarms(d)...)
 }
 
 func since(t time.Time) string {

@@ -22,7 +22,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 		unreachable = append(unreachable, store.UnreachableDisk{DaemonID: u.DaemonID, Address: u.Address, Error: u.Error})
 	}
 	got, err := s.store.ReportDisk(ctx, store.ReportDiskRequest{
-		DaemonID: r.DaemonID, Incarnation: uint64(b.Incarnation), Copies: copies, Unreachable: unreachable,
+		DaemonID: r.DaemonID, Incarnation: uint64(b.Incarnation), Copies: copies, Unreachable: unreachable, Several: b.Several,
 		Disk: store.Disk{
 			DiskID: b.DiskID, Address: b.Address, Dir: b.Dir, Place: b.Place, Volatile: b.Volatile, Untested: b.Untested, Audits: b.Audits, ClientLevel: int(b.ClientLevel),
 			SizeBytes: b.SizeBytes, UsedBytes: b.UsedBytes, FreeBytes: b.FreeBytes, Error: b.Error,
@@ -42,7 +42,7 @@ func (s *Server) ReportStore(ctx context.Context, r openapi.ReportStoreRequestOb
 	}
 	return openapi.ReportStore200JSONResponse{
 		Remove: convert[string](got.Remove), Tend: convert[string](got.Tend), Test: test, Audit: audit, ReportEverySeconds: got.ReportEvery.Seconds(),
-		Describe: s.toDescribe(b),
+		Describe: s.toDescribe(b), SeveralDisks: got.SeveralDisks,
 	}, nil
 }
 
@@ -93,7 +93,7 @@ func volumeCopies(cs []store.VolumeCopy) []openapi.VolumeCopy {
 		out[i] = openapi.VolumeCopy{
 			CopyID: c.CopyID, VolumeID: c.VolumeID, DaemonID: c.DaemonID, DiskID: c.DiskID, Complete: c.Complete,
 			State: openapi.VolumeCopyState(c.State), AwaySeconds: c.Away.Seconds(), Bytes: c.Bytes, Damaged: int32(c.Damaged),
-			Missing: int32(c.Missing), Address: c.Address, Dir: c.Dir, Retired: c.Retired,
+			Missing: int32(c.Missing), Address: c.Address, Dir: c.Dir, Retired: c.Retired, DiskNumber: c.DiskNumber,
 		}
 	}
 	return out
@@ -105,33 +105,6 @@ func (s *Server) RemoveStoredCopy(ctx context.Context, r openapi.RemoveStoredCop
 		return nil, err
 	}
 	return openapi.RemoveStoredCopy204Response{}, nil
-}
-
-// shownUnlisted is how many copies that no volume lists are shown of a daemon.
-const shownUnlisted = 100
-
-func daemonStore(d *store.DaemonDisk) *openapi.DaemonStore {
-	if d == nil {
-		return nil
-	}
-	var unlisted []openapi.UnlistedCopy
-	var bytes int64
-	for _, c := range d.Unlisted {
-		bytes += c.Bytes
-		if len(unlisted) < shownUnlisted {
-			unlisted = append(unlisted, openapi.UnlistedCopy{CopyID: c.CopyID, VolumeID: c.VolumeID, Bytes: c.Bytes})
-		}
-	}
-	var weight *float64
-	if d.Weight != 0 || d.ZeroWeight {
-		weight = &d.Weight
-	}
-	return &openapi.DaemonStore{
-		Unlisted: unlisted, UnlistedCount: int32(len(d.Unlisted)), UnlistedBytes: bytes,
-		DiskID: d.DiskID, Address: d.Address, Dir: d.Dir, Place: d.Place, Volatile: d.Volatile, Weight: weight,
-		SizeBytes: d.SizeBytes, UsedBytes: d.UsedBytes, FreeBytes: d.FreeBytes, Error: d.Error, Unreachable: d.Unreachable,
-		CopyCount: int32(d.Copies), VolumeCount: int32(d.Volumes), DamagedCount: int32(d.Damaged), ReportedAt: d.ReportedAt.UTC(),
-	}
 }
 
 // defaultStore returns where clients create volumes when the user names no store.

@@ -81,7 +81,7 @@ func (in *incident) isAboutStore() bool {
 func (in *incident) describe(out *openapi.Incident) (since time.Time) {
 	first, one, many := in.own[0], in.rules.one, in.rules.many
 	if first.Kind == openapi.AlarmStoreDisk && first.place == failedDisk {
-		one, many = "the disk for volumes of daemon {daemon} has failed", "the disks for volumes of {n} daemons have failed"
+		one, many = "the disk for volumes of daemon {daemon} has failed", "{n} disks for volumes have failed"
 	} else {
 		out.Where = first.place
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/go-chi/chi/v5"
+
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/openapi/volumeops"
 	"github.com/gravenio/graven/web"
@@ -54,6 +55,8 @@ func (s *Server) newRouter() *chi.Mux {
 	r.Post("/v1/volumes/{volume}/report", api.ReportVolume)
 	r.Post("/v1/volumes/{volume}/copies", api.ChangeCopies)
 	r.Post("/v1/volumes/{volume}/copies/move", volumeAPI.MoveCopy)
+	r.Put("/v1/daemons/{daemon_id}/disks/{number}", volumeAPI.DrainDisk)
+	r.Delete("/v1/daemons/{daemon_id}/disks/{number}", volumeAPI.ForgetDisk)
 	r.Put("/v1/volumes/{volume}/copies/policy", volumeAPI.SetCopyPolicy)
 	r.Post("/v1/volumes/{volume}/move", api.MoveVolume)
 	r.Post("/v1/volumes/{volume}/arrived", api.VolumeArrived)

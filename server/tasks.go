@@ -28,7 +28,7 @@ func (s *Server) ListOperators(_ context.Context, r openapi.ListOperatorsRequest
 func taskMatches(o *store.Operator, p *openapi.ListOperatorsParams) bool {
 	return (p.State == nil || string(*p.State) == string(o.State)) &&
 		(p.Kind == nil || string(*p.Kind) == string(o.Kind)) &&
-		(p.Daemon == nil || *p.Daemon == o.DaemonID || *p.Daemon == o.To) &&
+		(p.Daemon == nil || isOn(*p.Daemon, o.DaemonID) || isOn(*p.Daemon, o.To)) &&
 		(p.Log == nil || *p.Log == o.LogID || *p.Log == o.LogName)
 }
 
@@ -104,11 +104,13 @@ func (s *Server) SetOperatorLimits(ctx context.Context, r openapi.SetOperatorLim
 }
 
 func operator(o *store.Operator) openapi.OperatorStatus {
+	from, fromDisk := taskDisk(o.DaemonID)
+	to, toDisk := taskDisk(o.To)
 	return openapi.OperatorStatus{
 		OperatorID: o.OperatorID, Kind: openapi.OperatorPurpose(o.Kind), State: openapi.OperatorState(o.State),
 		Reason: openapi.OperatorStatusReason(o.Reason), LogID: o.LogID, LogName: o.LogName, ReplicaID: o.ReplicaID,
-		DaemonID: o.DaemonID, LearnerID: o.LearnerID, To: o.To, WaitsFor: o.WaitsFor, Error: o.Error, Attempts: o.Attempts,
-		VolumeID: o.VolumeID, Volume: o.Volume, CopyID: o.CopyID,
+		DaemonID: from, LearnerID: o.LearnerID, To: to, WaitsFor: o.WaitsFor, Error: o.Error, Attempts: o.Attempts,
+		VolumeID: o.VolumeID, Volume: o.Volume, CopyID: o.CopyID, FromDisk: fromDisk, ToDisk: toDisk,
 		CreatedAt: o.CreatedAt.UTC(), StartedAt: o.StartedAt.UTC(), EndedAt: o.EndedAt.UTC(),
 	}
 }

@@ -32,6 +32,7 @@ func bodies(w openapi.OpenedLog, setVersion int64) map[string]string {
 		"reportVolume":     strings.TrimSuffix(writerRef(w), "}") + `,"used_bytes":0,"stored_bytes":0,"unstored_bytes":0}`,
 		"reconcileVolume":  `{}`,
 		"setCopyPolicy":    `{"copies":3}`,
+		"drainDisk":        `{"draining":true}`,
 		"moveCopy":         `{"from":"d1"}`,
 		"claimTransfer":    `{}`,
 		"uploadVolume":     `an image`,

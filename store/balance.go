@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/store/internal/balance"
+	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
 
@@ -89,4 +90,9 @@ func (l *logRow) isUndisturbedByMove() bool {
 		return !l.writer.rec.Recovering
 	}
 	return l.rec.ClosedEpoch == l.rec.Epoch && l.rec.CapacityBytes <= agentsLoad
+}
+
+// hasOlderWriter reports whether a client older than 0.9.0 has the log open. The log may be nil.
+func (l *logRow) hasOlderWriter() bool {
+	return l != nil && l.writer != nil && l.rec.WriterLevel < schema.SpreadLevel
 }

@@ -27,12 +27,12 @@ func (t *tables) diskBins() (bins []balance.Bin) {
 		}
 	}
 	for id, row := range t.disks {
-		d, disk := t.daemons[id], &row.rec.Disk
-		if !t.offers(id) || d.rec == nil || d.rec.Draining || disk.Error != "" || disk.ZeroWeight || disk.UsedBytes+disk.FreeBytes == 0 {
+		d, disk := t.daemons[daemonOfDisk(id)], &row.rec.Disk
+		if !t.offers(id) || d.rec == nil || row.placeable.Draining || disk.Error != "" || disk.ZeroWeight || disk.UsedBytes+disk.FreeBytes == 0 {
 			continue
 		}
 		used := row.stored + row.incoming + change[id]
-		for copyID := range t.unneeded[id] {
+		for copyID := range t.unneeded[daemonOfDisk(id)] {
 			if c := row.copies[copyID]; c != nil {
 				used -= c.Bytes
 			}
@@ -44,7 +44,7 @@ func (t *tables) diskBins() (bins []balance.Bin) {
 	return bins
 }
 
-// rebuildingDisks returns the daemons whose disks a rebuild reads or writes.
+// rebuildingDisks returns the disks that a rebuild reads or writes.
 func (t *tables) rebuildingDisks() map[string]bool {
 	busy := map[string]bool{}
 	for diskID, ids := range t.rebuilding {
@@ -61,7 +61,7 @@ func (t *tables) rebuildingDisks() map[string]bool {
 	return busy
 }
 
-// holdersOf returns the daemon of each copy.
+// holdersOf returns the name of the disk of each copy.
 func (t *tables) holdersOf(set *schema.CopySetRecord) []string {
 	ids := make([]string, len(set.Copies))
 	for i := range set.Copies {
@@ -75,8 +75,8 @@ const wideningCost = 16
 
 // movableCopies returns the copies that the balancer may take from a daemon's disk. A copy whose move has failed or was
 // cancelled stays as long as that task is listed.
-func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
-	row, unreachable := t.disks[daemonID], t.unreachableDisks()
+func (t *tables) movableCopies(on string) (items []balance.Item) {
+	row, unreachable := t.disks[on], t.unreachableDisks()
 	for _, c := range row.rec.Copies {
 		set, l := t.setOf(c.VolumeID, c.CopyID), t.logOfVolume(c.VolumeID)
 		if set == nil || set.Find(c.CopyID) == nil || t.tasks[copyMoveID(c.CopyID)] != nil || t.whyImmovable(c.VolumeID, set) != "" || l != nil && !l.isUndisturbedByMove() {
@@ -86,10 +86,10 @@ func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
 		items = append(items, balance.Item{
 			ID: c.CopyID, Owner: c.VolumeID, Bytes: c.Bytes, Partners: r.Beside,
 			Cost: func(to string) (int, bool) {
-				if !t.takesMovedCopy(to, r) {
+				if !t.takesMovedCopy(to, displacing(r, on, to)) || daemonOfDisk(on) == daemonOfDisk(to) && l.hasOlderWriter() {
 					return 0, false
 				}
-				return wideningCost*t.widening(set, c.CopyID, to) + t.affinity(l, daemonID) - t.affinity(l, to), true
+				return wideningCost*t.widening(set, c.CopyID, to) + t.affinity(l, on) - t.affinity(l, to), true
 			},
 		})
 	}
@@ -97,8 +97,8 @@ func (t *tables) movableCopies(daemonID string) (items []balance.Item) {
 }
 
 // takesMovedCopy reports whether a disk can take a copy that does not have to move.
-func (t *tables) takesMovedCopy(daemonID string, r placement.Request) bool {
-	return t.notFullIndex.Check(r, daemonID) == nil && t.disks[daemonID].rec.SlowRate == 0
+func (t *tables) takesMovedCopy(on string, r placement.Request) bool {
+	return t.notFullIndex.Check(r, on) == nil && t.disks[on].rec.SlowRate == 0
 }
 
 // logOfVolume returns nil for a deleted volume.
@@ -111,14 +111,14 @@ func (t *tables) logOfVolume(id string) *logRow {
 
 // affinity rates a daemon's disk for the volume of a log, which may be nil. The gateway reads a copy on its own host
 // without the network, and sends no data to a host that has a replica of the log.
-func (t *tables) affinity(l *logRow, daemonID string) (n int) {
+func (t *tables) affinity(l *logRow, on string) (n int) {
 	if l == nil {
 		return 0
 	}
-	if l.writer != nil && l.writer.rec.Host == t.hostOf(daemonID) {
+	if l.writer != nil && l.writer.rec.Host == t.hostOf(on) {
 		n += 4
 	}
-	if l.rec.Member(daemonID) != nil {
+	if l.rec.Member(daemonOfDisk(on)) != nil {
 		n++
 	}
 	return n

@@ -94,8 +94,9 @@ func (t *tables) attract(a *balance.Attraction, s stay, set *schema.CopySetRecor
 	return balance.Move{}, false
 }
 
-// hostOf returns a daemon's host. A daemon without that label counts as a host of its own.
-func (t *tables) hostOf(daemonID string) string {
+// hostOf returns the host of a disk or a daemon. A daemon without that label counts as a host of its own.
+func (t *tables) hostOf(disk string) string {
+	daemonID := daemonOfDisk(disk)
 	if d := t.daemons[daemonID]; d != nil && d.rec != nil && d.rec.Labels["host"] != "" {
 		return d.rec.Labels["host"]
 	}

@@ -65,18 +65,18 @@ func (v *View) requestedMove(vol *volumeEntries, from, to string) (m balance.Mov
 		return m, nil, &messageError{ErrConflict, fmt.Sprintf("volume %s has no copies on the cluster's own disks; `graven volume move` changes its store", name)}
 	}
 	holders := t.holdersOf(set)
-	i := max(slices.Index(holders, from), slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.CopyID == from }))
+	i := max(t.indexOfDisk(holders, from), slices.IndexFunc(set.Copies, func(c schema.CopyRecord) bool { return c.CopyID == from }))
 	if i < 0 {
 		return m, nil, invalid("from", "must be a daemon with a copy of volume %s (%s), not %q", name, listNames(t.holdersOfVolume(vol.id)), clip(from))
 	}
 	m = balance.Move{Item: set.Copies[i].CopyID, Owner: vol.id, From: holders[i], Reason: ReasonRequested}
-	if o := t.copyMoves[m.Item]; o != nil && (to == "" || to == o.To) {
+	if o := t.copyMoves[m.Item]; o != nil && (to == "" || slices.Contains(t.disksNamed(to), o.To)) {
 		return m, new(o.Operator), nil
 	}
 	if why := t.whyImmovable(vol.id, set); why != "" {
 		return m, nil, &messageError{ErrConflict, fmt.Sprintf("no copy of volume %s can move now: %s; see `graven volume show %s`", name, why, name)}
 	}
-	m.To, err = t.moveTarget(set, to)
+	m.To, err = t.moveTarget(set, m.From, to)
 	return m, nil, err
 }
 
@@ -86,11 +86,11 @@ func (t *tables) setToMove(volumeID, from, to string) *schema.CopySetRecord {
 	best, most := t.sets[volumeID], int64(-1)
 	for _, set := range t.setsOf(volumeID) {
 		holders, bytes := t.holdersOf(set), t.largest(set)+1
-		i := slices.Index(holders, from)
+		i := t.indexOfDisk(holders, from)
 		if set.Find(from) != nil || i >= 0 && t.copyMoves[set.Copies[i].CopyID] != nil {
 			return set
 		}
-		if slices.Contains(holders, to) {
+		if t.indexOfDisk(holders, to) >= 0 {
 			bytes = 0
 		}
 		if i >= 0 && bytes > most {
@@ -100,8 +100,13 @@ func (t *tables) setToMove(volumeID, from, to string) *schema.CopySetRecord {
 	return best
 }
 
-// moveTarget checks the daemon that a user has named, or chooses a daemon.
-func (t *tables) moveTarget(set *schema.CopySetRecord, to string) (string, error) {
+// indexOfDisk returns the index of the first disk that a user's text names, or -1.
+func (t *tables) indexOfDisk(names []string, text string) int {
+	return slices.IndexFunc(names, func(name string) bool { return slices.Contains(t.disksNamed(text), name) })
+}
+
+// moveTarget checks the daemon or the disk that a user has named, or chooses a disk.
+func (t *tables) moveTarget(set *schema.CopySetRecord, from, to string) (string, error) {
 	if to == "" {
 		ids, err := t.place(set, 1, placementHints{})
 		if err != nil {
@@ -109,11 +114,11 @@ func (t *tables) moveTarget(set *schema.CopySetRecord, to string) (string, error
 		}
 		return ids[0], nil
 	}
-	err := t.diskIndex.Check(t.placementRequest(set, 1, placementHints{}), to)
+	name, err := t.roomiest(t.diskIndex, t.placementRequest(set, 1, placementHints{}), from, t.disksNamed(to))
 	if e, ok := errors.AsType[*placement.RefusedError](err); ok {
 		return "", &messageError{ErrConflict, fmt.Sprintf("daemon %s can't take the copy: %s; see `graven daemon ls`", clip(to), diskRefusal(e))}
 	}
-	return to, err
+	return name, err
 }
 
 // diskRefusal says what a placement rule means for a store disk.
@@ -171,7 +176,7 @@ func (t *tables) whyImmovable(volumeID string, set *schema.CopySetRecord) string
 
 // whyUnhealthy says why a copy needs a repair or has to leave its disk anyway; "" if not.
 func (t *tables) whyUnhealthy(volumeID string, set *schema.CopySetRecord, c *schema.CopyRecord) string {
-	state, daemonID := t.copyState(c)
+	state, on := t.copyState(c)
 	isNew := set.CompleteCopies() == 0 && t.reported(c).Bytes == 0 && t.retired[volumeID] == nil
 	switch {
 	case state != CopyOK && (state != CopyDraining || t.copyMoves[c.CopyID] == nil):
@@ -182,7 +187,7 @@ func (t *tables) whyUnhealthy(volumeID string, set *schema.CopySetRecord, c *sch
 	default:
 		return ""
 	}
-	return fmt.Sprintf("the copy on %s is %s", daemonID, state)
+	return fmt.Sprintf("the copy on %s is %s", on, state)
 }
 
 // startCopyMove records the task of a move if the comparisons hold, and otherwise returns nil.
@@ -201,7 +206,7 @@ func (s *Store) startCopyMove(ctx context.Context, m balance.Move, cmps []client
 		return nil, err
 	}
 	entry, err := s.journalOp(ctx, signed(ctx, JournalEntry{
-		Kind: JournalVolumeCopies, Volume: rec.Volume, DaemonID: m.From, Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", m.Reason, m.From, m.Item, m.To),
+		Kind: JournalVolumeCopies, Volume: rec.Volume, DaemonID: daemonOfDisk(m.From), Detail: fmt.Sprintf("moving (%s): from %s (copy %.8s) to %s", m.Reason, m.From, m.Item, m.To),
 	}))
 	if err != nil {
 		return nil, err

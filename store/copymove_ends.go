@@ -74,7 +74,8 @@ func (t *tables) endOfMove(o *schema.TaskRecord) (planner.State, string) {
 	case o.Reason != ReasonRequested && t.delaysRepair(o.VolumeID):
 		return planner.Cancelled, "the agent that moves the copy has to repair another volume"
 	case target < 0:
-		if _, err := t.moveTarget(set, o.To); err != nil {
+		daemonID, number := SplitDiskName(o.To)
+		if _, err := t.moveTarget(set, o.DaemonID, fmt.Sprintf("%s:%d", daemonID, number)); err != nil {
 			return planner.Failed, err.Error()
 		}
 	default:
@@ -96,12 +97,12 @@ func (t *tables) delaysRepair(volumeID string) bool {
 	if l := t.logOfVolume(volumeID); l != nil && l.writer != nil && !l.writer.rec.Recovering {
 		return false
 	}
-	return t.hasRepairs(t.repairDaemon(t.sets[volumeID]), volumeID)
+	return t.hasRepairs(t.repairDisk(t.sets[volumeID]), volumeID)
 }
 
 // hasRepairs reports whether a degraded idle volume waits for a daemon, except for one volume.
-func (t *tables) hasRepairs(daemonID, except string) bool {
-	return slices.ContainsFunc(t.volumesToRepair(daemonID, 0), func(id string) bool {
+func (t *tables) hasRepairs(on, except string) bool {
+	return slices.ContainsFunc(t.volumesToRepair(on, 0), func(id string) bool {
 		return id != except && t.completeAndAvailable(t.weakestSet(id)) < t.sets[id].Wanted()
 	})
 }

@@ -93,7 +93,7 @@ func TestWeightsSteerNewCopies(t *testing.T) {
 	light := 0
 	f.s.view.mu.RLock()
 	for range 1000 {
-		if to, _ := f.s.view.t.moveTarget(f.s.view.t.sets[v.VolumeID], ""); to == f.disks[2].DaemonID {
+		if to, _ := f.s.view.t.moveTarget(f.s.view.t.sets[v.VolumeID], "", ""); to == f.disks[2].DaemonID {
 			light++
 		}
 	}

@@ -80,7 +80,7 @@ func (s *Store) giveUpOrAudit(ctx context.Context, daemonID string, g *GiveUp) (
 // valid. If ask is false, it ends the round. The daemon is down, so it does not write that record
 // itself.
 func (s *Store) tryRequestAudits(ctx context.Context, daemonID string, ask bool) (seen int64, done bool, err error) {
-	es, _, err := s.read(ctx, schema.PrefixDisks+daemonID, schema.PrefixLive+daemonID)
+	es, _, err := s.read(ctx, schema.PrefixDisks+s.view.firstDisk(daemonID), schema.PrefixLive+daemonID)
 	if err != nil || !es[0].Exists() || es[1].Exists() {
 		return 0, true, err
 	}
@@ -128,4 +128,13 @@ func (v *View) waitPast(ctx context.Context, revision int64) bool {
 			return false
 		}
 	}
+}
+
+func (v *View) firstDisk(daemonID string) string {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	if all := v.t.disksOf[daemonID]; len(all) > 0 {
+		return all[0]
+	}
+	return daemonID
 }

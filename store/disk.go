@@ -15,6 +15,9 @@ type StoredCopy = schema.StoredCopy
 // DaemonDisk is a daemon's disk in the view.
 type DaemonDisk struct {
 	Disk
+	// Number tells the disks of a daemon apart; 0 if the daemon has only one.
+	Number          int
+	Draining        bool
 	Copies, Damaged int
 	// Volumes counts the volumes that have a registered copy on the disk.
 	Volumes int

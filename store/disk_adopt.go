@@ -16,8 +16,8 @@ func (v *View) UnlistedVolumes() (unlisted, retired []string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	ids := map[string]bool{}
-	for daemonID := range v.t.disks {
-		for _, c := range v.t.unlisted(daemonID) {
+	for on := range v.t.disks {
+		for _, c := range v.t.unlisted(on) {
 			if row := v.t.volumes[c.VolumeID]; (row == nil || row.rec == nil) && v.t.retired[c.VolumeID] == nil {
 				ids[c.VolumeID] = true
 			}
@@ -30,10 +30,10 @@ func (v *View) UnlistedVolumes() (unlisted, retired []string) {
 func (v *View) unlistedOf(volumeID string) (found []schema.CopyRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	for diskID, daemonID := range v.t.diskOwners {
-		for _, c := range v.t.unlisted(daemonID) {
+	for diskID, on := range v.t.diskOwners {
+		for _, c := range v.t.unlisted(on) {
 			if c.VolumeID == volumeID {
-				found = append(found, schema.CopyRecord{CopyID: c.CopyID, DaemonID: daemonID, DiskID: diskID})
+				found = append(found, schema.CopyRecord{CopyID: c.CopyID, DaemonID: daemonOfDisk(on), DiskID: diskID})
 			}
 		}
 	}

@@ -26,8 +26,8 @@ type CopyAudit struct {
 }
 
 // toAudit returns the audits that are due on a daemon's disk.
-func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
-	row := t.disks[daemonID]
+func (t *tables) toAudit(on string) (all []CopyAudit) {
+	row := t.disks[on]
 	if row == nil || !row.rec.Audits {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (t *tables) toAudit(daemonID string) (all []CopyAudit) {
 		a, known := t.auditOf(stored.VolumeID)
 		// A copy with missing objects is audited repeatedly, even if it is now marked incomplete,
 		// because the volume may no longer need these objects.
-		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.requestedRound(&set), t.pruneRound(stored.VolumeID, daemonID))) {
+		if c != nil && known && (stored.Missing > 0 || c.Complete && stored.Audited < max(1, t.requestedRound(&set), t.pruneRound(stored.VolumeID, on))) {
 			a.CopyID, a.Round, a.Spread = stored.CopyID, round, set.IsSpread()
 			all = append(all, a)
 		}
@@ -76,11 +76,17 @@ func (t *tables) auditOf(volumeID string) (a CopyAudit, known bool) {
 func (t *tables) requestedRound(set *schema.CopySetRecord) int64 {
 	round := set.AuditRound
 	for i := range set.Copies {
-		if row := t.disks[t.diskOwners[set.Copies[i].DiskID]]; row != nil {
-			round = max(round, row.rec.AuditRound)
-		}
+		round = max(round, t.auditRoundOf(t.diskOwners[set.Copies[i].DiskID]))
 	}
 	return round
+}
+
+// auditRoundOf returns the round that the removal of a disk's daemon has requested, or 0. The daemon's first disk has it.
+func (t *tables) auditRoundOf(disk string) int64 {
+	if all := t.disksOf[daemonOfDisk(disk)]; len(all) > 0 {
+		return t.disks[all[0]].rec.AuditRound
+	}
+	return 0
 }
 
 // pruneAfter is how long the command that deletes an origin volume has to remove its objects,
@@ -90,8 +96,8 @@ const pruneAfter = 30 * time.Second
 // pruneRound returns the round in which a daemon must audit its copy of a deleted volume, and so
 // remove the objects that no clone needs; 0 for any other volume. The deletion may have been
 // interrupted, or the daemon may have been unavailable when a clone was deleted.
-func (t *tables) pruneRound(volumeID, daemonID string) int64 {
-	retired, d := t.retired[volumeID], t.daemons[daemonID]
+func (t *tables) pruneRound(volumeID, on string) int64 {
+	retired, d := t.retired[volumeID], t.daemons[daemonOfDisk(on)]
 	if retired == nil || !retired.AllClones || d == nil || d.rec == nil {
 		return 0
 	}
@@ -142,12 +148,12 @@ func (t *tables) copiesDiffer(volumeID string, set *schema.CopySetRecord) bool {
 	sizes, doubted := map[int64]bool{}, false
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		state, daemonID := t.copyState(c)
+		state, on := t.copyState(c)
 		available := state == CopyOK || state == CopyDraining
 		if !c.Complete || state == CopyLost || !available && report.LastSegment != "" { // then the audit of the other copy is enough
 			continue
 		}
-		stored, since := t.reported(c), t.daemons[daemonID].rec.RegisteredAt
+		stored, since := t.reported(c), t.daemons[daemonOfDisk(on)].rec.RegisteredAt
 		sizes[stored.Bytes] = true
 		doubted = doubted || available && (since.After(report.At) || stored.Audited > report.At.UnixMilli())
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// deleteDisk returns the change that deletes the records of a daemon's disk. The error is a
+// deleteDisk returns the change that deletes the records of a daemon's disks. The error is a
 // DaemonError if a volume needs the disk: if the volume has a copy there, or, for a lost daemon, if
 // the volume has no other copy that is complete, intact and available. rev is the revision at which
 // the daemon was read. giveUp is nil unless the daemon is lost.
@@ -36,7 +36,10 @@ func (s *Store) deleteDisk(ctx context.Context, daemonID string, giveUp *GiveUp,
 			"its disk has copies of %s; drain it while it is up, until they are on other disks, or delete it as lost", listNames(on.all))}
 	}
 	return []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixCopies).WithPrefix(), "<", on.seen+1)},
-		[]clientv3.Op{clientv3.OpDelete(schema.PrefixDisks + daemonID), clientv3.OpDelete(schema.UnneededKey(daemonID, ""), clientv3.WithPrefix())}, nil
+		[]clientv3.Op{
+			clientv3.OpDelete(schema.PrefixDisks + daemonID), clientv3.OpDelete(schema.PrefixDisks+daemonID+":", clientv3.WithPrefix()),
+			clientv3.OpDelete(schema.UnneededKey(daemonID, ""), clientv3.WithPrefix()),
+		}, nil
 }
 
 // diskVolumes are the names of volumes with a copy on a disk.
@@ -54,27 +57,9 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	on := diskVolumes{seen: v.revision}
-	row := v.t.disks[daemonID]
-	if row == nil || v.t.diskOwners[row.rec.DiskID] != daemonID {
-		return on
-	}
-	for key := range v.t.onDisk[row.rec.DiskID] {
-		id := volumeOfSet(key)
-		name, set := v.t.titleOfVolume(id), v.t.sets[key].InGeneration(v.t.generation)
-		on.all = append(on.all, name)
-		left := v.t.otherCopiesOf(id, &set, row)
-		if left.unaudited {
-			on.unaudited = append(on.unaudited, name)
-		}
-		switch {
-		case left.intact:
-		case set.CompleteCopies() == 0 && v.t.retired[id] != nil && left.available: // no log names its copies; the remaining copies are compared with each other
-		case set.CompleteCopies() == 0 && v.t.mayHaveObjects(id):
-			on.unknown = append(on.unknown, name)
-		case left.damaged: // even an incomplete copy on this disk has older objects
-			on.damaged = append(on.damaged, name)
-		case left.hereComplete || len(set.Copies) == 1:
-			on.last = append(on.last, name)
+	for _, name := range v.t.disksOf[daemonID] {
+		if row := v.t.disks[name]; v.t.diskOwners[row.rec.DiskID] == name {
+			on.add(v.t, row)
 		}
 	}
 	for _, names := range []*[]string{&on.all, &on.last, &on.damaged, &on.unknown, &on.unaudited} {
@@ -82,6 +67,28 @@ func (v *View) volumesOn(daemonID string) diskVolumes {
 		*names = slices.Compact(*names)
 	}
 	return on
+}
+
+func (on *diskVolumes) add(t *tables, row *diskRow) {
+	for key := range t.onDisk[row.rec.DiskID] {
+		id := volumeOfSet(key)
+		name, set := t.titleOfVolume(id), t.sets[key].InGeneration(t.generation)
+		on.all = append(on.all, name)
+		left := t.otherCopiesOf(id, &set, row)
+		if left.unaudited {
+			on.unaudited = append(on.unaudited, name)
+		}
+		switch {
+		case left.intact:
+		case set.CompleteCopies() == 0 && t.retired[id] != nil && left.available: // no log names its copies; the remaining copies are compared with each other
+		case set.CompleteCopies() == 0 && t.mayHaveObjects(id):
+			on.unknown = append(on.unknown, name)
+		case left.damaged: // even an incomplete copy on this disk has older objects
+			on.damaged = append(on.damaged, name)
+		case left.hereComplete || len(set.Copies) == 1:
+			on.last = append(on.last, name)
+		}
+	}
 }
 
 // otherCopies summarizes a volume's copies other than the copy on a given disk.
@@ -99,7 +106,7 @@ func (t *tables) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk 
 	o.hereComplete = here.Complete
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		state, daemonID := t.copyState(c)
+		state, on := t.copyState(c)
 		if c.DiskID == here.DiskID {
 			continue
 		}
@@ -113,8 +120,8 @@ func (t *tables) otherCopiesOf(volumeID string, set *schema.CopySetRecord, disk 
 		stored := t.reported(c)
 		lacks := stored.Damaged > 0 || t.isSmaller(volumeID, c, here, disk)
 		o.damaged, o.intact = o.damaged || lacks, o.intact || !lacks
-		if audited && t.disks[daemonID].audits(set) && stored.Damaged <= stored.Missing { // an audit can only clear missing objects
-			o.unaudited = o.unaudited || !auditSatisfies(stored.Audited, disk.rec.AuditRound)
+		if audited && t.disks[on].audits(set) && stored.Damaged <= stored.Missing { // an audit can only clear missing objects
+			o.unaudited = o.unaudited || !auditSatisfies(stored.Audited, t.auditRoundOf(t.diskOwners[here.DiskID]))
 		}
 	}
 	return o

@@ -92,5 +92,8 @@ func (t *tables) canEvict(stored StoredCopy) bool {
 	r := t.placementRequest(&set, 1, placementHints{})
 	r.ReplicaBytes = max(r.ReplicaBytes, stored.Bytes)
 	_, err := t.notFullIndex.Place(r, 0)
+	if from := t.diskOwners[set.Find(stored.CopyID).DiskID]; err != nil {
+		_, err = t.roomiest(t.notFullIndex, r, from, t.disksOf[daemonOfDisk(from)])
+	}
 	return len(set.Copies) == set.Wanted() && err == nil
 }

@@ -36,28 +36,34 @@ func checkUnreachable(ds []UnreachableDisk) error {
 
 // disksToProbe returns the disks that a daemon must probe: the disks of the next daemons in ID
 // order.
-func (t *tables) disksToProbe(daemonID string) (out []DiskAddress) {
-	var ids []string
-	for id := range t.disks {
-		if id != daemonID && t.offers(id) {
-			ids = append(ids, id)
-		}
+func (t *tables) disksToProbe(from string) (out []DiskAddress) {
+	daemonID := daemonOfDisk(from)
+	if from != t.leadingDisk(daemonID) {
+		return nil
 	}
-	slices.Sort(ids)
-	next, _ := slices.BinarySearch(ids, daemonID)
-	for i := range min(probedDisks, len(ids)) {
-		id := ids[(next+i)%len(ids)]
-		if d := t.disks[id].rec; !d.Untested && d.Error == "" { // with an error, it may not answer
-			out = append(out, DiskAddress{id, d.DiskID, d.Address})
+	for _, name := range t.nextDisks(daemonID) {
+		if d := t.disks[name].rec; !d.Untested && d.Error == "" { // with an error, it may not answer
+			out = append(out, DiskAddress{daemonOfDisk(name), d.DiskID, d.Address})
 		}
 	}
 	return out
 }
 
+// nextDisks returns the leading disks of the next probedDisks daemons that offer a disk.
+func (t *tables) nextDisks(daemonID string) (names []string) {
+	at, _ := slices.BinarySearch(t.withDisks, daemonID)
+	for i := 1; i < len(t.withDisks) && len(names) < probedDisks; i++ {
+		if name := t.leadingDisk(t.withDisks[(at+i)%len(t.withDisks)]); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // probedChanged marks as changed the daemons whose disks this daemon could not reach.
 func (t *tables) probedChanged(daemonID string) {
-	if row := t.disks[daemonID]; row != nil {
-		for _, u := range row.rec.Unreachable {
+	for _, name := range t.disksOf[daemonID] {
+		for _, u := range t.disks[name].rec.Unreachable {
 			t.daemonChanged(u.DaemonID)
 		}
 	}
@@ -65,31 +71,32 @@ func (t *tables) probedChanged(daemonID string) {
 
 // unreachableFrom returns the daemons that can't connect to a daemon's disk. all says that every
 // daemon that probes the disk has failed.
-func (t *tables) unreachableFrom(daemonID string) (from []string, all bool) {
-	row, others := t.disks[daemonID], 0
+func (t *tables) unreachableFrom(name string) (from []string, all bool) {
+	row, daemonID := t.disks[name], daemonOfDisk(name)
 	if row == nil {
 		return nil, false
 	}
-	for id, other := range t.disks {
-		if id == daemonID || !t.offers(id) {
+	for id := range t.complaints {
+		if daemonOfDisk(id) == daemonID || t.leadingDisk(daemonOfDisk(id)) != id {
 			continue
 		}
-		others++
-		if other.rec.UnreachableDisk(daemonID, row.rec.Address) != nil {
+		if t.disks[id].rec.UnreachableDisk(daemonID, row.rec.Address) != nil {
 			from = append(from, id)
 		}
 	}
 	slices.Sort(from)
-	return from, len(from) > 0 && len(from) >= min(probedDisks, others)
+	return from, len(from) > 0 && len(from) >= len(t.nextDisks(daemonID))
 }
 
-// unreachableDisks returns the daemons whose disks are unreachable from every daemon that probes
+// unreachableDisks returns the disks that are unreachable from every daemon that probes
 // them. They receive no new copies.
 func (t *tables) unreachableDisks() (ids []string) {
 	suspects := make(map[string]bool)
-	for _, row := range t.disks {
-		for _, u := range row.rec.Unreachable {
-			suspects[u.DaemonID] = true
+	for from := range t.complaints {
+		for _, u := range t.disks[from].rec.Unreachable {
+			for _, name := range t.disksOf[u.DaemonID] {
+				suspects[name] = true
+			}
 		}
 	}
 	for id := range suspects {
@@ -102,11 +109,11 @@ func (t *tables) unreachableDisks() (ids []string) {
 }
 
 // unreachableText says which daemons can't connect to a disk, and why; "" if none is known.
-func (t *tables) unreachableText(daemonID string) string {
-	from, _ := t.unreachableFrom(daemonID)
+func (t *tables) unreachableText(name string) string {
+	from, _ := t.unreachableFrom(name)
 	if len(from) == 0 {
 		return ""
 	}
-	address := t.disks[daemonID].rec.Address
-	return fmt.Sprintf("%s can't connect to %s: %s", listNames(from), address, t.disks[from[0]].rec.UnreachableDisk(daemonID, address).Error)
+	address := t.disks[name].rec.Address
+	return fmt.Sprintf("%s can't connect to %s: %s", listNames(from), address, t.disks[from[0]].rec.UnreachableDisk(daemonOfDisk(name), address).Error)
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,8 @@ type ReportDiskRequest struct {
 	Copies []StoredCopy
 	// Unreachable has the disks whose probe failed.
 	Unreachable []UnreachableDisk
+	// Several says that the daemon has other disks, too.
+	Several bool
 }
 
 // DiskTasks are the tasks for a daemon's store disk.
@@ -38,6 +41,8 @@ type DiskTasks struct {
 	// Audit has the copies that the daemon must check for missing objects.
 	Audit       []CopyAudit
 	ReportEvery time.Duration
+	// SeveralDisks says that all API servers know several disks for a daemon.
+	SeveralDisks bool
 }
 
 // ReportDisk records what a daemon reports about its disk. An unchanged report writes nothing.
@@ -57,14 +62,20 @@ func (s *Store) ReportDisk(ctx context.Context, r ReportDiskRequest) (*DiskTasks
 	r.Copies = slices.SortedFunc(slices.Values(r.Copies), func(a, b StoredCopy) int { return strings.Compare(a.CopyID, b.CopyID) })
 	ctx, cancel := s.call(ctx)
 	defer cancel()
-	err := etcd.Retry(ctx, fmt.Errorf("disk of %s: %w", r.DaemonID, ErrConflict), func() (bool, error) { return s.tryReportDisk(ctx, &r) })
+	var name string
+	err := etcd.Retry(ctx, fmt.Errorf("disk of %s: %w", r.DaemonID, ErrConflict), func() (done bool, err error) {
+		if name, err = s.view.nameFor(&r); err != nil {
+			return false, err
+		}
+		return s.tryReportDisk(ctx, name, &r)
+	})
 	if err != nil {
 		return nil, err
 	}
-	return s.view.diskTasks(r.DaemonID, s.opts), nil
+	return s.view.diskTasks(name, s.opts), nil
 }
 
-func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, error) {
+func (s *Store) tryReportDisk(ctx context.Context, name string, r *ReportDiskRequest) (bool, error) {
 	live, err := s.readLive(ctx, r.DaemonID, r.Incarnation)
 	if err != nil {
 		return false, err
@@ -72,7 +83,7 @@ func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, 
 	if other := s.view.otherHolder(r.DiskID, r.DaemonID); other != "" {
 		return false, &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("daemon %s, which is up, has the disk %s, too: give each daemon a folder of its own", other, r.DiskID)}
 	}
-	es, _, err := s.read(ctx, schema.PrefixDisks+r.DaemonID)
+	es, seen, err := s.read(ctx, schema.PrefixDisks+name)
 	if err != nil {
 		return false, err
 	}
@@ -80,8 +91,19 @@ func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, 
 	if err != nil {
 		return false, err
 	}
+	if before.DiskID != r.DiskID { // the view may have lacked another disk of the daemon
+		if err := s.view.WaitRevision(ctx, seen); err != nil {
+			return false, err
+		}
+		if now, err := s.view.nameFor(r); now != name {
+			return false, err
+		}
+	}
 	gone, unsure := s.view.removedCopies(r, es[0].ModRevision)
 	next := r.record(&before)
+	if name != r.DaemonID {
+		next.V = schema.SpreadVersion
+	}
 	next.Leaving = s.view.copiesToEvict(r, before.Leaving)
 	if next.SameReport(&before) && !unsure && len(gone) == 0 && !s.view.predatesRestore(es[0].ModRevision) {
 		return true, nil
@@ -90,15 +112,19 @@ func (s *Store) tryReportDisk(ctx context.Context, r *ReportDiskRequest) (bool, 
 	for _, id := range gone {
 		ops = append(ops, clientv3.OpDelete(schema.UnneededKey(r.DaemonID, id)))
 	}
-	_, ok, err := s.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixLive+r.DaemonID), "=", live.mod)}, ops)
+	_, ok, err := s.commit(ctx, []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(schema.PrefixLive+r.DaemonID), "=", live.mod), es[0].Unchanged()}, ops)
 	return ok, err
 }
 
 func (r *ReportDiskRequest) record(before *schema.DiskRecord) schema.DiskRecord {
 	next := schema.DiskRecord{Header: schema.NewHeader(), Disk: r.Disk, Incarnation: r.Incarnation, Copies: r.Copies, Unreachable: r.Unreachable, ReportedAt: time.Now().UTC()}
+	if r.Several && r.Error != "" && before.DiskID != "" && before.DiskID != r.DiskID { // the daemon does not know which disk is in the folder
+		next.DiskID, next.Copies = before.DiskID, before.Copies
+	}
+	next.Draining = before.Draining && before.DiskID == next.DiskID
 	if r.Error != "" {
 		next.FailingSince = next.ReportedAt
-		if before.DiskID == r.DiskID && before.Error != "" {
+		if before.DiskID == next.DiskID && before.Error != "" {
 			next.FailingSince = before.FailingSince
 		}
 	}
@@ -115,11 +141,13 @@ func (v *View) removedCopies(r *ReportDiskRequest, last int64) (gone []string, u
 	}
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	for id, since := range v.t.unneeded[r.DaemonID] {
+	for id, mark := range v.t.unneeded[r.DaemonID] {
+		_, reportedBy := v.t.storedCopy(r.DaemonID, id)
+		diskID := cmp.Or(mark.diskID, reportedBy, r.DiskID)
 		_, listed := slices.BinarySearchFunc(r.Copies, id, func(c StoredCopy, id string) int { return strings.Compare(c.CopyID, id) })
 		switch {
-		case listed:
-		case since < last:
+		case listed, diskID != r.DiskID && v.t.hasSeveralDisks(r.DaemonID) && daemonOfDisk(v.t.diskOwners[diskID]) == r.DaemonID:
+		case mark.since < last:
 			gone = append(gone, id)
 		default:
 			unsure = true
@@ -129,11 +157,11 @@ func (v *View) removedCopies(r *ReportDiskRequest, last int64) (gone []string, u
 }
 
 // diskTasks derives the tasks for the daemon's disk from the records. It writes nothing.
-func (v *View) diskTasks(daemonID string, o Options) *DiskTasks {
+func (v *View) diskTasks(name string, o Options) *DiskTasks {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return &DiskTasks{
-		Remove: slices.Sorted(maps.Keys(v.t.unneeded[daemonID])), Tend: v.t.volumesToRepair(daemonID, o.RecoverAfter), Test: v.t.disksToProbe(daemonID), ReportEvery: o.ReportEvery,
-		Audit: v.t.toAudit(daemonID),
+		Remove: slices.Sorted(maps.Keys(v.t.unneeded[daemonOfDisk(name)])), Tend: v.t.volumesToRepair(name, o.RecoverAfter), Test: v.t.disksToProbe(name), ReportEvery: o.ReportEvery,
+		Audit: v.t.toAudit(name), SeveralDisks: v.t.requireSpreadLevel() == nil,
 	}
 }

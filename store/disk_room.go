@@ -25,16 +25,16 @@ func (t *tables) isNearlyFull(d *Disk) bool { return d.FreeBytes < t.fullThresho
 
 // placeDisk updates the placement indexes of the disks after a change of a daemon, of its disk, or
 // of the copies that are being rebuilt there.
-func (t *tables) placeDisk(daemonID string) {
-	d, row := t.daemons[daemonID], t.disks[daemonID]
+func (t *tables) placeDisk(on string) {
+	d, row := t.daemons[daemonOfDisk(on)], t.disks[on]
 	if d == nil || d.rec == nil || row == nil {
-		t.diskIndex.Delete(daemonID)
-		t.notFullIndex.Delete(daemonID)
+		t.diskIndex.Delete(on)
+		t.notFullIndex.Delete(on)
 		return
 	}
 	disk := placement.Daemon{
-		ID: daemonID, Labels: d.rec.Labels, Media: mediaDurable, CapacityBytes: row.rec.SizeBytes,
-		Up: t.offers(daemonID) && d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining, ReadOnly: row.rec.Error != "",
+		ID: on, Owner: daemonOfDisk(on), Labels: d.rec.Labels, Media: mediaDurable, CapacityBytes: row.rec.SizeBytes,
+		Up: t.offers(on) && d.reachable(), Unreachable: d.live != nil && !d.reachable(), Draining: d.rec.Draining || row.rec.Draining, ReadOnly: row.rec.Error != "",
 	}
 	if row.rec.Volatile {
 		disk.Media = placement.MediaVolatile

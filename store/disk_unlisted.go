@@ -13,13 +13,13 @@ import (
 // removal. They result from a restore of etcd, or from a disk that was unavailable when their
 // volume was deleted. They remain until an operator removes them, because an etcd from an older
 // backup may need them.
-func (t *tables) unlisted(daemonID string) (out []StoredCopy) {
-	row := t.disks[daemonID]
-	if row == nil || t.diskOwners[row.rec.DiskID] != daemonID {
+func (t *tables) unlisted(on string) (out []StoredCopy) {
+	row := t.disks[on]
+	if row == nil || t.diskOwners[row.rec.DiskID] != on {
 		return nil
 	}
 	for _, c := range row.rec.Copies {
-		_, removed := t.unneeded[daemonID][c.CopyID]
+		_, removed := t.unneeded[daemonOfDisk(on)][c.CopyID]
 		if !removed && !t.isListed(&c) {
 			out = append(out, c)
 		}
@@ -44,7 +44,7 @@ func (s *Store) RemoveCopy(ctx context.Context, daemonID, copyID string) error {
 }
 
 func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (bool, error) {
-	c := s.view.storedCopy(daemonID, copyID)
+	c, diskID := s.view.storedCopy(daemonID, copyID)
 	if c == nil {
 		return false, fmt.Errorf("daemon %s has no copy %s on its disk: %w", daemonID, copyID, ErrNotFound)
 	}
@@ -58,7 +58,7 @@ func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (boo
 	if removing, err := s.view.mayRemove(daemonID, c); removing || err != nil {
 		return removing, err
 	}
-	cmps, ops, err := s.discard(ctx, c.VolumeID, []schema.CopyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: s.view.diskOf(daemonID)}})
+	cmps, ops, err := s.discard(ctx, c.VolumeID, []schema.CopyRecord{{CopyID: copyID, DaemonID: daemonID, DiskID: diskID}})
 	if err != nil {
 		return false, err
 	}
@@ -72,22 +72,20 @@ func (s *Store) tryRemoveCopy(ctx context.Context, daemonID, copyID string) (boo
 	return ok, err
 }
 
-func (v *View) storedCopy(daemonID, copyID string) *StoredCopy {
+func (v *View) storedCopy(daemonID, copyID string) (c *StoredCopy, diskID string) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	if row := v.t.disks[daemonID]; row != nil {
-		return row.copies[copyID]
-	}
-	return nil
+	return v.t.storedCopy(daemonID, copyID)
 }
 
-func (v *View) diskOf(daemonID string) string {
-	v.mu.RLock()
-	defer v.mu.RUnlock()
-	if row := v.t.disks[daemonID]; row != nil {
-		return row.rec.DiskID
+// storedCopy returns a copy that any disk of a daemon has reported, or nil.
+func (t *tables) storedCopy(daemonID, copyID string) (c *StoredCopy, diskID string) {
+	for _, name := range t.disksOf[daemonID] {
+		if row := t.disks[name]; row.copies[copyID] != nil {
+			return row.copies[copyID], row.rec.DiskID
+		}
 	}
-	return ""
+	return nil, ""
 }
 
 // mayRemove returns an error if a volume needs the copy, or may need it. removing says that the

@@ -89,7 +89,9 @@
 //	Heartbeat           most write nothing; a rewrite of live: live unchanged, and each new
 //	                    address unchanged
 //	removal results     condemned and space unchanged
-//	ReportDisk          live unchanged
+//	ReportDisk          live unchanged; the disk unchanged
+//	DrainDisk           the disk unchanged
+//	ForgetDisk          the disk unchanged; no newer copy set
 //	Leave               live unchanged, then the lease is revoked
 //	mark down           daemon unchanged, live absent; the leader's term
 //	tell outages        no record newer than the view; for their ends: their records unchanged; the leader's term

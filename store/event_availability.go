@@ -109,8 +109,8 @@ func (v *View) affectedBy(daemonID string, t availabilityChange) []subject {
 			out = append(out, subject{kind: EventOperator, id: removalID(id), on: daemonID})
 		}
 	}
-	if row := v.t.disks[daemonID]; row != nil && (t.all || t.disk) {
-		for _, id := range v.t.volumeIDsOn(row.rec.DiskID) {
+	if t.all || t.disk {
+		for _, id := range v.t.volumeIDsOfDaemon(daemonID) {
 			if vol := v.t.volumes[id]; vol != nil && vol.rec != nil { // skip volumes that were deleted before their clones
 				out = append(out, subject{kind: EventVolume, id: id})
 			}

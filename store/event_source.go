@@ -176,7 +176,7 @@ func written(ch *clientv3.Event) *JournalEntry {
 func subjectOf(key string) subject {
 	switch table, id := schema.SplitKey(key); table {
 	case schema.TableDaemons, schema.TableLive, schema.TableSpace, schema.TableDisks:
-		return subject{kind: EventDaemon, id: id}
+		return subject{kind: EventDaemon, id: daemonOfDisk(id)}
 	case schema.TableLogs, schema.TableWriters:
 		return subject{kind: EventLog, id: id}
 	case schema.TableVolumes, schema.TableVolumeReports, schema.TableSnapshots, schema.TableSnapshotChanges, schema.TableCopies, schema.TableHosts:

@@ -95,6 +95,8 @@ type Daemon struct {
 	Missing []string `json:"missing,omitempty"`
 	// Disk is the daemon's store disk, or nil.
 	Disk *DaemonDisk `json:"disk,omitempty"`
+	// Disks is nil unless the daemon has several store disks. Disk then has their sums.
+	Disks []DaemonDisk `json:"disks,omitempty"`
 	// Identity is the principal that the ID is bound to; "" if the daemon registered without
 	// authentication.
 	Identity string `json:"identity,omitempty"`

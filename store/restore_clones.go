@@ -97,10 +97,10 @@ func (v *View) holdChanges(volumeID string, holds []Hold) (ops []clientv3.Op, se
 // outlasts its clone until the origin has a gateway. In a folder or a bucket, the client has looked.
 func (t *tables) mayBeStored(origin *schema.VolumeRecord) func(cloneID string) bool {
 	unsure, stored := origin.Stores[0].URL != ClusterStore, map[string]bool{}
-	for _, daemonID := range t.diskOwners {
-		disk := t.disks[daemonID]
+	for _, on := range t.diskOwners {
+		disk := t.disks[on]
 		unsure = unsure || disk.mod < t.restoredAt || disk.rec.Error != ""
-		for _, c := range t.unlisted(daemonID) {
+		for _, c := range t.unlisted(on) {
 			stored[c.VolumeID] = true
 		}
 	}

@@ -72,7 +72,7 @@ func (t *tables) setTask(id string, rec *schema.TaskRecord, mod int64) {
 		t.copyMoves[rec.CopyID] = rec
 	}
 	if rec.IsAssigned() {
-		t.row(rec.DaemonID).work[id] = rec
+		t.row(daemonOfDisk(rec.DaemonID)).work[id] = rec
 	}
 }
 
@@ -84,9 +84,9 @@ func (t *tables) removeTask(id string) {
 	delete(t.tasks, id)
 	delete(t.copyMoves, o.rec.CopyID)
 	t.listTask(id)
-	if d := t.daemons[o.rec.DaemonID]; d != nil {
+	if d := t.daemons[daemonOfDisk(o.rec.DaemonID)]; d != nil {
 		delete(d.work, id)
-		t.refresh(o.rec.DaemonID)
+		t.refresh(daemonOfDisk(o.rec.DaemonID))
 	}
 }
 

@@ -87,7 +87,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableCopies:
 		return loadGuarded(t, e, func(rec *schema.CopySetRecord) { t.setCopies(id, rec, e.ModRevision) })
 	case schema.TableUnneeded:
-		t.setUnneeded(id, e.ModRevision)
+		return load(e, func(rec *schema.UnneededRecord) { t.setUnneeded(id, rec.DiskID, e.ModRevision) })
 	case schema.TableTasks:
 		return load(e, func(rec *schema.TaskRecord) { t.setTask(id, rec, e.ModRevision) })
 	case schema.TablePlanner:
@@ -264,7 +264,9 @@ func (t *tables) row(id string) *daemonRow {
 func (t *tables) refresh(id string) {
 	t.daemonChanged(id)
 	t.probedChanged(id)
-	t.placeDisk(id)
+	for _, name := range t.disksOf[id] {
+		t.placeDisk(name)
+	}
 	d := t.daemons[id]
 	if d == nil {
 		return // only its disk is registered

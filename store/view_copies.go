@@ -85,7 +85,7 @@ func (t *tables) removeCopies(volumeID string) {
 
 func (t *tables) addSet(id string, set *schema.CopySetRecord, mod int64) {
 	t.sets[id], t.auditRound = set, max(t.auditRound, set.AuditRound)
-	t.scatter.Add(set.Wanted(), disksOf(set.Copies))
+	t.scatter.Add(set.Wanted(), diskIDsOf(set.Copies))
 	for i := range set.Copies {
 		c := &set.Copies[i]
 		c.SetRevision = mod
@@ -93,7 +93,7 @@ func (t *tables) addSet(id string, set *schema.CopySetRecord, mod int64) {
 			t.onDisk[c.DiskID], t.rebuilding[c.DiskID] = make(map[string]bool), make(map[string]bool)
 		}
 		t.onDisk[c.DiskID][id], t.rebuilding[c.DiskID][id] = true, true
-		t.daemonChanged(t.diskOwners[c.DiskID])
+		t.daemonChanged(daemonOfDisk(t.diskOwners[c.DiskID]))
 	}
 	for _, c := range set.Copies {
 		t.placeDisk(t.diskOwners[c.DiskID])
@@ -105,17 +105,17 @@ func (t *tables) removeSet(id string) {
 	if set == nil {
 		return
 	}
-	t.scatter.Remove(set.Wanted(), disksOf(set.Copies))
+	t.scatter.Remove(set.Wanted(), diskIDsOf(set.Copies))
 	for _, c := range set.Copies {
 		delete(t.onDisk[c.DiskID], id)
 		delete(t.rebuilding[c.DiskID], id)
 		t.placeDisk(t.diskOwners[c.DiskID])
-		t.daemonChanged(t.diskOwners[c.DiskID])
+		t.daemonChanged(daemonOfDisk(t.diskOwners[c.DiskID]))
 	}
 	delete(t.sets, id)
 }
 
-func disksOf(copies []schema.CopyRecord) []string {
+func diskIDsOf(copies []schema.CopyRecord) []string {
 	ids := make([]string, len(copies))
 	for i := range copies {
 		ids[i] = copies[i].DiskID

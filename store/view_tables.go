@@ -204,9 +204,9 @@ func (t *tables) daemon(id string, d *daemonRow) Daemon {
 		Returns:     slices.Clone(d.rec.Returns),
 		Placed:      len(d.replicas),
 		Condemned:   len(d.condemned),
-		Disk:        t.disk(id),
 		ModRevision: max(d.recMod, d.spaceMod),
 	}
+	out.Disk, out.Disks = t.daemonDisks(id)
 	for _, c := range d.condemned {
 		out.CondemnedBytes += c.Bytes
 	}

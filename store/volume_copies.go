@@ -34,6 +34,8 @@ const (
 type VolumeCopy struct {
 	CopyID, VolumeID string
 	DaemonID, DiskID string
+	// DiskNumber is [DaemonDisk.Number].
+	DiskNumber int
 	// Complete says that it has all objects that the volume needs.
 	Complete bool
 	// Retired says that its volume was deleted before its clones.
@@ -48,18 +50,18 @@ type VolumeCopy struct {
 	Address, Dir string
 }
 
-// copyState returns the state of a copy, and the daemon that offers its disk.
+// copyState returns the state of a copy, and the name of its disk.
 func (t *tables) copyState(c *schema.CopyRecord) (CopyState, string) {
 	holder := t.diskOwners[c.DiskID]
-	d, row := t.daemons[holder], t.disks[holder]
+	d, row := t.daemons[daemonOfDisk(holder)], t.disks[holder]
 	switch {
 	case d == nil || d.rec == nil || row == nil:
 		return CopyLost, c.DaemonID
-	case d.live == nil:
+	case d.live == nil, !t.offers(holder) && t.leadingDisk(daemonOfDisk(holder)) != "": // it runs without this disk
 		return CopyDown, holder
 	case !t.offers(holder) || row.rec.Error != "", isCopyMissing(c, row):
 		return CopyFailed, holder
-	case d.rec.Draining, slices.Contains(row.rec.Leaving, c.CopyID), t.copyMoves[c.CopyID] != nil:
+	case d.rec.Draining, row.rec.Draining, slices.Contains(row.rec.Leaving, c.CopyID), t.copyMoves[c.CopyID] != nil:
 		return CopyDraining, holder
 	}
 	return CopyOK, holder
@@ -94,14 +96,17 @@ func (t *tables) publicCopies(volumeID string, set *schema.CopySetRecord) []Volu
 	out := make([]VolumeCopy, len(set.Copies))
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		state, daemonID := t.copyState(c)
-		out[i] = VolumeCopy{CopyID: c.CopyID, VolumeID: volumeID, DaemonID: daemonID, DiskID: c.DiskID, Complete: c.Complete, State: state}
+		state, on := t.copyState(c)
+		out[i] = VolumeCopy{CopyID: c.CopyID, VolumeID: volumeID, DaemonID: daemonOfDisk(on), DiskID: c.DiskID, Complete: c.Complete, State: state}
 		out[i].Retired = t.retired[volumeID] != nil
 		if state == CopyLost {
 			continue
 		}
-		row := t.disks[daemonID]
-		out[i].Address, out[i].Dir, out[i].Away = row.rec.Address, row.rec.Dir, t.failingFor(daemonID)
+		row := t.disks[on]
+		if t.hasSeveralDisks(out[i].DaemonID) {
+			_, out[i].DiskNumber = SplitDiskName(on)
+		}
+		out[i].Address, out[i].Dir, out[i].Away = row.rec.Address, row.rec.Dir, t.failingFor(on)
 		if stored := row.copies[c.CopyID]; stored != nil {
 			out[i].Bytes, out[i].Damaged, out[i].Missing = stored.Bytes, stored.Damaged, stored.Missing
 		}
@@ -137,8 +142,8 @@ func (t *tables) copyHolders(logID string, rec *schema.LogRecord) (ids []string)
 func (t *tables) holdersOfVolume(id string) (ids []string) {
 	for _, set := range t.setsOf(id) {
 		for i := range set.Copies {
-			if state, daemonID := t.copyState(&set.Copies[i]); state != CopyLost && !slices.Contains(ids, daemonID) {
-				ids = append(ids, daemonID)
+			if state, on := t.copyState(&set.Copies[i]); state != CopyLost && !slices.Contains(ids, daemonOfDisk(on)) {
+				ids = append(ids, daemonOfDisk(on))
 			}
 		}
 	}

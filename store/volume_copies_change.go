@@ -198,7 +198,7 @@ func (c *copyChange) add(v *View, r *ChangeCopiesRequest, l *logEntries) error {
 	for i := range replicas {
 		replicas[i] = l.rec.Replicas[i].DaemonID
 	}
-	added, guard, err := v.placeCopies(c.set, 1, placementHints{prefer: replicas})
+	added, guard, err := v.placeCopies(c.set, 1, placementHints{prefer: replicas, older: r.ClientLevel < schema.SpreadLevel})
 	if e, ok := errors.AsType[*NoDiskError](err); ok {
 		c.noDisk = e.Error()
 		return nil
@@ -218,12 +218,12 @@ func (v *View) findCopies(volumeID string, set *schema.CopySetRecord, ids []stri
 	}
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	for diskID, daemonID := range v.t.diskOwners {
-		row := v.t.disks[daemonID]
+	for diskID, on := range v.t.diskOwners {
+		row := v.t.disks[on]
 		for _, id := range ids {
-			_, removed := v.t.unneeded[daemonID][id]
+			_, removed := v.t.unneeded[daemonOfDisk(on)][id]
 			if c := row.copies[id]; c != nil && c.VolumeID == volumeID && !removed && set.Find(id) == nil {
-				found = append(found, schema.CopyRecord{CopyID: id, DaemonID: daemonID, DiskID: diskID})
+				found = append(found, schema.CopyRecord{CopyID: id, DaemonID: daemonOfDisk(on), DiskID: diskID})
 			}
 		}
 	}

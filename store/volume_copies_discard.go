@@ -54,7 +54,7 @@ func discardMany(volumeID string, copies []schema.CopyRecord) (ops []clientv3.Op
 }
 
 func putUnneeded(volumeID string, c schema.CopyRecord) clientv3.Op {
-	return put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{Header: schema.NewHeader(), VolumeID: volumeID, Since: time.Now().UTC()})
+	return put(schema.UnneededKey(c.DaemonID, c.CopyID), schema.UnneededRecord{Header: schema.NewHeader(), VolumeID: volumeID, DiskID: c.DiskID, Since: time.Now().UTC()})
 }
 
 // located returns the copies with the daemons that offer their disks now.
@@ -63,7 +63,8 @@ func (v *View) located(copies []schema.CopyRecord) []schema.CopyRecord {
 	defer v.mu.RUnlock()
 	copies = slices.Clone(copies)
 	for i := range copies {
-		_, copies[i].DaemonID = v.t.copyState(&copies[i])
+		_, on := v.t.copyState(&copies[i])
+		copies[i].DaemonID = daemonOfDisk(on)
 	}
 	return copies
 }

@@ -31,6 +31,9 @@ func checkClientLevel(level int, name string, set *schema.CopySetRecord) error {
 	if set.IsSpread() {
 		return errPartsUnknown(name)
 	}
+	if set.Wanted() == newCopies {
+		return &messageError{ErrInvalid, fmt.Sprintf("a copy of volume %s is moving between the disks of one daemon, which this program can't maintain: upgrade it to 0.9.0 or later, or wait", name)}
+	}
 	return &messageError{ErrInvalid, fmt.Sprintf("volume %s has %d copies, which this program can't maintain: upgrade it to 0.9.0 or later", name, set.Wanted())}
 }
 

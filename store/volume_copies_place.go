@@ -63,7 +63,8 @@ func (e *NoDiskError) Unwrap() error { return e.Err }
 // placementHints influence the choice of disks.
 type placementHints struct {
 	prefer  []string // daemons with a replica of the log, to which the gateway need not send the data again
-	exclude []string // daemons that get no copy now
+	exclude []string // disks that get no copy now
+	older   bool     // the client would count two copies on one daemon twice
 }
 
 // placeCopies adds n incomplete copies to a set, on disks in failure domains that the set does not
@@ -72,13 +73,23 @@ type placementHints struct {
 func (v *View) placeCopies(set *schema.CopySetRecord, n int, w placementHints) (added []schema.CopyRecord, guard placeGuard, err error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
+	daemons := w.exclude // callers name daemons
+	w.exclude = nil
+	for _, id := range daemons {
+		w.exclude = append(w.exclude, v.t.disksOf[id]...)
+	}
 	ids, err := v.t.place(set, n, w)
 	if err != nil {
 		return nil, guard, err
 	}
 	ids = v.t.narrow(set, ids, w)
 	added = v.t.newCopies(set.PartID, ids)
-	for _, id := range ids {
+	for i, id := range ids {
+		for _, c := range set.Copies {
+			if daemonOfDisk(v.t.diskOwners[c.DiskID]) == added[i].DaemonID {
+				added[i].Replaces = c.CopyID
+			}
+		}
 		if v.t.largest(set) > v.t.disks[id].rec.FreeBytes/smallCopies {
 			guard.seen = v.revision
 		}
@@ -104,23 +115,29 @@ func (g placeGuard) add(cmps []clientv3.Cmp, ops []clientv3.Op) ([]clientv3.Cmp,
 	return append(cmps, clientv3.Compare(clientv3.ModRevision(schema.KeyPlaced), "<", g.seen+1)), append(ops, put(schema.KeyPlaced, schema.NewHeader()))
 }
 
-// place returns daemons whose disks can take n more copies, if possible without becoming nearly
+// place returns disks that can take n more copies, if possible without becoming nearly
 // full. The error is a NoDiskError if there are too few.
 func (t *tables) place(set *schema.CopySetRecord, n int, w placementHints) ([]string, error) {
 	r := t.placementRequest(set, n, w)
 	for _, c := range set.Copies {
-		if o := t.copyMoves[c.CopyID]; o != nil && n == 1 && t.diskIndex.Check(r, o.To) == nil {
+		if o := t.copyMoves[c.CopyID]; o != nil && n == 1 && (t.diskIndex.Check(r, o.To) == nil || !w.older && t.diskIndex.Check(displacing(r, o.DaemonID, o.To), o.To) == nil) {
 			return []string{o.To}, nil
 		}
 	}
-	ids, err := t.notFullIndex.Place(r, rand.Uint64())
-	if err != nil {
-		ids, err = t.diskIndex.Place(r, rand.Uint64())
+	var err error
+	for _, index := range []*placement.Index{t.notFullIndex, t.diskIndex} {
+		var ids []string
+		if ids, err = index.Place(r, rand.Uint64()); err == nil {
+			return ids, nil
+		}
+		if to := t.siblingFor(set, index, r); to != "" && n == 1 && !w.older {
+			return []string{to}, nil
+		}
 	}
 	if e, ok := errors.AsType[*placement.NoPlacementError](err); ok {
-		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disks)), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e}
+		return nil, &NoDiskError{Disks: slices.Sorted(maps.Keys(t.disksOf)), CutOff: t.unreachableDisks(), Wanted: set.Wanted(), Err: e}
 	}
-	return ids, err
+	return nil, err
 }
 
 // placementRequest returns the placement request for n more copies. Each needs as much space as the
@@ -137,11 +154,16 @@ func (t *tables) requestExcluding(set *schema.CopySetRecord, n int, w placementH
 	}
 	r := placement.Request{
 		Replicas: n, ReplicaBytes: t.largest(set), FailureDomain: placement.FailureDomain(set.FailureDomain), Labels: set.Labels,
-		Exclude: w.exclude, Prefer: w.prefer[:min(len(w.prefer), placement.MaxReplicas)],
+		Exclude: w.exclude,
+	}
+	for _, id := range w.prefer[:min(len(w.prefer), placement.MaxReplicas)] {
+		if all := t.disksOf[id]; len(all) > 0 { // an empty copy does not change the fill, so the emptiest disk would get all
+			r.Prefer = append(r.Prefer, all[rand.IntN(len(all))])
+		}
 	}
 	for i := range set.Copies {
-		if state, daemonID := t.copyState(&set.Copies[i]); state != CopyLost {
-			r.Beside = append(r.Beside, daemonID)
+		if state, on := t.copyState(&set.Copies[i]); state != CopyLost {
+			r.Beside = append(r.Beside, on)
 		}
 	}
 	return r

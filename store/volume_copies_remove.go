@@ -46,12 +46,12 @@ func (v *View) removalWaits(volumeID string, remaining *schema.CopySetRecord) bo
 	intact, lacking := false, false
 	for i := range remaining.Copies {
 		c := &remaining.Copies[i]
-		state, daemonID := v.t.copyState(c)
+		state, on := v.t.copyState(c)
 		if !c.Complete || state != CopyOK && state != CopyDraining {
 			continue
 		}
 		stored := v.t.reported(c)
-		if v.t.disks[daemonID].audits(remaining) && !auditSatisfies(stored.Audited, remaining.AuditRound) {
+		if v.t.disks[on].audits(remaining) && !auditSatisfies(stored.Audited, remaining.AuditRound) {
 			return true
 		}
 		intact, lacking = intact || stored.Missing == 0, lacking || stored.Missing > 0

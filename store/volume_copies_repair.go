@@ -7,14 +7,14 @@ import (
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// volumesToRepair returns the idle volumes that the daemon must serve to repair their copies.
-// repairDaemon chooses one daemon for each volume, by its first part.
-func (t *tables) volumesToRepair(daemonID string, after time.Duration) []string {
-	row := t.disks[daemonID]
-	if row == nil || !t.offers(daemonID) {
+// volumesToRepair returns the idle volumes that a disk's daemon must serve to repair their copies.
+// repairDisk chooses one daemon for each volume, by its first part.
+func (t *tables) volumesToRepair(on string, after time.Duration) []string {
+	row := t.disks[on]
+	if row == nil || !t.offers(on) {
 		return nil
 	}
-	ids := t.retiredToRepair(daemonID, row.rec.DiskID)
+	ids := t.retiredToRepair(on, row.rec.DiskID)
 	for id := range t.onDisk[row.rec.DiskID] {
 		v := t.volumes[id]
 		if v == nil || v.rec == nil || !v.rec.DeletingSince.IsZero() {
@@ -30,7 +30,7 @@ func (t *tables) volumesToRepair(daemonID string, after time.Duration) []string 
 		}
 		r := t.reconciliation(v)
 		unreconciled := r.due && r.MovedFrom == "" && v.rec.Stores[0].URL == ClusterStore
-		if t.repairDaemon(&set) == daemonID && (unreconciled || t.somePartNeedsGateway(id, l.rec.Epoch == 0 && !r.due) || t.originNeedsGateway(id)) {
+		if t.repairDisk(&set) == on && (unreconciled || t.somePartNeedsGateway(id, l.rec.Epoch == 0 && !r.due) || t.originNeedsGateway(id)) {
 			ids = append(ids, id)
 		}
 	}
@@ -64,20 +64,20 @@ func (t *tables) originNeedsGateway(id string) bool {
 	}
 }
 
-// repairDaemon returns the daemon that repairs a copy set: the first by ID that has an available
+// repairDisk returns the disk whose daemon repairs a copy set: the first by name that has an available
 // complete copy, or any available copy if no copy is known to be complete. Draining daemons come
 // last. A daemon of an older release may be unable to.
-func (t *tables) repairDaemon(set *schema.CopySetRecord) string {
+func (t *tables) repairDisk(set *schema.CopySetRecord) string {
 	complete, best, draining := set.CompleteCopies(), "", true
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		state, daemonID := t.copyState(c)
-		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete || t.disks[daemonID].rec.ClientLevel < set.ClientLevel() {
+		state, on := t.copyState(c)
+		if state != CopyOK && state != CopyDraining || complete > 0 && !c.Complete || t.disks[on].rec.ClientLevel < set.ClientLevel() {
 			continue
 		}
 		late := state == CopyDraining
-		if best == "" || draining && !late || draining == late && daemonID < best {
-			best, draining = daemonID, late
+		if best == "" || draining && !late || draining == late && on < best {
+			best, draining = on, late
 		}
 	}
 	return best
@@ -86,23 +86,23 @@ func (t *tables) repairDaemon(set *schema.CopySetRecord) string {
 // needsGateway reports whether a gateway could bring the volume closer to its number of complete, available
 // copies. A volume that was never opened has no objects, so its copies are complete.
 func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool {
-	good, wanted := 0, false
+	good, wanted := map[string]bool{}, false
 	for i := range set.Copies {
 		c := &set.Copies[i]
-		state, daemonID := t.copyState(c)
+		state, on := t.copyState(c)
 		switch {
-		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.failingFor(daemonID) == 0: // the disk is available, but has lost the copy
+		case state == CopyOK && t.isRepairable(set, c), state == CopyFailed && t.failingFor(on) == 0: // the disk is available, but has lost the copy
 			return true
 		case state == CopyOK && (c.Complete || neverOpened):
-			good++
+			good[daemonOfDisk(on)] = true
 		case state == CopyOK:
 			return true
-		case state == CopyDraining, state == CopyLost, t.isOverdue(daemonID):
+		case state == CopyDraining, state == CopyLost, t.isOverdue(on):
 			wanted = true
 		}
 	}
-	if good >= set.Wanted() {
-		return len(set.Copies) > good // the others can be removed
+	if len(good) >= set.Wanted() {
+		return len(set.Copies) > len(good) // the others can be removed
 	}
 	if !wanted && len(set.Copies) >= set.Wanted() {
 		return false
@@ -113,7 +113,7 @@ func (t *tables) needsGateway(set *schema.CopySetRecord, neverOpened bool) bool 
 
 // isOverdue reports whether the copies on an unavailable disk must be rebuilt elsewhere. The grace
 // time and safety limit for replicas of logs apply.
-func (t *tables) isOverdue(daemonID string) bool {
+func (t *tables) isOverdue(on string) bool {
 	limits := t.planner.Limits
-	return !t.planner.Paused && t.liveness.Brake(plannerLimits(&limits, 0)) == "" && t.failingFor(daemonID) >= time.Duration(limits.GraceSeconds)*time.Second
+	return !t.planner.Paused && t.liveness.Brake(plannerLimits(&limits, 0)) == "" && t.failingFor(on) >= time.Duration(limits.GraceSeconds)*time.Second
 }

@@ -67,8 +67,8 @@ func (v *View) movedCopies(id string, set *schema.CopySetRecord) (ids []string) 
 	}
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	for _, daemonID := range v.t.diskOwners {
-		for _, c := range v.t.unlisted(daemonID) {
+	for _, on := range v.t.diskOwners {
+		for _, c := range v.t.unlisted(on) {
 			if c.VolumeID == id && set.Find(c.CopyID) == nil {
 				ids = append(ids, c.CopyID)
 			}
@@ -133,12 +133,12 @@ func (s *Store) mayRepairRetired(ctx context.Context, id string, retired *schema
 func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	for diskID, daemonID := range v.t.diskOwners {
-		if d := v.t.daemons[daemonID]; d == nil || d.rec == nil || !d.rec.IsBoundTo(name) {
+	for diskID, on := range v.t.diskOwners {
+		if d := v.t.daemons[daemonOfDisk(on)]; d == nil || d.rec == nil || !d.rec.IsBoundTo(name) {
 			continue
 		}
 		listed := slices.ContainsFunc(set.AllCopies(), func(c schema.CopyRecord) bool { return c.DiskID == diskID })
-		if listed || set.CompleteCopies() == 0 && slices.ContainsFunc(v.t.unlisted(daemonID), func(c StoredCopy) bool { return c.VolumeID == id }) {
+		if listed || set.CompleteCopies() == 0 && slices.ContainsFunc(v.t.unlisted(on), func(c StoredCopy) bool { return c.VolumeID == id }) {
 			return true
 		}
 	}
@@ -148,14 +148,14 @@ func (v *View) isHolder(id string, set *schema.CopySetRecord, name string) bool 
 // retiredToRepair returns the deleted volumes whose copies the daemon must repair or move. Their
 // repair must not depend on their clones: a clone's gateway may lack the rights, and its owner can
 // prevent agents from opening it.
-func (t *tables) retiredToRepair(daemonID, diskID string) (ids []string) {
+func (t *tables) retiredToRepair(on, diskID string) (ids []string) {
 	for id := range t.onDisk[diskID] {
-		if set := t.retiredSet(id); set != nil && t.repairDaemon(set) == daemonID && t.somePartNeedsGateway(id, false) {
+		if set := t.retiredSet(id); set != nil && t.repairDisk(set) == on && t.somePartNeedsGateway(id, false) {
 			ids = append(ids, id)
 		}
 	}
-	for _, c := range t.unlisted(daemonID) { // see movedCopies
-		if set := t.retiredSet(c.VolumeID); set != nil && set.CompleteCopies() == 0 && t.repairDaemon(set) == "" {
+	for _, c := range t.unlisted(on) { // see movedCopies
+		if set := t.retiredSet(c.VolumeID); set != nil && set.CompleteCopies() == 0 && t.repairDisk(set) == "" {
 			ids = append(ids, c.VolumeID)
 		}
 	}

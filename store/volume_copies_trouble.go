@@ -70,13 +70,16 @@ func (v *View) WeakCopies() []WeakCopies {
 	return out
 }
 
-func (t *tables) completeAndAvailable(set *schema.CopySetRecord) (n int) {
+// completeAndAvailable counts at most one copy for each daemon.
+func (t *tables) completeAndAvailable(set *schema.CopySetRecord) int {
+	daemons := make([]string, 0, maxCopies)
 	for i := range set.Copies {
-		if state, _ := t.copyState(&set.Copies[i]); set.Copies[i].Complete && (state == CopyOK || state == CopyDraining) && t.reported(&set.Copies[i]).Missing == 0 {
-			n++
+		c := &set.Copies[i]
+		if state, on := t.copyState(c); c.Complete && (state == CopyOK || state == CopyDraining) && t.reported(c).Missing == 0 && !slices.Contains(daemons, daemonOfDisk(on)) {
+			daemons = append(daemons, daemonOfDisk(on))
 		}
 	}
-	return n
+	return len(daemons)
 }
 
 // CopySort groups copies.
@@ -98,9 +101,11 @@ func (v *View) CountDisks() DiskCounts {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	out := DiskCounts{Copies: make(map[CopySort]int)}
-	for id := range v.t.disks {
-		d := v.t.disk(id)
-		out.Damaged += d.Damaged
+	for id, row := range v.t.disks {
+		d := row.rec
+		for i := range d.Copies {
+			out.Damaged += d.Copies[i].Damaged
+		}
 		if v.t.offers(id) && d.Error == "" {
 			out.SizeBytes, out.UsedBytes, out.FreeBytes = out.SizeBytes+d.SizeBytes, out.UsedBytes+d.UsedBytes, out.FreeBytes+d.FreeBytes
 		}

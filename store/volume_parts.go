@@ -105,11 +105,11 @@ func (c *copyChange) keepParts(v *View, volumeID string, r *ChangeCopiesRequest)
 func (v *View) reportedOfParts(volumeID string, rec *schema.CopySetRecord) (found []schema.CopyRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	for diskID, daemonID := range v.t.diskOwners {
-		for _, c := range v.t.disks[daemonID].rec.Copies {
-			_, removed := v.t.unneeded[daemonID][c.CopyID]
+	for diskID, on := range v.t.diskOwners {
+		for _, c := range v.t.disks[on].rec.Copies {
+			_, removed := v.t.unneeded[daemonOfDisk(on)][c.CopyID]
 			if part := partid.Of(c.CopyID); c.VolumeID == volumeID && part != partid.First && c.Bytes > 0 && !removed && rec.Part(part).CompleteCopies() == 0 {
-				found = append(found, schema.CopyRecord{CopyID: c.CopyID, DaemonID: daemonID, DiskID: diskID})
+				found = append(found, schema.CopyRecord{CopyID: c.CopyID, DaemonID: daemonOfDisk(on), DiskID: diskID})
 			}
 		}
 	}

@@ -20,6 +20,8 @@ const (
 	nearBonus = 0.03
 	// widthPenalty is how much emptier a disk must be, for each partner beyond the target scatter width, to be chosen anyway.
 	widthPenalty = 0.02
+	// sampledDisks is how many disks a placement compares in a larger cluster.
+	sampledDisks = 1024
 )
 
 // placePart returns the copies for a new part, or says why the volume gets none.
@@ -89,15 +91,24 @@ func (t *tables) chooseDisks(index *placement.Index, r placement.Request, wanted
 	r.Replicas, r.Beside, partners = 1, slices.Clone(r.Beside), slices.Clone(partners)
 	for range n {
 		best, least := "", math.Inf(1)
-		for id, row := range t.disks {
+		consider := func(id string, row *diskRow) {
 			cost := float64(row.rec.UsedBytes+row.incoming)/row.share() + bias[id]
-			if cost >= least {
-				continue
+			if cost < least {
+				cost += widthPenalty * float64(t.scatter.Excess(wanted, partners, row.rec.DiskID))
 			}
-			cost += widthPenalty * float64(t.scatter.Excess(wanted, partners, row.rec.DiskID))
 			if cost < least && len(t.onDisk[row.rec.DiskID]) < MaxStoredCopies && index.Check(r, id) == nil {
 				best, least = id, cost
 			}
+		}
+		for _, id := range slices.AppendSeq(t.partnersOf(wanted, partners), maps.Keys(bias)) {
+			consider(id, t.disks[id])
+		}
+		seen := 0
+		for id, row := range t.disks { // in random order
+			if seen++; seen > sampledDisks && best != "" {
+				break
+			}
+			consider(id, row)
 		}
 		if best == "" {
 			return nil
@@ -105,6 +116,18 @@ func (t *tables) chooseDisks(index *placement.Index, r placement.Request, wanted
 		ids, r.Beside, partners = append(ids, best), append(r.Beside, best), append(partners, t.disks[best].rec.DiskID)
 	}
 	return ids
+}
+
+// partnersOf returns the disks that share parts with any of these disk IDs.
+func (t *tables) partnersOf(wanted int, diskIDs []string) (names []string) {
+	for _, id := range diskIDs {
+		for other := range t.scatter.Partners(wanted, id) {
+			if name := t.diskOwners[other]; name != "" {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // narrow replaces the chosen disks that would exceed the target scatter width, if other disks are not nearly full.
@@ -134,12 +157,12 @@ func (t *tables) narrow(set *schema.CopySetRecord, chosen []string, w placementH
 // widening returns by how much the move of a copy to a disk would exceed the target scatter width.
 func (t *tables) widening(set *schema.CopySetRecord, copyID, to string) int {
 	staying := slices.DeleteFunc(slices.Clone(set.Copies), func(c schema.CopyRecord) bool { return c.CopyID == copyID })
-	return t.scatter.Excess(set.Wanted(), disksOf(staying), t.disks[to].rec.DiskID)
+	return t.scatter.Excess(set.Wanted(), diskIDsOf(staying), t.disks[to].rec.DiskID)
 }
 
 func (t *tables) newCopies(part string, disks []string) (added []schema.CopyRecord) {
 	for _, id := range disks {
-		added = append(added, schema.CopyRecord{CopyID: partid.NewCopy(part), DaemonID: id, DiskID: t.disks[id].rec.DiskID})
+		added = append(added, schema.CopyRecord{CopyID: partid.NewCopy(part), DaemonID: daemonOfDisk(id), DiskID: t.disks[id].rec.DiskID})
 	}
 	return added
 }

@@ -25,20 +25,26 @@ type spreadSite struct {
 // newSpreadSite returns a served, empty volume. fill is the share of the raw space that write will use.
 func newSpreadSite(t *testing.T, copies int, fill float64, create ...string) *spreadSite {
 	t.Helper()
-	skipShort(t)
-	if _, err := exec.LookPath("fio"); err != nil {
-		t.Skip("needs fio")
-	}
-	h := &spreadSite{
-		&copiesLoad{&torture{site: newSite(t, 0), program: "graven", diskLoad: &diskLoad{socket: filepath.Join(t.TempDir(), "s")}, flags: []string{"--replace-after", "5s", "--log-level", "info"}}},
-		int(float64(6**partDisk) * fill / float64(copies)),
-	}
+	h := newEmptySpreadSite(t, int(float64(6**partDisk)*fill/float64(copies)))
 	for range 6 {
 		h.addHost()
 	}
 	h.graven(append([]string{"volume", "create", "v1", "--size", fmt.Sprint(h.mib, "MiB"), "--capacity", "64MiB", "--copies", fmt.Sprint(copies)}, create...)...)
 	h.serve()
 	return h
+}
+
+// newEmptySpreadSite has no agents yet.
+func newEmptySpreadSite(t *testing.T, mib int) *spreadSite {
+	t.Helper()
+	skipShort(t)
+	if _, err := exec.LookPath("fio"); err != nil {
+		t.Skip("needs fio")
+	}
+	return &spreadSite{
+		&copiesLoad{&torture{site: newSite(t, 0), program: "graven", diskLoad: &diskLoad{socket: filepath.Join(t.TempDir(), "s")}, flags: []string{"--replace-after", "5s", "--log-level", "info"}}},
+		mib,
+	}
 }
 
 func (h *spreadSite) addHost() string {

@@ -54,10 +54,7 @@ func Table() []Package {
 			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/labels", "internal/release", "internal/wait",
 			"internal/words", "openapi",
 		}},
-		{Path: "cmd/graven/internal/poolcmd", Imports: []string{
-			"agent", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/words", "openapi", "pmemlog",
-			"pmemlog/format", "volume/copies", "volume/manage",
-		}},
+		{Path: "cmd/graven/internal/poolcmd", Imports: []string{"agent", "apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/wait", "internal/words", "openapi", "pmemlog", "pmemlog/format", "volume/copies", "volume/manage"}},
 		{Path: "cmd/graven/internal/authcmd", Imports: []string{
 			"cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/words", "openapi",
 		}},
@@ -91,9 +88,7 @@ func Table() []Package {
 		{Path: "planner", Imports: []string{"store/planner"}, Forwards: true},
 		{Path: "settings", Imports: []string{"internal/settings"}, Forwards: true},
 		{Path: "textfile", Imports: []string{"internal/textfile"}, Forwards: true},
-		{Path: "internal/bench", Imports: []string{
-			"openapi", "pmemlog", "pmemlog/format", "replog", "server", "store", "internal/subprocess", "volume/objects",
-		}},
+		{Path: "internal/bench", Imports: []string{"internal/subprocess", "internal/wait", "openapi", "pmemlog", "pmemlog/format", "replog", "server", "store", "volume/objects"}},
 		{Path: "internal/soak", Imports: []string{
 			"openapi", "pmemlog", "pmemlog/format", "replog", "replog/control", "internal/fleet", "apiclient",
 		}, Harness: true},

@@ -31,6 +31,9 @@ type CopyCount = openapi.CopyCount
 type DaemonState = openapi.DaemonState
 type Difference = openapi.Difference
 type DifferenceKind = openapi.DifferenceKind
+type DiskNumber = openapi.DiskNumber
+type DiskRef = openapi.DiskRef
+type DrainDiskRequest = openapi.DrainDiskRequest
 type Epoch = openapi.Epoch
 type Extent = openapi.Extent
 type ExtentList = openapi.ExtentList
@@ -131,6 +134,7 @@ type CancelJobParams = openapi.CancelJobParams
 type GetJobParams = openapi.GetJobParams
 type ListSnapshotChangesParams = openapi.ListSnapshotChangesParams
 
+type DrainDiskJSONRequestBody = openapi.DrainDiskJSONRequestBody
 type ClaimJobJSONRequestBody = openapi.ClaimJobJSONRequestBody
 type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
 type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
@@ -213,6 +217,31 @@ func WithRequestEditorFn(fn RequestEditorFn) ClientOption {
 
 // The interface specification for the client above.
 type ClientInterface interface {
+
+	// ForgetDisk Remove a former store disk from the cluster's list
+	//
+	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+	ForgetDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DrainDiskWithBody Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDiskWithBody(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// DrainDisk Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ClaimJobWithBody Wait for a job, and become its owner
 	//
@@ -428,6 +457,61 @@ type ClientInterface interface {
 	//
 	// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot}/changes (the `ListSnapshotChanges` operationId).
 	ListSnapshotChanges(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+}
+
+// ForgetDisk Remove a former store disk from the cluster's list
+//
+// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+func (c *Client) ForgetDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewForgetDiskRequest(c.Server, daemonID, number)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DrainDiskWithBody Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *Client) DrainDiskWithBody(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDrainDiskRequestWithBody(c.Server, daemonID, number, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// DrainDisk Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *Client) DrainDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewDrainDiskRequest(c.Server, daemonID, number, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
 }
 
 // ClaimJobWithBody Wait for a job, and become its owner
@@ -853,6 +937,101 @@ func (c *Client) ListSnapshotChanges(ctx context.Context, volume VolumeRef, snap
 		return nil, err
 	}
 	return c.Client.Do(req)
+}
+
+// NewForgetDiskRequest constructs an http.Request for the ForgetDisk method
+func NewForgetDiskRequest(server string, daemonID DaemonRef, number DiskNumber) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "number", number, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "integer", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/disks/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewDrainDiskRequest calls the generic DrainDisk builder with application/json body
+func NewDrainDiskRequest(server string, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewDrainDiskRequestWithBody(server, daemonID, number, "application/json", bodyReader)
+}
+
+// NewDrainDiskRequestWithBody constructs an http.Request for the DrainDisk method, with any body, and a specified content type
+func NewDrainDiskRequestWithBody(server string, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	var pathParam1 string
+
+	pathParam1, err = runtime.StyleParamWithOptions("simple", false, "number", number, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "integer", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/disks/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
 }
 
 // NewClaimJobRequest calls the generic ClaimJob builder with application/json body
@@ -1598,6 +1777,33 @@ func WithBaseURL(baseURL string) ClientOption {
 // ClientWithResponsesInterface is the interface specification for the client with responses above.
 type ClientWithResponsesInterface interface {
 
+	// ForgetDiskWithResponse Remove a former store disk from the cluster's list
+	//
+	// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+	ForgetDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*ForgetDiskResponse, error)
+
+	// DrainDiskWithBodyWithResponse Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDiskWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error)
+
+	// DrainDiskWithResponse Begin or end the drain of one store disk
+	//
+	// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+	DrainDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error)
+
 	// ClaimJobWithBodyWithResponse Wait for a job, and become its owner
 	//
 	// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
@@ -1822,6 +2028,158 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with GET /v1/volumes/{volume}/snapshots/{snapshot}/changes (the `ListSnapshotChanges` operationId).
 	ListSnapshotChangesWithResponse(ctx context.Context, volume VolumeRef, snapshot SnapshotRef, params *ListSnapshotChangesParams, reqEditors ...RequestEditorFn) (*ListSnapshotChangesResponse, error)
+}
+
+// ForgetDiskResponse503Headers the declared response headers of an HTTP 503 response for ForgetDisk
+type ForgetDiskResponse503Headers struct {
+	RetryAfter int
+}
+
+type ForgetDiskResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ForgetDiskResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ForgetDiskResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ForgetDiskResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ForgetDiskResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ForgetDiskResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ForgetDiskResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ForgetDiskResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ForgetDiskResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ForgetDiskResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ForgetDiskResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// DrainDiskResponse503Headers the declared response headers of an HTTP 503 response for DrainDisk
+type DrainDiskResponse503Headers struct {
+	RetryAfter int
+}
+
+type DrainDiskResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *DrainDiskResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r DrainDiskResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r DrainDiskResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r DrainDiskResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r DrainDiskResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r DrainDiskResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r DrainDiskResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r DrainDiskResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r DrainDiskResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r DrainDiskResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
 }
 
 // ClaimJobResponse503Headers the declared response headers of an HTTP 503 response for ClaimJob
@@ -2847,6 +3205,51 @@ func (r ListSnapshotChangesResponse) ContentType() string {
 	return ""
 }
 
+// ForgetDiskWithResponse Remove a former store disk from the cluster's list
+//
+// No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/daemons/{daemon_id}/disks/{number} (the `ForgetDisk` operationId).
+func (c *ClientWithResponses) ForgetDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, reqEditors ...RequestEditorFn) (*ForgetDiskResponse, error) {
+	rsp, err := c.ForgetDisk(ctx, daemonID, number, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseForgetDiskResponse(rsp)
+}
+
+// DrainDiskWithBodyWithResponse Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *ClientWithResponses) DrainDiskWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error) {
+	rsp, err := c.DrainDiskWithBody(ctx, daemonID, number, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDrainDiskResponse(rsp)
+}
+
+// DrainDiskWithResponse Begin or end the drain of one store disk
+//
+// A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
+func (c *ClientWithResponses) DrainDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error) {
+	rsp, err := c.DrainDisk(ctx, daemonID, number, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseDrainDiskResponse(rsp)
+}
+
 // ClaimJobWithBodyWithResponse Wait for a job, and become its owner
 //
 // Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
@@ -3196,6 +3599,146 @@ func (c *ClientWithResponses) ListSnapshotChangesWithResponse(ctx context.Contex
 		return nil, err
 	}
 	return ParseListSnapshotChangesResponse(rsp)
+}
+
+// ParseForgetDiskResponse parses an HTTP response from a ForgetDiskWithResponse call
+func ParseForgetDiskResponse(rsp *http.Response) (*ForgetDiskResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ForgetDiskResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ForgetDiskResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseDrainDiskResponse parses an HTTP response from a DrainDiskWithResponse call
+func ParseDrainDiskResponse(rsp *http.Response) (*DrainDiskResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &DrainDiskResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers DrainDiskResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
 }
 
 // ParseClaimJobResponse parses an HTTP response from a ClaimJobWithResponse call
@@ -4106,6 +4649,12 @@ func ParseListSnapshotChangesResponse(rsp *http.Response) (*ListSnapshotChangesR
 
 // ServerInterface represents all server handlers.
 type ServerInterface interface {
+	// ForgetDisk Remove a former store disk from the cluster's list
+	// (DELETE /v1/daemons/{daemon_id}/disks/{number})
+	ForgetDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber)
+	// DrainDisk Begin or end the drain of one store disk
+	// (PUT /v1/daemons/{daemon_id}/disks/{number})
+	DrainDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber)
 	// ClaimJob Wait for a job, and become its owner
 	// (POST /v1/job-claims)
 	ClaimJob(w http.ResponseWriter, r *http.Request)
@@ -4150,6 +4699,18 @@ type ServerInterface interface {
 // Unimplemented server implementation that returns http.StatusNotImplemented for each endpoint.
 
 type Unimplemented struct{}
+
+// ForgetDisk Remove a former store disk from the cluster's list
+// (DELETE /v1/daemons/{daemon_id}/disks/{number})
+func (_ Unimplemented) ForgetDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// DrainDisk Begin or end the drain of one store disk
+// (PUT /v1/daemons/{daemon_id}/disks/{number})
+func (_ Unimplemented) DrainDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
 
 // ClaimJob Wait for a job, and become its owner
 // (POST /v1/job-claims)
@@ -4237,6 +4798,76 @@ type ServerInterfaceWrapper struct {
 }
 
 type MiddlewareFunc func(http.Handler) http.Handler
+
+// ForgetDisk operation middleware
+func (siw *ServerInterfaceWrapper) ForgetDisk(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "daemon_id" -------------
+	var daemonID DaemonRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "daemon_id", chi.URLParam(r, "daemon_id"), &daemonID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "daemon_id", Err: err})
+		return
+	}
+
+	// ------------- Path parameter "number" -------------
+	var number DiskNumber
+
+	err = runtime.BindStyledParameterWithOptions("simple", "number", chi.URLParam(r, "number"), &number, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "integer", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "number", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ForgetDisk(w, r, daemonID, number)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// DrainDisk operation middleware
+func (siw *ServerInterfaceWrapper) DrainDisk(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "daemon_id" -------------
+	var daemonID DaemonRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "daemon_id", chi.URLParam(r, "daemon_id"), &daemonID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "daemon_id", Err: err})
+		return
+	}
+
+	// ------------- Path parameter "number" -------------
+	var number DiskNumber
+
+	err = runtime.BindStyledParameterWithOptions("simple", "number", chi.URLParam(r, "number"), &number, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "integer", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "number", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.DrainDisk(w, r, daemonID, number)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
 
 // ClaimJob operation middleware
 func (siw *ServerInterfaceWrapper) ClaimJob(w http.ResponseWriter, r *http.Request) {
@@ -4844,6 +5475,12 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 	}
 
 	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/daemons/{daemon_id}/disks/{number}", wrapper.ForgetDisk)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/daemons/{daemon_id}/disks/{number}", wrapper.DrainDisk)
+	})
+	r.Group(func(r chi.Router) {
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/flattened", wrapper.VolumeFlattened)
 	})
 	r.Group(func(r chi.Router) {
@@ -4906,6 +5543,201 @@ type UnavailableApplicationProblemPlusJSONResponse struct {
 }
 
 type UnreadableApplicationProblemPlusJSONResponse Problem
+
+type ForgetDiskRequestObject struct {
+	DaemonID DaemonRef  `json:"daemon_id"`
+	Number   DiskNumber `json:"number"`
+}
+
+type ForgetDiskResponseObject interface {
+	VisitForgetDiskResponse(w http.ResponseWriter) error
+}
+
+type ForgetDisk204Response struct {
+}
+
+func (response ForgetDisk204Response) VisitForgetDiskResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type ForgetDisk400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response ForgetDisk400ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ForgetDisk404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response ForgetDisk404ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ForgetDisk409ApplicationProblemPlusJSONResponse Problem
+
+func (response ForgetDisk409ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ForgetDisk503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response ForgetDisk503ApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ForgetDiskdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response ForgetDiskdefaultApplicationProblemPlusJSONResponse) VisitForgetDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DrainDiskRequestObject struct {
+	DaemonID DaemonRef  `json:"daemon_id"`
+	Number   DiskNumber `json:"number"`
+	Body     *DrainDiskJSONRequestBody
+}
+
+type DrainDiskResponseObject interface {
+	VisitDrainDiskResponse(w http.ResponseWriter) error
+}
+
+type DrainDisk204Response struct {
+}
+
+func (response DrainDisk204Response) VisitDrainDiskResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type DrainDisk400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response DrainDisk400ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DrainDisk404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response DrainDisk404ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DrainDisk409ApplicationProblemPlusJSONResponse Problem
+
+func (response DrainDisk409ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DrainDisk503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response DrainDisk503ApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type DrainDiskdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response DrainDiskdefaultApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
 
 type ClaimJobRequestObject struct {
 	Body *ClaimJobJSONRequestBody
@@ -6146,6 +6978,12 @@ func (response ListSnapshotChangesdefaultApplicationProblemPlusJSONResponse) Vis
 
 // StrictServerInterface represents all server handlers.
 type StrictServerInterface interface {
+	// ForgetDisk Remove a former store disk from the cluster's list
+	// (DELETE /v1/daemons/{daemon_id}/disks/{number})
+	ForgetDisk(ctx context.Context, request ForgetDiskRequestObject) (ForgetDiskResponseObject, error)
+	// DrainDisk Begin or end the drain of one store disk
+	// (PUT /v1/daemons/{daemon_id}/disks/{number})
+	DrainDisk(ctx context.Context, request DrainDiskRequestObject) (DrainDiskResponseObject, error)
 	// ClaimJob Wait for a job, and become its owner
 	// (POST /v1/job-claims)
 	ClaimJob(ctx context.Context, request ClaimJobRequestObject) (ClaimJobResponseObject, error)
@@ -6224,6 +7062,67 @@ type strictHandler struct {
 	ssi         StrictServerInterface
 	middlewares []StrictMiddlewareFunc
 	options     StrictHTTPServerOptions
+}
+
+// ForgetDisk operation middleware
+func (sh *strictHandler) ForgetDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber) {
+	var request ForgetDiskRequestObject
+
+	request.DaemonID = daemonID
+	request.Number = number
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ForgetDisk(ctx, request.(ForgetDiskRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ForgetDisk")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ForgetDiskResponseObject); ok {
+		if err := validResponse.VisitForgetDiskResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// DrainDisk operation middleware
+func (sh *strictHandler) DrainDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber) {
+	var request DrainDiskRequestObject
+
+	request.DaemonID = daemonID
+	request.Number = number
+
+	var body DrainDiskJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.DrainDisk(ctx, request.(DrainDiskRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "DrainDisk")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(DrainDiskResponseObject); ok {
+		if err := validResponse.VisitDrainDiskResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
 }
 
 // ClaimJob operation middleware

@@ -2,4 +2,4 @@
 // changed blocks, copies, and what the owners of jobs and transfers report. Their types are in package openapi.
 package volumeops
 
-//go:generate go tool -modfile=../../tools/go.mod oapi-codegen -config ../additions.cfg.yaml -package volumeops -include-operation-ids listJobs,createJob,getJob,cancelJob,reportJob,claimJob,volumeFlattened,reconcileVolume,listSnapshotChanges,claimTransfer,getSpace,moveCopy,setCopyPolicy ../openapi.yaml
+//go:generate go tool -modfile=../../tools/go.mod oapi-codegen -config ../additions.cfg.yaml -package volumeops -include-operation-ids listJobs,createJob,getJob,cancelJob,reportJob,claimJob,volumeFlattened,reconcileVolume,listSnapshotChanges,claimTransfer,getSpace,moveCopy,setCopyPolicy,drainDisk,forgetDisk ../openapi.yaml

@@ -47,6 +47,8 @@ type Daemon struct {
 	Degraded bool
 	// FillBias is added to the used share of the capacity when daemons are compared.
 	FillBias float64
+	// Owner names the daemon if the entry is one of its disks. Entries with one owner share every failure domain.
+	Owner string
 }
 
 // Request describes the daemons to choose.

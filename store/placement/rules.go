@@ -14,13 +14,13 @@ type domain struct {
 // domainOf returns the daemon's failure domain, and false if it has none.
 func domainOf(d *Daemon, fd FailureDomain) (domain, bool) {
 	if fd == SingleDaemon {
-		return domain{name: d.ID, self: true}, true
+		return domain{name: cmp.Or(d.Owner, d.ID), self: true}, true
 	}
 	if name := d.Labels[string(fd)]; name != "" {
 		return domain{name: name}, true
 	}
 	if fd == Host {
-		return domain{name: d.ID, self: true}, true
+		return domain{name: cmp.Or(d.Owner, d.ID), self: true}, true
 	}
 	return domain{}, false
 }

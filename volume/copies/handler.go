@@ -113,6 +113,9 @@ func (h *handler) serve(do func(*exchange) error) http.Handler {
 	})
 }
 
+// DiskOf returns the ID of the disk for which a request is.
+func DiskOf(r *http.Request) string { return r.Header.Get(headerDisk) }
+
 func (x *exchange) isForThisDisk() error {
 	if id := x.r.Header.Get(headerDisk); id != x.h.disk.marker.Disk {
 		return fmt.Errorf("%w: this is disk %s, and the request's header %s names %.40q", ErrOtherDisk, x.h.disk.marker.Disk, headerDisk, id)

@@ -19,6 +19,8 @@ const (
 type Copy struct {
 	ID       format.ID
 	Complete bool
+	// Daemon has the copy. While a copy moves between the disks of one daemon, both count as one. "" is unlike any other.
+	Daemon string
 }
 
 // Record is the copy set as the control plane has it. Each change gives it another number.

@@ -12,6 +12,7 @@
 //
 //   - A PUT succeeds when a complete copy has the object durably, and each copy that lacks it is on record as incomplete: [Set.Next].
 //   - A PUT adds a copy if fewer than two have the object. So a set of three adds none while one copy is unavailable.
+//   - Copies on one daemon count as one, for a PUT and for a removal: [Set.Independent].
 //   - Before a copy is called incomplete, those that have the object are asked again: a disk may have been replaced since: [Set.Lost].
 //   - A copy becomes complete when it was compared with the complete ones and with what the volume needs, and lacks nothing: [Set.IsWhole].
 //   - A request to call a copy complete can take effect late. Until the record has another number, the copy counts as one that may be

@@ -2,6 +2,7 @@ package copyset
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/gravenio/graven/volume/format"
 )
@@ -119,9 +120,20 @@ func (s *Set) IsHindrance(id format.ID, intact func(format.ID) bool) bool {
 }
 
 // others returns how many other copies are complete for certain, also after a restore of etcd.
-func (s *Set) others(id format.ID, intact func(format.ID) bool) (n int) {
+func (s *Set) others(id format.ID, intact func(format.ID) bool) int {
+	var all []format.ID
 	for o, m := range s.copies {
 		if o != id && m.Complete && m.named && len(m.lacks) == 0 && intact(o) {
+			all = append(all, o)
+		}
+	}
+	return s.Independent(all)
+}
+
+// Independent returns on how many daemons these copies of the set are.
+func (s *Set) Independent(ids []format.ID) (n int) {
+	for i, id := range ids {
+		if daemon := s.copies[id].Daemon; daemon == "" || !slices.ContainsFunc(ids[:i], func(o format.ID) bool { return s.copies[o].Daemon == daemon }) {
 			n++
 		}
 	}

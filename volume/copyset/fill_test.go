@@ -32,7 +32,7 @@ func TestMoreCopiesThanAHeadNames(t *testing.T) {
 func TestThirdCopyIsNoSpare(t *testing.T) {
 	t.Parallel()
 	for wanted, spare := range map[int]bool{0: true, 2: true, 3: false} {
-		s := New(Record{Wanted: wanted, Copies: []Copy{{id(1), true}, {id(2), true}, {id(3), true}}})
+		s := New(Record{Wanted: wanted, Copies: []Copy{{ID: id(1), Complete: true}, {ID: id(2), Complete: true}, {ID: id(3), Complete: true}}})
 		if s.Named(s.ToName()); s.IsSpare(id(1), func(format.ID) bool { return true }) != spare {
 			t.Errorf("with %d wanted copies, spare is not %v", wanted, spare)
 		}

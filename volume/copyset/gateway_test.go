@@ -42,7 +42,7 @@ func (g *gateway) reach(id format.ID) *host {
 func (w *world) known() Record {
 	r := Record{Number: uint64(w.record.version)}
 	for _, c := range sorted(w.record.copies) {
-		r.Copies = append(r.Copies, Copy{id(c), w.record.copies[c].complete})
+		r.Copies = append(r.Copies, Copy{ID: id(c), Complete: w.record.copies[c].complete})
 	}
 	return r
 }

@@ -26,15 +26,15 @@ func (s *Set) Next(n format.Name, alone bool) (Step, []format.ID) {
 		p = &put{asked: map[format.ID]bool{}, has: map[format.ID]bool{}}
 		s.puts[n] = p
 	}
-	var unsent, lacking []format.ID
-	has, complete := 0, false
+	var unsent, has, lacking []format.ID
+	complete := false
 	for _, id := range s.IDs() {
 		m := s.copies[id]
 		switch {
 		case !p.asked[id]: // also a copy that was added meanwhile
 			unsent = append(unsent, id)
 		case p.has[id]:
-			has, complete = has+1, complete || m.Complete
+			has, complete = append(has, id), complete || m.Complete
 		case m.Complete || m.claimed:
 			lacking = append(lacking, id)
 		}
@@ -53,7 +53,7 @@ func (s *Set) Next(n format.Name, alone bool) (Step, []format.ID) {
 			s.lack(s.copies[id], n)
 		}
 		return Mark, lacking
-	case has < Wanted && !alone:
+	case s.Independent(has) < Wanted && !alone:
 		return Add, nil
 	}
 	for id, m := range s.copies {

@@ -11,7 +11,7 @@ import (
 
 func threeCopies() (s *Set, a, b, c format.ID) {
 	a, b, c = id(1), id(2), id(3)
-	s = New(Record{Number: 7, Copies: []Copy{{a, true}, {b, true}, {c, false}}})
+	s = New(Record{Number: 7, Copies: []Copy{{ID: a, Complete: true}, {ID: b, Complete: true}, {ID: c, Complete: false}}})
 	for _, one := range []format.ID{a, b, c} {
 		s.Compared(one, maps.Keys(map[format.Name]bool{name(1): true}), func(format.Name) bool { return true })
 	}

@@ -62,8 +62,11 @@ func roomOnDisks(ctx context.Context, c *gateway.Cluster, v *openapi.Volume, own
 func roomAmong(daemons []openapi.Daemon, wanted int, own uint64) (storeRoom, bool) {
 	byHost := map[string]int64{}
 	for i := range daemons {
-		if d := &daemons[i]; d.Store != nil && d.Store.SizeBytes > 0 && d.Store.Error == "" && d.State == openapi.DaemonUp {
-			byHost[cmp.Or(d.Labels["host"], d.DaemonID)] += int64(usable(uint64(d.Store.FreeBytes), uint64(d.Store.SizeBytes)))
+		d := &daemons[i]
+		for _, disk := range apicall.DisksOf(d) {
+			if disk.SizeBytes > 0 && disk.Error == "" && d.State == openapi.DaemonUp {
+				byHost[cmp.Or(d.Labels["host"], d.DaemonID)] += int64(usable(uint64(disk.FreeBytes), uint64(disk.SizeBytes)))
+			}
 		}
 	}
 	if len(byHost) == 0 {

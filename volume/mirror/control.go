@@ -92,7 +92,7 @@ type Copy struct {
 func (s *State) record() copyset.Record {
 	r := copyset.Record{Number: s.Number, Wanted: s.Wanted}
 	for i := range s.Copies {
-		r.Copies = append(r.Copies, copyset.Copy{ID: s.Copies[i].ID, Complete: s.Copies[i].Complete})
+		r.Copies = append(r.Copies, copyset.Copy{ID: s.Copies[i].ID, Complete: s.Copies[i].Complete, Daemon: s.Copies[i].Daemon})
 	}
 	return r
 }

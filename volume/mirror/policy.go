@@ -40,13 +40,13 @@ func (p *policy) hasChange() bool {
 
 // wantsCopy reports whether too few copies can stay. The lock is held.
 func (p *policy) wantsCopy() bool {
-	good := 0
+	var good []format.ID
 	for _, m := range p.members {
 		if p.canStay(m) {
-			good++
+			good = append(good, m.id)
 		}
 	}
-	return good < p.set.Wanted()
+	return p.set.Independent(good) < p.set.Wanted()
 }
 
 // canStay reports whether a copy can stay.

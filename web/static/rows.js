@@ -26,7 +26,7 @@ const daemons = {
     Daemon: (d) => link("daemons", d.daemon_id),
     State: (d) => [tag(d.state), d.state !== "down" && d.health.state !== "ok" ? note(d.health.state, d.health.reason ?? "") : ""],
     Media: (d) => (d.media === "volatile" ? tag("volatile") : d.media),
-    Space: (d) => [`logs: ${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`, disk(d.store)],
+    Space: (d) => [`logs: ${size(d.free_bytes)} of ${size(d.capacity_bytes)} free`, ...(d.disks ?? [d.store]).map(disk)],
     Replicas: (d) => [String(d.replica_count), d.missing.length ? note("missing", String(d.missing.length)) : ""],
     Labels: (d) => own(Object.entries(d.labels).sort().map(([k, v]) => `${k}=${v}`).join(", ") || none()),
     "Last seen": (d) => (d.down_since ? ["went down ", ago(d.down_since)] : ago(d.last_seen)),

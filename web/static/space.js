@@ -9,14 +9,21 @@ function fill({ daemon_id: id, store: s }) {
   return [el("meter", { value: share, "aria-label": `Fill of the disk of ${id}` }), dim(`${Math.floor(100 * share)}%`)];
 }
 
+/** @param {Daemon} d */
+function state(d) {
+  if (d.state === "down") return d.state;
+  if (d.store.error) return "failed";
+  return d.store.draining ? "draining" : d.state;
+}
+
 export const space = {
-  title: "Store disks", one: "disk", name: (/** @type {Daemon} */ d) => d.daemon_id,
+  title: "Store disks", one: "disk", name: (/** @type {Daemon} */ d) => d.daemon_id + (d.store.number ? `:${d.store.number}` : ""),
   empty: ["These daemons have no store disk. To give an agent one, start it with ", "--store-dir"],
   /** @type {Record<string, (d: Daemon) => unknown>} */
   columns: {
-    Daemon: (d) => link("daemons", d.daemon_id),
+    Daemon: (d) => [link("daemons", d.daemon_id), d.store.number ? dim(`disk ${d.store.number}, `, own(d.store.dir ?? "")) : ""],
     Host: (d) => own(d.labels.host ?? ""),
-    State: (d) => [tag(d.store.error && d.state !== "down" ? "failed" : d.state), d.store.weight === undefined ? "" : dim(`weight ${d.store.weight}`)],
+    State: (d) => [tag(state(d)), d.store.weight === undefined ? "" : dim(`weight ${d.store.weight}`)],
     Fill: fill,
     Used: (d) => size(d.store.used_bytes),
     Free: (d) => size(d.store.free_bytes),

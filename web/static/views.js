@@ -92,7 +92,7 @@ async function disks(get, { query }) {
   const [all, { items, next }] = await Promise.all([get("v1/space"), page(get, "daemons", PAGE, { from })]);
   const to = (text, place) => el("a", { href: `#/space?${new URLSearchParams({ from: place })}` }, text);
   return [el("section", { id: "detail", "aria-label": "Space" }, heading("Space", ""), facts(sums, all)),
-    section(kinds.space, kinds.space.title, items.filter((d) => d.store), { more: [from && to("First page", ""), next && to("Next page", next)] })];
+    section(kinds.space, kinds.space.title, items.flatMap((d) => (d.disks ?? (d.store ? [d.store] : [])).map((store) => ({ ...d, store }))), { more: [from && to("First page", ""), next && to("Next page", next)] })];
 }
 
 // volumeParts returns a volume's buttons, and its sections of jobs and snapshots. The newest snapshots come first.

@@ -190,6 +190,38 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/daemons/{daemon_id}/disks/{number}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+                /** @description The number of the store disk; 1 if the daemon has only one. */
+                number: components["schemas"]["DiskNumber"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Begin or end the drain of one store disk
+         * @description A draining disk gets no new copies, and its copies move to other disks. The drain also ends when the disk is replaced.
+         */
+        put: operations["drainDisk"];
+        post?: never;
+        /**
+         * Remove a former store disk from the cluster's list
+         * @description No volume may have a copy on the disk, and its daemon must no longer offer it. No file is deleted.
+         */
+        delete: operations["forgetDisk"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/placements": {
         parameters: {
             query?: never;
@@ -2249,6 +2281,10 @@ export interface components {
             volume?: string;
             /** @description The copy that moves away from `daemon_id`. */
             copy_id?: string;
+            /** @description The number of the disk that the copy leaves, unless it is 1. */
+            from_disk?: number;
+            /** @description The number of the disk that gets the copy, unless it is 1. */
+            to_disk?: number;
             /** @description Why a planned task has not started yet, as text. */
             waits_for?: string;
             /** @description The last error, as text. */
@@ -2900,10 +2936,31 @@ export interface components {
              */
             down_since: string | null;
             store?: components["schemas"]["DaemonStore"];
+            /** @description Its store disks, if it has several. `store` then has their sums, and the other members of the first disk that works. */
+            disks?: components["schemas"]["DaemonStore"][];
+        };
+        /**
+         * @description Tells the store disks of a daemon apart; absent if the daemon has only one.
+         * @example 2
+         */
+        DiskNumber: number;
+        /** @description An ID, or a store disk as `DAEMON:NUMBER`. */
+        DiskRef: string;
+        /**
+         * @example {
+         *       "draining": true
+         *     }
+         */
+        DrainDiskRequest: {
+            /** @description False ends the drain. */
+            draining: boolean;
         };
         /** @description The disk that a daemon offers for copies of volumes, as last reported. */
         DaemonStore: {
             disk_id: components["schemas"]["UUID"];
+            number?: components["schemas"]["DiskNumber"];
+            /** @description Its copies are to move to other disks. */
+            draining?: boolean;
             /**
              * @description Host and port at which gateways reach it.
              * @example 10.0.0.1:7072
@@ -3013,6 +3070,8 @@ export interface components {
              */
             weight?: number;
             client_level?: components["schemas"]["ClientLevel"];
+            /** @description The daemon has other disks, too, each with its own reports. */
+            several?: boolean;
             /** @description The file system has so few free inodes that they limit `free_bytes`. */
             few_inodes?: boolean;
             /**
@@ -3117,6 +3176,8 @@ export interface components {
             bytes: number;
         };
         StoreTasks: {
+            /** @description All API servers know several disks for a daemon. Until then, it reports only one. */
+            several_disks?: boolean;
             /** @description Copies that are no longer needed. The daemon removes them with all their objects. */
             remove: components["schemas"]["UUID"][];
             /**
@@ -3675,6 +3736,7 @@ export interface components {
             volume_id: components["schemas"]["UUID"];
             daemon_id: components["schemas"]["ID"];
             disk_id: components["schemas"]["UUID"];
+            disk_number?: components["schemas"]["DiskNumber"];
             /** @description Whether it has got everything that the volume needs. `damaged` and `missing` count what it has lost since. */
             complete: boolean;
             /** @description Its volume was deleted, and has no gateway any more. The gateways of its clones may replace it. */
@@ -4058,10 +4120,10 @@ export interface components {
          *     }
          */
         MoveCopyRequest: {
-            /** @description The ID of the copy, or of its daemon. */
-            from: components["schemas"]["ID"];
-            /** @description The daemon that gets the copy. By default, the server chooses it. */
-            to?: components["schemas"]["ID"];
+            /** @description The ID of the copy, its daemon, or its disk. */
+            from: components["schemas"]["DiskRef"];
+            /** @description The daemon or the disk that gets the copy. By default, the server chooses it. */
+            to?: components["schemas"]["DiskRef"];
         };
         /**
          * @example {
@@ -5528,6 +5590,88 @@ export interface operations {
             400: components["responses"]["BadRequest"];
             404: components["responses"]["NotFound"];
             /** @description A volume lists the copy, or may need it since etcd was restored. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    drainDisk: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+                /** @description The number of the store disk; 1 if the daemon has only one. */
+                number: components["schemas"]["DiskNumber"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["DrainDiskRequest"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description An API server is older than 0.9.0, or the disk that is to be forgotten is in use. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    forgetDisk: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+                /** @description The number of the store disk; 1 if the daemon has only one. */
+                number: components["schemas"]["DiskNumber"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description An API server is older than 0.9.0, or the disk that is to be forgotten is in use. */
             409: {
                 headers: {
                     [name: string]: unknown;

@@ -1,5 +1,10 @@
 package scatter
 
+import (
+	"iter"
+	"maps"
+)
+
 // Target returns the scatter width for parts with this number of copies: each disk is in four copysets.
 func Target(copies int) int { return 4 * (copies - 1) }
 
@@ -65,4 +70,9 @@ func (g Graph) widthAmong(copies int, disk string, some []string) int {
 		}
 	}
 	return width
+}
+
+// Partners returns the disks with which a disk shares parts.
+func (g Graph) Partners(copies int, disk string) iter.Seq[string] {
+	return maps.Keys(g[node{copies, disk}])
 }

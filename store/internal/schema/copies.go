@@ -75,7 +75,8 @@ func (c *CopySetRecord) Most() int { return 2*c.Wanted() - 1 }
 
 // ClientLevel returns the lowest level of the clients that may change the set.
 func (c *CopySetRecord) ClientLevel() int {
-	if c.Wanted() > DefaultCopies || c.IsSpread() {
+	sharesDaemon := func(r CopyRecord) bool { return r.Replaces != "" && c.Find(r.Replaces) != nil } // older clients would count both
+	if c.Wanted() > DefaultCopies || c.IsSpread() || slices.ContainsFunc(c.Copies, sharesDaemon) {
 		return SpreadLevel
 	}
 	return 0
@@ -127,6 +128,8 @@ type CopyRecord struct {
 	DaemonID string `json:"daemon_id"`
 	DiskID   string `json:"disk_id"`
 	Complete bool   `json:"complete,omitempty"`
+	// Replaces is the copy, on another disk of the same daemon, that this copy was placed to replace.
+	Replaces string `json:"replaces,omitempty"`
 
 	SetRevision int64 `json:"-"` // the ModRevision of its copy set; 0 outside the view
 }
@@ -136,4 +139,5 @@ type UnneededRecord struct {
 	Header
 	VolumeID string    `json:"volume_id"`
 	Since    time.Time `json:"since"`
+	DiskID   string    `json:"disk_id,omitempty"`
 }

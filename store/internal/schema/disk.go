@@ -23,7 +23,12 @@ type DiskRecord struct {
 	AuditRound int64 `json:"audit_round,omitempty"`
 	// Leaving has the IDs of the copies that are being moved away because the disk is nearly full.
 	Leaving []string `json:"leaving,omitempty"`
+	// Draining says that an operator wants all copies moved off this disk.
+	Draining bool `json:"draining,omitempty"`
 }
+
+// A further disk of a daemon stops servers older than 0.9.0, which would take its copies for lost.
+func (DiskRecord) newestSchema() int { return SpreadVersion }
 
 // UnreachableDisk returns the daemon's failure to connect to another daemon's disk, or nil if the
 // report has none.

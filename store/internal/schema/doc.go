@@ -43,7 +43,7 @@
 //	addresses/rdma/<host:port>     OwnerRecord            the daemon's lease
 //	gone/<daemon>                  GoneRecord             at least IdempotencyTTL; permanent if lost
 //	stopped/<daemon>               StoppedRecord          a journal entry's
-//	stores/<daemon>                DiskRecord             the daemon's
+//	stores/<daemon>[:<number>]     DiskRecord             the daemon's
 //
 //	logs/<log>                     LogRecord              until the log is deleted
 //	lognames/<name>                LogNameRecord          the log's

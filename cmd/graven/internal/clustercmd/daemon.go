@@ -156,7 +156,9 @@ func DaemonDetails(t *ui.Table, d *openapi.Daemon) {
 	if len(d.Quarantined) > 0 {
 		t.Row("quarantined", words.Size(d.QuarantinedBytes), d.Quarantined)
 	}
-	storeDiskRows(t, d.Store)
+	for _, disk := range apicall.DisksOf(d) {
+		storeDiskRows(t, &disk)
+	}
 	t.Row("labels", ui.LabelText(d.Labels))
 	t.Row("incarnation", d.Incarnation)
 	t.Row("lease", strconv.FormatInt(d.LeaseTTLSeconds, 10)+"s")

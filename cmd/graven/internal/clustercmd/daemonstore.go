@@ -22,16 +22,20 @@ func storeDiskText(s *openapi.DaemonStore) string {
 
 // storeDiskRows shows the disk that a daemon offers for copies of volumes.
 func storeDiskRows(t *ui.Table, s *openapi.DaemonStore) {
-	if s == nil {
-		return
+	title := "store disk"
+	if s.Number > 0 {
+		title += fmt.Sprint(" ", s.Number)
 	}
 	place := strings.TrimSuffix(s.Place, " on this host") // the daemon's
-	t.Row("store disk", strings.TrimSuffix(s.Dir+", "+place, ", "))
+	t.Row(title, strings.TrimSuffix(s.Dir+", "+place, ", "))
 	if s.Error != "" {
 		t.Row("store disk's error", s.Error)
 	}
 	if s.Unreachable != "" {
 		t.Row("store disk's address", s.Unreachable)
+	}
+	if s.Draining {
+		t.Row("store disk is", "draining")
 	}
 	if s.Volatile {
 		t.Row("store disk is", "volatile: its copies are lost when the host restarts")

@@ -73,14 +73,17 @@ func fetchDiskUsage(ctx context.Context, api *openapi.ClientWithResponses) (*dis
 	}
 	list, err := apicall.Decoded[openapi.DaemonList](body)
 	for _, d := range list.Items {
-		if d.Store == nil {
-			continue
+		for _, one := range apicall.DisksOf(&d) {
+			disk := usedDisk{d.DaemonID, d.Labels["host"], string(d.State), &one}
+			switch {
+			case d.State == openapi.DaemonDown:
+			case one.Error != "":
+				disk.State = "failed"
+			case one.Draining:
+				disk.State = "draining"
+			}
+			u.Disks = append(u.Disks, disk)
 		}
-		disk := usedDisk{d.DaemonID, d.Labels["host"], string(d.State), d.Store}
-		if d.Store.Error != "" && d.State != openapi.DaemonDown {
-			disk.State = "failed"
-		}
-		u.Disks = append(u.Disks, disk)
 	}
 	return u, err
 }
@@ -90,13 +93,13 @@ func (u *diskUsage) rows(t *ui.Table) {
 		t.Row("No agent has a store disk: start agents with --store-dir.")
 		return
 	}
-	t.Row("DAEMON", "HOST", "STATE", "WEIGHT", "COPIES", "SIZE", "USED", "FREE", "FILL")
+	t.Row("DISK", "HOST", "STATE", "WEIGHT", "COPIES", "SIZE", "USED", "FREE", "FILL")
 	for _, d := range u.Disks {
 		weight := 1.0
 		if d.Weight != nil {
 			weight = *d.Weight
 		}
-		t.Row(d.DaemonID, d.Host, d.State, fmt.Sprint(weight), d.CopyCount, words.Size(d.SizeBytes), words.Size(d.UsedBytes), words.Size(d.FreeBytes), fillBar(d.UsedBytes, d.FreeBytes))
+		t.Row(apicall.DiskName(d.DaemonID, d.Number), d.Host, d.State, fmt.Sprint(weight), d.CopyCount, words.Size(d.SizeBytes), words.Size(d.UsedBytes), words.Size(d.FreeBytes), fillBar(d.UsedBytes, d.FreeBytes))
 	}
 	t.Row()
 	t.Row("raw", fmt.Sprintf("%s used, %s free, of %s", words.Size(u.UsedBytes), words.Size(u.FreeBytes), words.Size(u.SizeBytes)))

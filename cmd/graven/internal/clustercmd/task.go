@@ -73,7 +73,7 @@ func newTaskLs(a *ui.App) *cobra.Command {
 func taskRows(t *ui.Table, ops []openapi.OperatorStatus) {
 	t.Row("TASK", "STATE", "REASON", "LOG", "DAEMON", "TO", "TRIES", "NOTE")
 	for _, o := range ops {
-		t.Row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID, o.Volume), o.DaemonID, o.To, o.Attempts, taskNote(&o))
+		t.Row(o.OperatorID, o.State, o.Reason, cmp.Or(o.LogName, o.LogID, o.Volume), apicall.DiskName(o.DaemonID, o.FromDisk), apicall.DiskName(o.To, o.ToDisk), o.Attempts, taskNote(&o))
 	}
 }
 

@@ -53,8 +53,8 @@ server with its clock, and the addresses of the other daemons.`,
 			return ""
 		}
 		d.port("--listen", fl.Listen, running)
-		if fl.Store.Dir != "" {
-			d.storeDisk(fl.Dir, &fl.Store)
+		for _, disk := range fl.Store.Dirs {
+			d.storeDisk(fl.Dir, disk, &fl.Store)
 		}
 		if fl.Store.Listen != "" {
 			d.port("--store-listen", fl.Store.Listen, running)
@@ -214,18 +214,18 @@ func existing(dir string) string {
 }
 
 // storeDisk checks the agent's disk for copies of volumes.
-func (d *doctor) storeDisk(dir string, fl *servicecmd.StoreDiskFlags) {
+func (d *doctor) storeDisk(dir, disk string, fl *servicecmd.StoreDiskFlags) {
 	const check = "store disk"
-	if agent.CreatesStore(dir, fl.Dir) {
-		d.ok(check, "the agent will create %s", fl.Dir)
+	if agent.CreatesStore(dir, disk) {
+		d.ok(check, "the agent will create %s", disk)
 		return
 	}
-	switch err := copies.Examine(fl.Dir, copies.Options{Size: uint64(fl.Size)}); {
+	switch err := copies.Examine(disk, copies.Options{Size: uint64(fl.Size)}); {
 	case errors.Is(err, copies.ErrInUse):
-		d.ok(check, "%s is in use by a running agent", fl.Dir)
+		d.ok(check, "%s is in use by a running agent", disk)
 	case err != nil:
 		d.fail(check, err, "")
 	default:
-		d.ok(check, "%s", fl.Dir)
+		d.ok(check, "%s", disk)
 	}
 }

@@ -12,7 +12,8 @@ import (
 
 // NewStore returns the command `graven store`.
 func NewStore(a *ui.App) *cobra.Command {
-	return ui.Group("store", "Prepare store disks, and list the volumes in a store", "", newStoreFormat(a), newStoreLs(a), newStoreRelease(a), newStoreRemove(a))
+	return ui.Group("store", "Prepare and drain store disks, and list the volumes in a store", "",
+		newStoreDrain(a), newStoreUndrain(a), newStoreForget(a), newStoreFormat(a), newStoreLs(a), newStoreRelease(a), newStoreRemove(a))
 }
 
 func newStoreRelease(a *ui.App) *cobra.Command {

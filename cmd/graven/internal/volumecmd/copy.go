@@ -40,7 +40,7 @@ same task, and ` + "`graven operator cancel`" + ` stops it.`,
   graven volume copy move v1 d2 --no-wait`,
 		Args: ui.Exactly("NAME", "DAEMON"),
 	}
-	cmd.Flags().StringVar(&to, "to", "", "`DAEMON` that gets the copy (default a daemon with much free space)")
+	cmd.Flags().StringVar(&to, "to", "", "`DAEMON` or DAEMON:NUMBER that gets the copy (default a daemon with much free space)")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "return when the task has started")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := a.Client()
@@ -66,8 +66,8 @@ same task, and ` + "`graven operator cancel`" + ` stops it.`,
 		}
 		return a.ShowValue(task, func(t *ui.Table) {
 			t.Row("volume", task.Volume)
-			t.Row("from", task.DaemonID)
-			t.Row("to", task.To)
+			t.Row("from", apicall.DiskName(task.DaemonID, task.FromDisk))
+			t.Row("to", apicall.DiskName(task.To, task.ToDisk))
 			t.Row("task", task.OperatorID)
 			t.Row("state", task.State)
 		})

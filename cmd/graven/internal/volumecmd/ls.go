@@ -126,7 +126,7 @@ func holdersText(copies []openapi.VolumeCopy, opened bool) string {
 	parts := make([]string, len(copies))
 	for i := range copies {
 		c := &copies[i]
-		parts[i] = c.DaemonID
+		parts[i] = apicall.DiskName(c.DaemonID, c.DiskNumber)
 		switch {
 		case c.State != openapi.CopyOK:
 			parts[i] += "(" + string(c.State) + ")"

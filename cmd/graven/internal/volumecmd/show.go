@@ -200,7 +200,7 @@ func copyTable(t *ui.Table, title string, copies []openapi.VolumeCopy, opened bo
 		if c.Bytes > 0 { // its daemon has reported it
 			stored = words.Size(c.Bytes)
 		}
-		t.Row(c.DaemonID, disk, state, stored, c.Damaged)
+		t.Row(apicall.DiskName(c.DaemonID, c.DiskNumber), disk, state, stored, c.Damaged)
 	}
 }
 

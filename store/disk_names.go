@@ -1,0 +1,118 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/placement"
+)
+
+// The view, the placement and the tasks know a store disk by its name: the daemon's ID for its disk 1, as in releases
+// with one disk for each daemon, and otherwise DAEMON:NUMBER.
+
+// MaxDisks is the maximum number of store disks of a daemon.
+const MaxDisks = 64
+
+func diskName(daemonID string, number int) string {
+	if number <= 1 {
+		return daemonID
+	}
+	return daemonID + ":" + strconv.Itoa(number)
+}
+
+// SplitDiskName returns the daemon and the number of a disk that a task names.
+func SplitDiskName(name string) (daemonID string, number int) {
+	daemonID, text, further := strings.Cut(name, ":")
+	if !further {
+		return daemonID, 1
+	}
+	number, _ = strconv.Atoi(text) // no disk has the number 0
+	return daemonID, number
+}
+
+func daemonOfDisk(name string) string {
+	daemonID, _, _ := strings.Cut(name, ":")
+	return daemonID
+}
+
+// disksNamed returns the disks that a user means by DAEMON or DAEMON:NUMBER.
+func (t *tables) disksNamed(text string) []string {
+	if daemonID, number := SplitDiskName(text); daemonID != text && number > 0 {
+		return []string{diskName(daemonID, number)}
+	}
+	return t.disksOf[text]
+}
+
+// hasSeveralDisks reports whether a daemon's disks need their numbers.
+func (t *tables) hasSeveralDisks(daemonID string) bool {
+	all := t.disksOf[daemonID]
+	return len(all) > 1 || len(all) == 1 && all[0] != daemonID
+}
+
+// leadingDisk returns the first disk that a daemon offers, or "". It stands for the daemon's address.
+func (t *tables) leadingDisk(daemonID string) string {
+	if i := slices.IndexFunc(t.disksOf[daemonID], t.offers); i >= 0 {
+		return t.disksOf[daemonID][i]
+	}
+	return ""
+}
+
+// nameFor returns the name of a reported disk. A disk keeps its name, and a new disk replaces the disk that was in its folder.
+func (v *View) nameFor(r *ReportDiskRequest) (string, error) {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	t, known := v.t, v.t.disksOf[r.DaemonID]
+	if len(known) == 0 || !r.Several && !t.hasSeveralDisks(r.DaemonID) {
+		return r.DaemonID, nil
+	}
+	for _, same := range []func(*Disk) bool{func(d *Disk) bool { return d.DiskID == r.DiskID }, func(d *Disk) bool { return d.Dir == r.Dir }} {
+		if i := slices.IndexFunc(known, func(name string) bool { return same(&t.disks[name].rec.Disk) }); i >= 0 {
+			return known[i], nil
+		}
+	}
+	for i := range MaxDisks {
+		if name := diskName(r.DaemonID, i+1); t.disks[name] == nil {
+			return name, t.requireSpreadLevel()
+		}
+	}
+	return "", &DaemonError{DaemonID: r.DaemonID, Err: ErrConflict, Detail: fmt.Sprintf("it has %d store disks: remove a former disk with `graven store forget`", MaxDisks)}
+}
+
+// displacing returns the request for a target that takes over the copy on another disk. If both belong to one daemon, the
+// old copy does not occupy the failure domain.
+func displacing(r placement.Request, from, to string) placement.Request {
+	if from != to && daemonOfDisk(from) == daemonOfDisk(to) {
+		r.Beside = slices.DeleteFunc(slices.Clone(r.Beside), func(name string) bool { return name == from })
+	}
+	return r
+}
+
+// roomiest returns the candidate with the most room that can take over the copy on a disk. The error is the first refusal.
+func (t *tables) roomiest(index *placement.Index, r placement.Request, from string, candidates []string) (best string, err error) {
+	for _, to := range candidates {
+		refusal := index.Check(displacing(r, from, to), to)
+		if err = cmp.Or(err, refusal); refusal == nil && (best == "" || t.disks[to].placeable.FreeBytes > t.disks[best].placeable.FreeBytes) {
+			best = to
+		}
+	}
+	if best != "" {
+		return best, nil
+	}
+	return "", cmp.Or[error](err, &placement.RefusedError{Rule: placement.RuleUnknown})
+}
+
+// siblingFor returns another disk of the same daemon for a copy that has to leave its disk, or "".
+func (t *tables) siblingFor(set *schema.CopySetRecord, index *placement.Index, r placement.Request) string {
+	for i := range set.Copies {
+		if state, from := t.copyState(&set.Copies[i]); state != CopyOK && state != CopyLost {
+			if to, err := t.roomiest(index, r, from, t.disksOf[daemonOfDisk(from)]); err == nil {
+				return to
+			}
+		}
+	}
+	return ""
+}
