@@ -15,12 +15,14 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -34,6 +36,8 @@ type APIOptions struct {
 	Daemons int
 	// Logs is how many logs of three replicas are created on them.
 	Logs int
+	// Volumes is how many volumes are created. With any, the daemons have store disks, and renew leases of a minute.
+	Volumes int
 	// Calls is how often each call is measured.
 	Calls int
 	// Clients is how many clients register daemons and create logs at a time.
@@ -51,6 +55,10 @@ type APIResult struct {
 	Daemons int       `json:"daemons"`
 	Logs    int       `json:"logs"`
 	Items   []APIItem `json:"items"`
+
+	Volumes    int   `json:"volumes"`
+	LostLeases int   `json:"lost_leases"`
+	EtcdBytes  int64 `json:"etcd_bytes"`
 }
 
 // APIItem is one kind of call. Its CPU time is that of client, server and etcd together.
@@ -71,7 +79,7 @@ func API(ctx context.Context, o APIOptions) (*APIResult, error) {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	r := &APIResult{Version: o.Host.Version, CPUs: runtime.NumCPU(), Daemons: o.Daemons, Logs: o.Logs}
+	r := &APIResult{Version: o.Host.Version, CPUs: runtime.NumCPU(), Daemons: o.Daemons, Logs: o.Logs, Volumes: o.Volumes}
 	b := &apiBench{APIOptions: &o, clients: o.Clients, result: r}
 	return r, b.serve(ctx, dir, b.run)
 }
@@ -83,6 +91,9 @@ type apiBench struct {
 	url     string
 	api     *openapi.ClientWithResponses
 	result  *APIResult
+
+	lease      time.Duration
+	registered atomic.Int64
 }
 
 // serve runs an etcd, a store and a server while do works.
@@ -106,7 +117,7 @@ func (b *apiBench) serve(ctx context.Context, dir string, do func(context.Contex
 		return err
 	}
 	b.url = "http://" + ln.Addr().String()
-	transport := &http.Transport{MaxIdleConnsPerHost: b.clients}
+	transport := &http.Transport{MaxIdleConnsPerHost: b.clients + renewers}
 	defer transport.CloseIdleConnections()
 	if b.api, err = openapi.NewClientWithResponses(b.url, openapi.WithHTTPClient(&http.Client{Transport: transport})); err != nil {
 		return err
@@ -119,6 +130,9 @@ func (b *apiBench) serve(ctx context.Context, dir string, do func(context.Contex
 	if err == nil {
 		err = do(running)
 	}
+	if err == nil {
+		err = b.takeStock(running, st, etcd)
+	}
 	transport.CloseIdleConnections()
 	stop()
 	return errors.Join(err, g.Wait())
@@ -126,10 +140,17 @@ func (b *apiBench) serve(ctx context.Context, dir string, do func(context.Contex
 
 func (b *apiBench) run(ctx context.Context) error {
 	b.Host.Note("registering %d daemons and creating %d logs", b.Daemons, b.Logs)
+	if b.lease = time.Hour; b.Volumes > 0 {
+		b.lease = renewedLease
+		defer wait.Background(ctx, b.keepLeases)()
+	}
 	if err := b.all(ctx, "register", b.Daemons, b.register); err != nil {
 		return err
 	}
 	if err := b.all(ctx, "create a log", b.Logs, b.create); err != nil {
+		return err
+	}
+	if err := b.addVolumes(ctx); err != nil {
 		return err
 	}
 	if err := b.all(ctx, "heartbeat", b.Daemons, b.heartbeat); err != nil {
@@ -225,8 +246,9 @@ func (b *apiBench) register(ctx context.Context, i int) error {
 		Media: openapi.MediaFile, CapacityBytes: capacity, FreeBytes: capacity,
 		Transports: []openapi.Transport{openapi.TransportTCP}, FlushModes: []openapi.FlushMode{openapi.FlushAck},
 		Labels:   map[string]string{"host": daemonID(i), "zone": fmt.Sprint("z", i%3)},
-		Replicas: []openapi.ReplicaSummary{}, Version: b.Host.Version, LeaseTTLSeconds: 3600,
+		Replicas: []openapi.ReplicaSummary{}, Version: b.Host.Version, LeaseTTLSeconds: int64(b.lease.Seconds()),
 	})
+	b.registered.Add(1)
 	return answered(rsp, err)
 }
 

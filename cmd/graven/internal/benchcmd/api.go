@@ -25,6 +25,7 @@ together.`,
 	f := cmd.Flags()
 	f.IntVar(&o.Daemons, "daemons", 10000, "`N` simulated daemons")
 	f.IntVar(&o.Logs, "logs", 10000, "`N` logs of three replicas")
+	f.IntVar(&o.Volumes, "volumes", 0, "`N` volumes; the daemons then have store disks, and renew leases of a minute")
 	f.IntVar(&o.Calls, "calls", 100, "measure each call `N` times")
 	f.IntVar(&o.Clients, "clients", 16, "register and create with `N` at once")
 	f.StringVar(&o.Dir, "dir", "", "`FOLDER` for etcd's data; the system's temporary one if empty")
@@ -52,6 +53,7 @@ func checkBenchAPI(o *bench.APIOptions) error {
 		v, min, max int
 	}{
 		{"daemons", o.Daemons, 3, 1_000_000},
+		{"volumes", o.Volumes, 0, 1_000_000},
 		{"logs", o.Logs, 1, 1_000_000},
 		{"calls", o.Calls, 1, 1_000_000},
 		{"clients", o.Clients, 1, 1000},

@@ -83,6 +83,9 @@ func benchAPIRows(t *ui.Table, r *bench.APIResult) {
 	for _, i := range r.Items {
 		t.Row(i.Call, i.Calls, rate(i.Rate), ui.SecondsText(i.P50), ui.SecondsText(i.P99), ui.SecondsText(i.CPU))
 	}
+	if r.Volumes > 0 {
+		fmt.Fprintf(t, "\n%d volumes; %d leases were lost; etcd has %s\n", r.Volumes, r.LostLeases, words.Size(r.EtcdBytes))
+	}
 }
 
 func rate(perSecond float64) string { return strconv.FormatFloat(perSecond, 'f', 0, 64) }
