@@ -20,6 +20,8 @@ const (
 	nearBonus = 0.03
 	// widthPenalty is how much emptier a disk must be, for each partner beyond the target scatter width, to be chosen anyway.
 	widthPenalty = 0.02
+	// crowdingPenalty spreads a disk's parts over its partners, which are the sources of its rebuild.
+	crowdingPenalty = 0.1
 	// sampledDisks is how many disks a placement compares in a larger cluster.
 	sampledDisks = 1024
 )
@@ -95,6 +97,7 @@ func (t *tables) chooseDisks(index *placement.Index, r placement.Request, wanted
 			cost := float64(row.rec.UsedBytes+row.incoming)/row.share() + bias[id]
 			if cost < least {
 				cost += widthPenalty * float64(t.scatter.Excess(wanted, partners, row.rec.DiskID))
+				cost += crowdingPenalty * t.scatter.Crowding(wanted, partners, row.rec.DiskID)
 			}
 			if cost < least && len(t.onDisk[row.rec.DiskID]) < MaxStoredCopies && index.Check(r, id) == nil {
 				best, least = id, cost

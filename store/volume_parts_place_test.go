@@ -2,12 +2,15 @@ package store
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/gravenio/graven/store/internal/scatter"
 	"github.com/gravenio/graven/store/internal/schema"
+	"github.com/gravenio/graven/store/placement"
 )
 
 // placedCluster has disks of 4, 8 and 16 TiB in 20 racks, and 100 parts of 8 to 32 GiB for each disk. Without copysets, it
@@ -92,5 +95,27 @@ func BenchmarkCopysets(b *testing.B) {
 				b.ReportMetric(lossChance(t), "%-loss")
 			})
 		}
+	}
+}
+
+// The partner with the most parts limits the rebuild of a disk. Equal disks tend to stay the emptiest in pairs.
+func TestPartnersShareADiskEvenly(t *testing.T) {
+	t.Parallel()
+	const disks, partsEach = 8, 32
+	c, shared := newTables(), map[[2]string]int{}
+	for i := range disks {
+		c.addHost(fmt.Sprint(i), 1<<40+int64(i)<<30, nil)
+	}
+	for i := range disks * partsEach / 2 {
+		pair := c.chooseDisks(c.notFullIndex, placement.Request{}, 2, nil, 2, nil)
+		for _, on := range pair {
+			d := c.disks[on].rec
+			d.UsedBytes, d.FreeBytes = d.UsedBytes+16<<30, d.FreeBytes-16<<30
+		}
+		c.setCopies(fmt.Sprint(i), &schema.CopySetRecord{Copies: c.newCopies("", pair)}, 1)
+		shared[[2]string{slices.Min(pair), slices.Max(pair)}]++
+	}
+	if most := slices.Max(slices.Collect(maps.Values(shared))); most > partsEach/2 {
+		t.Errorf("two disks share %d of their %d parts: %v", most, partsEach, shared)
 	}
 }

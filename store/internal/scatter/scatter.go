@@ -5,8 +5,11 @@ import (
 	"maps"
 )
 
-// Target returns the scatter width for parts with this number of copies: each disk is in four copysets.
-func Target(copies int) int { return 4 * (copies - 1) }
+// copysets is in how many copysets a disk should be.
+const copysets = 4
+
+// Target returns the scatter width for parts with this number of copies.
+func Target(copies int) int { return copysets * (copies - 1) }
 
 // Graph has, for each disk, the number of parts that it shares with each other disk.
 type Graph map[node]map[string]int
@@ -75,4 +78,19 @@ func (g Graph) widthAmong(copies int, disk string, some []string) int {
 // Partners returns the disks with which a disk shares parts.
 func (g Graph) Partners(copies int, disk string) iter.Seq[string] {
 	return maps.Keys(g[node{copies, disk}])
+}
+
+// Crowding returns by how much a disk exceeds an even share of another disk's parts, from 0 to 0.75, at worst among others.
+func (g Graph) Crowding(copies int, others []string, disk string) (worst float64) {
+	for _, other := range others {
+		partners, all := g[node{copies, other}], 0
+		if partners[disk] == 0 {
+			continue
+		}
+		for _, n := range partners {
+			all += n
+		}
+		worst = max(worst, min(1, float64(partners[disk]*(copies-1))/float64(all))-1.0/copysets)
+	}
+	return worst
 }
