@@ -142,7 +142,7 @@ func diskRaces() []race {
 			p.before = func() error { _, err := s.ReportDisk(t.Context(), d); return err }
 			return errors.Join(shared.edges.DrainDisk(p.in(t.Context()), d.DaemonID, 2, true), isDrained(t, d))
 		}},
-		{"ForgetDisk", "forgotten meanwhile", "", func(t *testing.T, p *plan) error {
+		{"ForgetDisk", "forgotten meanwhile", schema.TableDisks, func(t *testing.T, p *plan) error {
 			d := furtherDisk(t, s)
 			expire(t, s, schema.PrefixLive+d.DaemonID)
 			p.before = func() error { return s.ForgetDisk(t.Context(), d.DaemonID, 2) }

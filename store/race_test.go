@@ -86,7 +86,12 @@ func TestMutation(t *testing.T) {
 		}
 		t.Run(r.title()+"-without-"+r.guard, func(t *testing.T) {
 			t.Parallel()
-			broken := r.play(t, &plan{without: r.guard})
+			// A transaction that compares a whole table is retried when a parallel test writes there, which hides the race.
+			const plays = 20
+			var broken error
+			for i := 0; i < plays && broken == nil; i++ {
+				broken = r.play(t, &plan{without: r.guard})
+			}
 			if broken == nil {
 				t.Fatalf("%s without the comparison of %s: nothing was noticed", r.action, r.guard)
 			}

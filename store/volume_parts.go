@@ -79,8 +79,12 @@ const maxFullDisks = partid.MaxParts * maxCopies
 // of further parts that daemons have reported.
 func (c *copyChange) keepParts(v *View, volumeID string, r *ChangeCopiesRequest) error {
 	ids := r.Parts
-	if r.Discover && !c.record.KnowsCompleteCopies() {
+	unaware := r.ClientLevel < schema.SpreadLevel && len(r.Complete) > 0 // it must not confirm a list without the parts
+	if (r.Discover || unaware) && !c.record.KnowsCompleteCopies() {
 		found := v.reportedOfParts(volumeID, c.record)
+		if unaware && len(found) > 0 {
+			return errPartsUnknown(v.nameOfVolume(volumeID))
+		}
 		ids = slices.Clone(ids)
 		for _, one := range found {
 			ids = append(ids, partid.Of(one.CopyID))
@@ -107,8 +111,11 @@ func (v *View) reportedOfParts(volumeID string, rec *schema.CopySetRecord) (foun
 	defer v.mu.RUnlock()
 	for diskID, on := range v.t.diskOwners {
 		for _, c := range v.t.disks[on].rec.Copies {
+			if c.VolumeID != volumeID {
+				continue
+			}
 			_, removed := v.t.unneeded[daemonOfDisk(on)][c.CopyID]
-			if part := partid.Of(c.CopyID); c.VolumeID == volumeID && part != partid.First && c.Bytes > 0 && !removed && rec.Part(part).CompleteCopies() == 0 {
+			if part := partid.Of(c.CopyID); part != partid.First && c.Bytes > 0 && !removed && rec.Part(part).CompleteCopies() == 0 {
 				found = append(found, schema.CopyRecord{CopyID: c.CopyID, DaemonID: daemonOfDisk(on), DiskID: diskID})
 			}
 		}
@@ -148,11 +155,30 @@ func (c *copyChange) abandonPart(set *schema.CopySetRecord) {
 	c.details = append(c.details, fmt.Sprintf("given up with its data: part %s %s", set.PartID, describeCopies(set.Copies)))
 }
 
-// mayLackParts reports whether only the volume's log can tell which parts it has.
-func (v *View) mayLackParts(volumeID string) bool {
+// mayHideParts returns the daemons that have not reported since etcd was restored, if they could have all copies of a part that a
+// volume's record lacks. Once the volume's log is gone, only reports can tell its parts.
+func (t *tables) mayHideParts(volumeID string) []string {
+	if t.knowsCompleteCopies(volumeID) {
+		return nil
+	}
+	silent := slices.DeleteFunc(slices.Clone(t.withDisks), func(id string) bool {
+		return !slices.ContainsFunc(t.disksOf[id], func(name string) bool { return t.disks[name].mod < t.restoredAt })
+	})
+	if len(silent) < newCopies {
+		return nil
+	}
+	return silent
+}
+
+// checkPartsKnown refuses to delete the log of such a volume before its clones.
+func (v *View) checkPartsKnown(vol *volumeEntries) error {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	return v.t.generation > 0 && !v.t.knowsCompleteCopies(volumeID)
+	if silent := v.t.mayHideParts(vol.id); silent != nil {
+		return &messageError{ErrConflict, fmt.Sprintf("volume %s can't be deleted before its clones yet: %s may have parts of it, and have not reported since etcd was restored; "+
+			"start these agents, or remove them", vol.rec.Name, listNames(silent))}
+	}
+	return nil
 }
 
 // MinPartBytes is the lowest value of [Options.PartBytes].

@@ -127,6 +127,10 @@ func TestRestoredRecordGetsItsPartsBack(t *testing.T) {
 		t.Errorf("a new part while the list may be old: %v", err)
 	}
 	set := c.change(ChangeCopiesRequest{})
+	older := ChangeCopiesRequest{Writer: c.w, Number: set.Number, Complete: idsOfCopies(set.Copies)}
+	if _, err := c.s.ChangeCopies(t.Context(), c.v.VolumeID, older); !errors.Is(err, ErrInvalid) {
+		t.Fatalf("an older gateway confirms the list: %v", err)
+	}
 	set = c.change(ChangeCopiesRequest{Number: set.Number, Complete: idsOfCopies(set.Copies), Parts: []string{named}, Discover: true})
 	if len(set.Parts) != 2 || len(set.Parts[0].Copies) != 1 || set.Parts[1].PartID != named {
 		t.Fatalf("%+v", set.Parts)
@@ -159,5 +163,17 @@ func TestLargestVolumeIsDiscardedInOneTransaction(t *testing.T) {
 	}
 	if want := newCopies + (partid.MaxParts-1)*maxCopies; err != nil || len(c.toRemove()) != want {
 		t.Errorf("%d of %d copies are discarded: %v", len(c.toRemove()), want, err)
+	}
+}
+
+func TestSilentDisksMayHideAPart(t *testing.T) {
+	t.Parallel()
+	c := unevenCluster()
+	c.generation, c.restoredAt = 1, 2
+	for reporter, want := range [][]string{{"b", "c"}, nil} {
+		name := c.withDisks[reporter]
+		if c.setDisk(name, c.disks[name].rec, 3); !slices.Equal(c.mayHideParts("0"), want) {
+			t.Errorf("after the report of %s: %v, want %v", name, c.mayHideParts("0"), want)
+		}
 	}
 }

@@ -118,8 +118,8 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 		if err != nil {
 			return nil, err
 		}
-		if s.view.mayLackParts(v.id) {
-			return nil, fmt.Errorf("volume %s can't be deleted before its clones yet: no gateway or agent has opened it since etcd was restored: %w", v.rec.Name, ErrConflict)
+		if err := s.view.checkPartsKnown(v); err != nil {
+			return nil, err
 		}
 		set.Owner, set.Groups = l.rec.Owner, l.rec.Groups
 		end.cmps, end.ops = append(end.cmps, copies.Unchanged()), append(end.ops, put(copies.Key, set))

@@ -1,6 +1,7 @@
 package manage_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -106,4 +107,29 @@ func TestPartsMoveBetweenStores(t *testing.T) {
 		get(d.Move(t.Context(), d.name, to))(t)
 		d.wantSpread(mib)
 	}
+}
+
+// The origin's log is gone, so only the agents' reports tell its parts.
+func TestCloneFindsThePartsOfADeletedOriginAfterARestore(t *testing.T) {
+	c := newSpreading(t)
+	d := c.largeDisk()
+	d.fill(1, 0, 4096)
+	backup := c.Backup(t)
+	mib := c.spreadOut(d)
+	clone := c.clone(d.at(fmt.Sprint("s", mib-1)))
+	clone.fill(9, 32<<20, 4096)
+	id := clone.volumeID()
+	remove := func() error { return errorOf(d.Delete(t.Context(), d.name, manage.DeleteOptions{Snapshots: true})) }
+	must(t, remove())
+
+	c.Restore(t, backup)
+	c.awaitUnknown(id)
+	c.until(func() error {
+		removal := remove()
+		if err := c.adopt(id, clone.name); err != nil {
+			return errors.Join(removal, err)
+		}
+		return nil
+	})
+	clone.wantSpread(mib)
 }
