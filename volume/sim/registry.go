@@ -152,7 +152,8 @@ func (c *cluster) want(n int) {
 }
 
 // remember notes what copies have of which the origin's gateway has just learned that they are incomplete. They must not lose it.
-func (c *cluster) remember(state *mirror.State) {
+// Without toFirst, only another part may have got the answer.
+func (c *cluster) remember(state *mirror.State, toFirst bool) {
 	needed := c.needs()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -160,7 +161,7 @@ func (c *cluster) remember(state *mirror.State) {
 		o := &state.Copies[i]
 		if o.Complete {
 			delete(c.was, o.ID)
-		} else if c.was[o.ID] == nil {
+		} else if toFirst && c.was[o.ID] == nil {
 			names, _ := c.listCopy(copyRecord{id: o.ID, disk: o.Disk}, c.origin)
 			maps.DeleteFunc(names, func(name string, _ bool) bool { return !needed[name] })
 			c.was[o.ID] = names

@@ -208,8 +208,8 @@ func (w *wire) Change(ctx context.Context, ch mirror.Change) (*mirror.State, err
 		err = errAway
 	}
 	toFirst := w.partBytes == 0 || ch.Part == partid.First && !ch.IsEmpty() // any part may have polled
-	if err == nil && toFirst && w.volume == w.origin && w.epoch == w.epochOf(w.volume) {
-		w.remember(state)
+	if err == nil && w.volume == w.origin && w.epoch == w.epochOf(w.volume) {
+		w.remember(state, toFirst)
 	}
 	return state, err
 }
