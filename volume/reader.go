@@ -147,11 +147,20 @@ func (rd *reader) readObject(r *request, p []byte, o layout.Object, ref format.R
 			other.from = one
 			return rd.readVersion2(&other, p, o, ref)
 		})
+		if err != nil && rd.hasMoved(r, o, ref) { // the intact copies may have deleted it meanwhile
+			return errMoved
+		}
 	}
 	if errors.Is(err, format.ErrCorrupt) {
 		err = rd.damaged(o, err)
 	}
 	return err
+}
+
+// hasMoved reports whether a block is no longer in the object in which it was located.
+func (rd *reader) hasMoved(r *request, o layout.Object, ref format.Ref) bool {
+	now, err := rd.state.objectOf(r, ref)
+	return errors.Is(err, errMoved) || err == nil && now.Name != o.Name
 }
 
 // readVersion2 fills p with consecutive blocks of an object that begins with their checksums.
@@ -254,7 +263,7 @@ func (rd *reader) readUntilLost(r *request, o layout.Object, ref format.Ref, off
 		err := f(ctx)
 		// The store may no longer know the origin of a flattened clone, so any error counts.
 		if isLost(err) || err != nil && o.Volume != rd.id {
-			if now, ferr := rd.state.objectOf(r, ref); errors.Is(ferr, errMoved) || ferr == nil && now.Name != o.Name {
+			if rd.hasMoved(r, o, ref) {
 				return true, errMoved
 			}
 		}

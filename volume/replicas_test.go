@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -236,5 +237,47 @@ func TestHeadsDontFillAnIdleLog(t *testing.T) {
 		v = d.open()
 		defer kill(v)
 		d.want(v, 0, append(fill(1, block), fill(2, block)...))
+	})
+}
+
+// overtaken gives wrong bytes until it is asked for each copy. Then it calls meanwhile.
+type overtaken struct {
+	*copiesStore
+	spoils    atomic.Bool
+	meanwhile func()
+}
+
+func (s *overtaken) Get(ctx context.Context, name string, off int64, p []byte) error {
+	if s.spoils.Load() {
+		return (&spoiled{s.Store}).Get(ctx, name, off, p)
+	}
+	return s.Store.Get(ctx, name, off, p)
+}
+
+func (s *overtaken) Each(string) []objects.Store {
+	if s.spoils.Swap(false) {
+		s.meanwhile()
+	}
+	return []objects.Store{s.Store}
+}
+
+func TestDamagedObjectIsCollectedDuringItsRead(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk(t)
+		s := &overtaken{copiesStore: &copiesStore{Store: d.store}}
+		d.edit = func(o *Options) { o.Store, o.CheckpointSegments, o.PackAfter = s, 1, time.Second }
+		v := d.open()
+		defer kill(v)
+		s.meanwhile = func() {
+			d.write(v, 1, 0, 4*block)
+			time.Sleep(time.Minute)
+		}
+		s.meanwhile()
+		d.want(v, 3*block, fill(1, block)) // so that the map is cached
+		s.spoils.Store(true)
+		if d.want(v, 0, fill(1, block)); s.spoils.Load() {
+			t.Error("the read has not met the damage")
+		}
 	})
 }
