@@ -118,7 +118,7 @@ func (r *reader) completeCopies(volume format.ID) (all []needs.Copy) {
 	sources, _ := r.registry.sources(format.Name{Volume: volume})
 	for _, m := range sources {
 		if c := m.registered(); c.Complete && c.Condition != Lost {
-			all = append(all, needs.Copy{ID: c.ID, Daemon: c.Daemon, Read: m.whole, Verify: m.verify})
+			all = append(all, needs.Copy{ID: c.ID, Daemon: c.Daemon, Read: m.whole, List: m.listAll, Verify: m.verify})
 		}
 	}
 	return all
@@ -167,4 +167,8 @@ func (r *reader) readIntact(ctx context.Context, text string, most int64) ([]byt
 		}
 	}
 	return b, nil
+}
+
+func (m *member) listAll(ctx context.Context, prefix string, visit func(name string, size int64) error) error {
+	return m.do(ctx, func(ctx context.Context, c *copies.Client) error { return c.List(ctx, prefix, visit) })
 }

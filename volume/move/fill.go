@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/objects"
 )
 
@@ -152,9 +153,9 @@ func (s *Store) compare(ctx context.Context, from *place, f *filling) error {
 	if err != nil {
 		return err
 	}
-	has, err := s.names(ctx, f.place)
+	has, err := needs.StoredIn(ctx, f.Store, s.opts.Volume)
 	if err != nil {
-		return err
+		return fmt.Errorf("list store %v: %w", f.ID, err)
 	}
 	needed, err := s.names(ctx, from)
 	if err != nil {
@@ -176,13 +177,7 @@ func (s *Store) compare(ctx context.Context, from *place, f *filling) error {
 
 // names returns the volume's objects in a place, with their sizes.
 func (s *Store) names(ctx context.Context, p *place) (map[format.Name]int64, error) {
-	all := map[format.Name]int64{}
-	err := p.Store.List(ctx, s.opts.Volume.String()+"/", func(text string, size int64) error {
-		if n, ok := format.ParseName(text); ok {
-			all[n] = size
-		}
-		return nil
-	})
+	all, err := needs.Listing(p.Store.List).Of(ctx, s.opts.Volume)
 	if err != nil {
 		return nil, fmt.Errorf("list store %v: %w", p.ID, err)
 	}

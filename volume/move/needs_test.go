@@ -30,3 +30,27 @@ func TestMoveIsMeasured(t *testing.T) {
 		t.Errorf("the new store counts without a needed object: %v", err)
 	}
 }
+
+// halfStored lists an object that only one of its two copies has.
+type halfStored struct {
+	objects.Store
+	name format.Name
+}
+
+func (h halfStored) List(_ context.Context, _ string, visit func(string, int64) error) error {
+	return visit(h.name.String(), 1)
+}
+
+func (h halfStored) CopySets() [][]needs.Copy {
+	return [][]needs.Copy{{{List: h.List}, {List: unlisting{}.List}}}
+}
+
+func TestListedObjectMayBeOnTooFewDisks(t *testing.T) {
+	t.Parallel()
+	n := format.Name{Volume: format.ID{1}, Kind: format.KindSegment, Number: format.Number{Number: 1}}
+	p := newPlace(Place{Store: halfStored{name: n}})
+	f := &filling{place: p, lacks: map[format.Name]int64{}}
+	if err := New(Options{Volume: n.Volume}).compare(t.Context(), p, f); err != nil || f.isReady() {
+		t.Errorf("the new store counts with one copy of an object: %v", err)
+	}
+}

@@ -25,6 +25,8 @@ type Copy struct {
 	Daemon string
 	// Read returns a whole object from this copy alone, with the errors of [objects.Store].
 	Read func(ctx context.Context, name string) ([]byte, error)
+	// List is [objects.Store.List] for this copy alone.
+	List Listing
 	// Verify has the daemon look at an object. If the object is damaged or missing, the daemon has it repaired, and the error is [format.ErrCorrupt] or
 	// [objects.ErrNotExist].
 	Verify func(ctx context.Context, name string) error

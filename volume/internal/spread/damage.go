@@ -80,3 +80,11 @@ func (s *Store) CompleteWith(ctx context.Context, n format.Name) []needs.Copy {
 	}
 	return s.first.Complete(n.Volume)
 }
+
+// CopySets implements [needs.Replicated].
+func (s *Store) CopySets() (all [][]needs.Copy) {
+	for _, p := range s.own.all() {
+		all = append(all, p.Complete(s.opts.Volume))
+	}
+	return all
+}

@@ -134,6 +134,7 @@ func (*Store) KeepsReserve() bool { return true }
 var (
 	_ gather.Store     = (*Store)(nil)
 	_ needs.Inspected  = (*Store)(nil)
+	_ needs.Replicated = (*Store)(nil)
 	_ objects.Store    = (*Store)(nil)
 	_ objects.Quick    = (*Store)(nil)
 	_ objects.Fetcher  = (*Store)(nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/needs"
 	"github.com/gravenio/graven/volume/internal/parts"
 	"github.com/gravenio/graven/volume/mirror"
 	"github.com/gravenio/graven/volume/objects"
@@ -183,4 +184,19 @@ func TestWhenAVolumeNeedsAnotherPart(t *testing.T) {
 			t.Errorf("%s: want %v", name, c.want)
 		}
 	}
+}
+
+// A gateway died during a move, when one copy had taken the object.
+func TestMoveStoresAStrayAgain(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, s *Store) {
+		c.stray(7, c.copiesOf(1)[0])
+		stored, err := needs.StoredIn(t.Context(), s, s.opts.Volume)
+		if _, stray := stored[c.name(7)]; err != nil || stray || len(stored) != 3 {
+			t.Errorf("stored: %v, %v", stored, err)
+		}
+		c.setDown(true, c.copiesOf(1)[1])
+		if stored, err := needs.StoredIn(t.Context(), s, s.opts.Volume); err == nil {
+			t.Errorf("without the answer of a copy: %v", stored)
+		}
+	})
 }
