@@ -69,11 +69,7 @@ func Table() []Package {
 			"cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume/kernel",
 		}},
 		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
-		{Path: "cmd/graven/internal/ui", Imports: []string{
-			".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/labels",
-			"internal/logopen", "internal/settings", "internal/textfile", "internal/words", "openapi", "pmemlog", "rdmaio/tcp",
-			"rdmaio/verbs", "replog", "volume/manage",
-		}, Tests: []string{"pmemlog/format"}},
+		{Path: "cmd/graven/internal/ui", Imports: []string{".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage"}, Tests: []string{"pmemlog/format"}},
 		{Path: "internal/testcluster", Imports: []string{
 			".", "agent", "internal/testport", "internal/wait", "server", "store", "volume/copies", "volume/manage",
 		}, Harness: true},
@@ -100,7 +96,7 @@ func Table() []Package {
 			"internal/diskimage", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume", "volume/format",
 			"volume/internal/feedback", "volume/internal/gateway", "volume/nbd", "volume/rbddiff",
 		}},
-		{Path: "volume/internal/gateway", Imports: []string{"apiclient", "internal/apicall", "internal/description", "internal/fault", "internal/idle", "internal/imported", "internal/logopen", "internal/ports", "internal/release", "internal/release", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio", "rdmaio/tcp", "replog", "replog/core", "volume", "volume/control", "volume/copies", "volume/format", "volume/hostlist", "volume/internal/feedback", "volume/internal/readcache", "volume/internal/spread", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/serving"}},
+		{Path: "volume/internal/gateway", Imports: []string{"apiclient", "internal/apicall", "internal/description", "internal/fault", "internal/idle", "internal/imported", "internal/logopen", "internal/partid", "internal/ports", "internal/release", "internal/release", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio", "rdmaio/tcp", "replog", "replog/core", "volume", "volume/control", "volume/copies", "volume/format", "volume/hostlist", "volume/internal/feedback", "volume/internal/readcache", "volume/internal/spread", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/serving"}},
 		{Path: "volume/internal/owner", Imports: []string{"apiclient", "internal/apicall", "internal/fault", "internal/transfer", "internal/wait", "openapi", "volume/internal/feedback"}},
 		{Path: "volume/internal/feedback", Imports: []string{"internal/wait"}},
 		{Path: "internal/socket", Imports: []string{

@@ -2,7 +2,6 @@ package clustercmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
@@ -49,8 +47,8 @@ that volumes need.`,
 			return err
 		}
 		if wait {
-			w := drainWait{WaitLine: ui.WaitLine{App: a}, api: api, daemon: args[0]}
-			return w.run(ctx)
+			w := drainWait{api: api, daemon: args[0]}
+			return w.run(ctx, a)
 		}
 		return showDaemon(a, rsp.Body)
 	}
@@ -85,60 +83,29 @@ func showDaemon(a *ui.App, body []byte) error {
 	return a.Show(body, func(t *ui.Table) { DaemonDetails(t, &d) })
 }
 
-// undrained is how many answers in a row must show that a daemon does not drain: a server may be
-// behind.
-const undrained = 4
-
 // drainWait follows a daemon until it is empty.
 type drainWait struct {
-	ui.WaitLine
 	api    *openapi.ClientWithResponses
 	daemon string
-
-	up int // answers in a row that showed it as not draining
 }
 
-// run shows the daemon when no space is reserved on it, and no volume has a copy there. It goes on
-// after errors of the API, since the control plane works without this command.
-func (w *drainWait) run(ctx context.Context) error {
-	for {
-		rsp, err := apicall.Checked(w.api.GetDaemonWithResponse(ctx, w.daemon))
-		switch {
-		case ctx.Err() != nil:
-			return w.interrupted(ctx)
-		case openapi.IsProblem(err, openapi.ProblemNotFound):
-			return w.Ended(fmt.Errorf("daemon %s was removed while it drained", w.daemon))
-		case err != nil:
-			w.Progress(fmt.Sprintf("can't get the progress: %v; retrying", err))
-		default:
-			if done, err := w.look(ctx, rsp.Body); done || err != nil {
-				return err
+// run shows the daemon when no space is reserved on it, and no volume has a copy there.
+func (w *drainWait) run(ctx context.Context, a *ui.App) error {
+	body, err := a.AwaitDrain(ctx, w.api, ui.Drain{
+		DaemonID: w.daemon, Name: "daemon " + w.daemon,
+		Hint: fmt.Sprintf("follow it with `graven operator ls --daemon %s`, stop it with `graven daemon undrain %[1]s`", w.daemon),
+		State: func(d *openapi.Daemon) ui.DrainState {
+			now := ui.DrainState{Undrained: d.State == openapi.DaemonUp, Empty: d.ReservedBytes == 0 && volumesOn(d) == 0}
+			if !now.Undrained && !now.Empty {
+				now.Left = w.left(ctx, d)
 			}
-		}
-		select {
-		case <-time.After(drainPoll):
-		case <-ctx.Done():
-			return w.interrupted(ctx)
-		}
+			return now
+		},
+	})
+	if err != nil {
+		return err
 	}
-}
-
-func (w *drainWait) look(ctx context.Context, body []byte) (done bool, err error) {
-	d, err := apicall.Decoded[openapi.Daemon](body)
-	switch {
-	case err != nil:
-		return false, w.Ended(err)
-	case d.State == openapi.DaemonUp:
-		if w.up++; w.up < undrained { // the server may be behind
-			return false, nil
-		}
-		return false, w.Ended(fmt.Errorf("daemon %s was undrained", w.daemon))
-	case d.ReservedBytes == 0 && volumesOn(&d) == 0:
-		return true, errors.Join(w.Ended(nil), w.App.Show(body, func(t *ui.Table) { DaemonDetails(t, &d) }))
-	}
-	w.up = 0
-	w.Progress(w.left(ctx, &d))
-	return false, nil
+	return showDaemon(a, body)
 }
 
 // volumesOn returns how many volumes have a copy on the daemon's disk.
@@ -205,15 +172,3 @@ func (w *drainWait) operators(ctx context.Context) string {
 	}
 	return fmt.Sprintf("%d tasks run, %d wait%s", running, planned, waits)
 }
-
-func (w *drainWait) interrupted(ctx context.Context) error {
-	why := "interrupted"
-	if cause := context.Cause(ctx); !errors.Is(cause, ui.ErrSignal) {
-		why = cause.Error()
-	}
-	return w.Ended(fault.WithHint(fmt.Errorf("%s while waiting; daemon %s keeps draining", why, w.daemon),
-		"follow it with `graven operator ls --daemon %s`, stop it with `graven daemon undrain %s`", w.daemon, w.daemon))
-}
-
-// drainPoll is the interval between checks of a draining daemon.
-const drainPoll = 500 * time.Millisecond

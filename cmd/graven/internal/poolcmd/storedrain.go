@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,12 +16,9 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )
-
-const storeDrainPoll = 500 * time.Millisecond
 
 // namedDisk is a disk that a user has named.
 type namedDisk struct {
@@ -32,29 +30,29 @@ type namedDisk struct {
 func (d *namedDisk) String() string { return fmt.Sprintf("%s:%d", d.DaemonID, d.Number) }
 
 // findDisk reads DAEMON:NUMBER, DAEMON:FOLDER, or the ID of a daemon with one disk.
-func findDisk(ctx context.Context, api *openapi.ClientWithResponses, text string) (*namedDisk, *openapi.DaemonStore, error) {
+func findDisk(ctx context.Context, api *openapi.ClientWithResponses, text string) (*namedDisk, error) {
 	daemonID, which, _ := strings.Cut(text, ":")
 	daemonID, which = strings.TrimSpace(daemonID), strings.TrimSpace(which)
 	if daemonID == "" || strings.Contains(daemonID, "/") {
-		return nil, nil, fault.Invalidf("the disk is %q: must be DAEMON:NUMBER or DAEMON:FOLDER, such as d1:2", text)
+		return nil, fault.Invalidf("the disk is %q: must be DAEMON:NUMBER or DAEMON:FOLDER, such as d1:2", text)
 	}
 	rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, daemonID))
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	daemon, err := apicall.Decoded[openapi.Daemon](rsp.Body)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	all, names := apicall.DisksOf(&daemon), []string{}
 	for i := range all {
 		d := &namedDisk{api, daemonID, max(1, all[i].Number)}
 		if which == strconv.Itoa(d.Number) || path.Clean(which) == all[i].Dir || which == "" && len(all) == 1 {
-			return d, &all[i], nil
+			return d, nil
 		}
 		names = append(names, fmt.Sprintf("%s (%s)", d, all[i].Dir))
 	}
-	return nil, nil, fault.Invalidf("%q names no store disk: daemon %s has %s", text, daemonID, cmp.Or(strings.Join(names, ", "), "none"))
+	return nil, fault.Invalidf("%q names no store disk: daemon %s has %s", text, daemonID, cmp.Or(strings.Join(names, ", "), "none"))
 }
 
 // onDisk completes a command that changes the disk in its argument. change returns the disk's new state.
@@ -65,7 +63,7 @@ func onDisk(a *ui.App, cmd *cobra.Command, change func(context.Context, *namedDi
 		if err != nil {
 			return err
 		}
-		d, _, err := findDisk(cmd.Context(), api, args[0])
+		d, err := findDisk(cmd.Context(), api, args[0])
 		if err != nil {
 			return err
 		}
@@ -83,25 +81,17 @@ func (d *namedDisk) drain(ctx context.Context, on bool) error {
 	return err
 }
 
-// awaitEmpty outlasts API servers that are down or lag behind.
-func (d *namedDisk) awaitEmpty(ctx context.Context, line *ui.WaitLine) error {
-	const maxUndrained = 4
-	for undrained := 0; undrained < maxUndrained; {
-		switch _, now, err := findDisk(ctx, d.api, d.String()); {
-		case err != nil:
-			line.Progress(fmt.Sprintf("can't get the progress: %v; retrying", err))
-		case now.VolumeCount == 0:
-			return nil
-		case !now.Draining:
-			undrained++
-		default:
-			line.Progress(fmt.Sprintf("%s: the copies of %s have to move to disks with room", d, words.Count(uint64(now.VolumeCount), "volume")))
-		}
-		if err := wait.Sleep(ctx, storeDrainPoll); err != nil {
-			return fault.WithHint(err, "the disk keeps draining; stop that with `graven store undrain %s`", d)
-		}
+func (d *namedDisk) drainState(daemon *openapi.Daemon) ui.DrainState {
+	all := apicall.DisksOf(daemon)
+	i := slices.IndexFunc(all, func(s openapi.DaemonStore) bool { return max(1, s.Number) == d.Number })
+	if i < 0 {
+		return ui.DrainState{Removed: true}
 	}
-	return fmt.Errorf("store disk %s was undrained", d)
+	n := all[i].VolumeCount
+	return ui.DrainState{
+		Empty: n == 0, Undrained: n > 0 && !all[i].Draining,
+		Left: fmt.Sprintf("%s: the copies of %s have to move to disks with room", d, words.Count(uint64(n), "volume")),
+	}
 }
 
 func newStoreDrain(a *ui.App) *cobra.Command {
@@ -116,12 +106,21 @@ DISK is DAEMON:NUMBER, as ` + "`graven df`" + ` shows it, or DAEMON:FOLDER.`,
 		Example: "  graven store drain d1:2 --wait",
 	}
 	waits := cmd.Flags().Bool("wait", false, "wait until no volume has a copy on the disk")
+	var timeout time.Duration
+	ui.TimeoutFlag(cmd.Flags(), &timeout)
 	return onDisk(a, cmd, func(ctx context.Context, d *namedDisk) (string, error) {
+		ctx, cancel, err := ui.WithTimeout(ctx, timeout)
+		if err != nil {
+			return "", err
+		}
+		defer cancel()
 		if err := d.drain(ctx, true); err != nil || !*waits {
 			return "draining", err
 		}
-		line := ui.WaitLine{App: a}
-		return "empty", line.Ended(d.awaitEmpty(ctx, &line))
+		_, err = a.AwaitDrain(ctx, d.api, ui.Drain{
+			DaemonID: d.DaemonID, Name: "store disk " + d.String(), Hint: fmt.Sprintf("stop that with `graven store undrain %s`", d), State: d.drainState,
+		})
+		return "empty", err
 	})
 }
 
