@@ -5490,7 +5490,7 @@ components:
           items: {$ref: '#/components/schemas/PartID'}
         discover:
           type: boolean
-          description: No log names the volume's parts. If some part has no complete copy, the parts that daemons have reported are added.
+          description: For a recovery. Adds the parts that daemons have reported, and that have no complete copy.
     PartID:
       type: string
       description: Names a further part of a volume. The IDs of the part's copies begin with it.

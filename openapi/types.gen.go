@@ -1307,7 +1307,7 @@ type ChangeCopiesRequest struct {
 	// Create Places `part` as a new, pending part, or answers with `no_disk`. It replaces any other pending part.
 	Create bool `json:"create,omitempty,omitzero"`
 
-	// Discover No log names the volume's parts. If some part has no complete copy, the parts that daemons have reported are added.
+	// Discover For a recovery. Adds the parts that daemons have reported, and that have no complete copy.
 	Discover bool `json:"discover,omitempty,omitzero"`
 
 	// Epoch The writer's term; each open gets a higher one. 0 before the first open.

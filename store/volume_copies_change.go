@@ -36,7 +36,7 @@ type ChangeCopiesRequest struct {
 	FullDisks       []string
 	// Parts are the further parts that the gateway knows. They are added if a restored etcd lacks them.
 	Parts []string
-	// Discover adds the parts that daemons have reported, if some part has no complete copy. It is for a volume whose log is lost.
+	// Discover adds the parts that daemons have reported, and that have no complete copy. It is for a recovery.
 	Discover bool
 }
 

@@ -75,12 +75,12 @@ func (r *ChangeCopiesRequest) checkParts() error {
 // maxFullDisks limits ChangeCopiesRequest.FullDisks.
 const maxFullDisks = partid.MaxParts * maxCopies
 
-// keepParts adds the parts that the gateway knows, and that a restored record lacks. Without a log, it adds the copies
+// keepParts adds the parts that the gateway knows, and that a restored record lacks. For a recovery, it adds the copies
 // of further parts that daemons have reported.
 func (c *copyChange) keepParts(v *View, volumeID string, r *ChangeCopiesRequest) error {
 	ids := r.Parts
 	unaware := r.ClientLevel < schema.SpreadLevel && len(r.Complete) > 0 // it must not confirm a list without the parts
-	if (r.Discover || unaware) && !c.record.KnowsCompleteCopies() {
+	if r.Discover || unaware && !c.record.KnowsCompleteCopies() {
 		found := v.reportedOfParts(volumeID, c.record)
 		if unaware && len(found) > 0 {
 			return errPartsUnknown(v.nameOfVolume(volumeID))
@@ -106,12 +106,14 @@ func (c *copyChange) keepParts(v *View, volumeID string, r *ChangeCopiesRequest)
 }
 
 // reportedOfParts returns the reported copies that have objects, and belong to a further part without a complete copy.
+// Once the list of parts is confirmed, only available disks count, or each recovery would have to give a lost part up again.
 func (v *View) reportedOfParts(volumeID string, rec *schema.CopySetRecord) (found []schema.CopyRecord) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
+	confirmed := rec.KnowsCompleteCopies()
 	for diskID, on := range v.t.diskOwners {
 		for _, c := range v.t.disks[on].rec.Copies {
-			if c.VolumeID != volumeID {
+			if c.VolumeID != volumeID || confirmed && (!v.t.offers(on) || rec.FindPart(partid.Of(c.CopyID)) != nil) {
 				continue
 			}
 			_, removed := v.t.unneeded[daemonOfDisk(on)][c.CopyID]

@@ -177,3 +177,15 @@ func TestSilentDisksMayHideAPart(t *testing.T) {
 		}
 	}
 }
+
+// A recovery has confirmed the list while the daemons of a part were down.
+func TestRepeatedRecoveryFindsALatePart(t *testing.T) {
+	c := newSpreadVolume(t)
+	late := c.create()
+	c.rewrite(func(rec *schema.CopySetRecord) { rec.Parts = nil })
+	c.reportStored(late.Copies[0])
+	set := c.change(ChangeCopiesRequest{Number: c.change(ChangeCopiesRequest{}).Number, Discover: true})
+	if len(set.Parts) != 1 || set.Parts[0].PartID != late.PartID {
+		t.Errorf("%+v", set.Parts)
+	}
+}

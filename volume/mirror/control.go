@@ -34,7 +34,7 @@ type Change struct {
 
 // IsEmpty reports whether the request only asks for the set.
 func (c *Change) IsEmpty() bool {
-	return !c.Add && !c.Create && !c.Abandon && len(c.Incomplete)+len(c.Complete)+len(c.Remove)+len(c.Adopt)+len(c.Parts) == 0
+	return !c.Add && !c.Create && !c.Abandon && !c.Discover && len(c.Incomplete)+len(c.Complete)+len(c.Remove)+len(c.Adopt)+len(c.Parts) == 0
 }
 
 // State is a copy set on record, with what is needed to use it.

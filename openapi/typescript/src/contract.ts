@@ -3811,7 +3811,7 @@ export interface components {
             abandon?: boolean;
             /** @description The further parts that the gateway knows. Those that a restored etcd lacks are added. */
             parts?: components["schemas"]["PartID"][];
-            /** @description No log names the volume's parts. If some part has no complete copy, the parts that daemons have reported are added. */
+            /** @description For a recovery. Adds the parts that daemons have reported, and that have no complete copy. */
             discover?: boolean;
         };
         /** @description Names a further part of a volume. The IDs of the part's copies begin with it. */

@@ -42,6 +42,9 @@ func (r *Recovery) replaceLog(ctx context.Context, g *Gateway) error {
 	}
 	g.Feedback.Infof("The volume's log, with replicas on %s, can't be opened any more. A new log takes its place. Writes that only the old log had are permanently lost, even if its replicas return.",
 		words.List(daemons))
+	if g.Record.Unreconciled && apicall.InCluster(&g.Record) {
+		g.Feedback.Infof("etcd was restored, so only the agents know all parts of the volume. First start every agent with a store disk that is not lost, also those that joined after the backup.")
+	}
 	if err := r.Confirm(ctx, g.Record.Name, LosesLog); err != nil {
 		return err
 	}

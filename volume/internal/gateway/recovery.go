@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/logopen"
+	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog/core"
@@ -93,8 +95,12 @@ func (r *Recovery) giveUpCopies(g *Gateway) func(context.Context, []mirror.Copy)
 		for i := range lost {
 			hosts[i] = lost[i].Daemon
 		}
-		g.Feedback.Infof("The only complete copies of the volume's data are on %s, and can't be read. Start these daemons if you can: then nothing is lost.\n"+
-			"Without them, the disk is recovered from the other copies. Data that only the missing copies had is permanently lost, even if they return.", strings.Join(hosts, ", "))
+		without := "the disk is recovered from the other copies. Data that only the missing copies had is permanently lost, even if they return."
+		if len(lost) == 0 || partid.Of(lost[0].ID.String()) != partid.First {
+			without = "this part of the volume is recovered from its other copies, if it has any. Blocks that only the missing copies had can't be read until they are written again."
+		}
+		g.Feedback.Infof("The only complete copies of the volume's data are on %s, and can't be read. Start these daemons if you can: then nothing is lost.\nWithout them, %s",
+			cmp.Or(strings.Join(hosts, ", "), "unknown daemons"), without)
 		if err := r.confirm(ctx, g); err != nil {
 			return err
 		}

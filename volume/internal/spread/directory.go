@@ -123,6 +123,24 @@ func (d *directory) registerKnown(ctx context.Context) error {
 	return nil
 }
 
+// discover registers the parts that an earlier recovery has missed or given up, if their disks have returned.
+func (d *directory) discover(ctx context.Context) error {
+	for {
+		state, err := d.request(ctx, mirror.Change{}, false)
+		if err != nil {
+			return err
+		}
+		if _, err = d.request(ctx, mirror.Change{Number: state.Number, Discover: true}, false); !errors.Is(err, mirror.ErrChanged) {
+			return err
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return errors.Join(err, context.Cause(ctx))
+		}
+	}
+}
+
 // create adds a part. The error says why the volume gets none.
 func (d *directory) create(ctx context.Context, fullDisks []format.ID) error {
 	s, id := d.store, partid.New()

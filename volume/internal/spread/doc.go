@@ -21,7 +21,8 @@
 //  8. A part must have the needed objects that were seen in any of its copies. A repair takes their bytes from any part. The
 //     first part searches for the objects that were seen nowhere. While there are any, no part drops a copy that it could not list.
 //
-// Parts are only added. A recovery can give up a part of which no copy can be read; the volume then has holes.
+// Parts are only added. A recovery can give up a part of which no copy can be read; the volume then has holes,
+// until a later recovery finds the part again.
 //
 // Each job has a type, in the file of that name:
 //

@@ -39,6 +39,11 @@ func (s *Store) Begin(ctx context.Context, named []format.ID, isNew bool, rename
 	if err := s.directory.registerKnown(ctx); err != nil {
 		return err
 	}
+	if s.opts.GiveUp != nil && !s.directory.open.Load() {
+		if err := s.directory.discover(ctx); err != nil {
+			return err
+		}
+	}
 	for _, p := range s.own.all()[1:] {
 		err := p.begin(ctx, false)
 		if errors.Is(err, mirror.ErrNoCopy) && s.opts.GiveUp != nil {
