@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -66,4 +68,25 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 	h.awaitHealthy()
 	h.verifyWithout("d2")
 	h.graven("volume", "check", "v1")
+}
+
+func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
+	h := newEmptySpreadSite(t, 32)
+	old := h.Servers()[1]
+	h.serves(old, releasedProgram(t, release.Last().Version))
+	h.addAgent(true, "--store-dir", h.disk("d1")+"b")
+	h.addHost()
+	h.addAgent(false)
+	h.up()
+	h.until("the first disks are known", func() bool { return len(h.disks()) == 2 })
+	h.graven("volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB")
+	h.serve()
+	h.write()
+	disks := func() int { return len(shown[openapi.Daemon](h.site, "daemon", "show", "d1").Disks) }
+	if disks() > 1 || !old.Running() {
+		t.Fatalf("%d disks; the older server runs: %v", disks(), old.Running())
+	}
+	h.serves(old, disk.Tool(t, "graven"))
+	eventuallyWithin(t, tendPatience, func() string { return h.graven("df") }, func() bool { return disks() == 2 })
+	h.verify()
 }

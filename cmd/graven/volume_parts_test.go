@@ -4,12 +4,14 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 )
@@ -38,18 +40,18 @@ func newSpreadSite(t *testing.T, copies int, fill float64, create ...string) *sp
 func newEmptySpreadSite(t *testing.T, mib int) *spreadSite {
 	t.Helper()
 	skipShort(t)
-	if _, err := exec.LookPath("fio"); err != nil {
-		t.Skip("needs fio")
-	}
+	disk.Tool(t, "fio")
 	return &spreadSite{
 		&copiesLoad{&torture{site: newSite(t, 0), program: "graven", diskLoad: &diskLoad{socket: filepath.Join(t.TempDir(), "s")}, flags: []string{"--replace-after", "5s", "--log-level", "info"}}},
 		mib,
 	}
 }
 
-func (h *spreadSite) addHost() string {
+func (h *spreadSite) addHost() string { h.t.Helper(); return h.addHostWith(*partDisk) }
+
+func (h *spreadSite) addHostWith(mib int) string {
 	h.t.Helper()
-	id := h.addAgent(true, "--store-size", fmt.Sprint(*partDisk, "MiB")).ID
+	id := h.addAgent(true, "--store-size", fmt.Sprint(mib, "MiB")).ID
 	h.until("the disk is known", func() bool { return slices.Contains(h.disks(), id) })
 	return id
 }
@@ -203,6 +205,7 @@ func TestPartsFollowTheCluster(t *testing.T) {
 }
 
 func TestPartsOnFullDisks(t *testing.T) {
+	disk.Tool(t, "qemu-io")
 	h := newSpreadSite(t, 2, 1.2)
 	qemu := func(command string, args ...any) (string, error) {
 		out, err := exec.CommandContext(t.Context(), "qemu-io", "-f", "raw", "-d", "unmap", "-c", fmt.Sprintf(command, args...), "nbd+unix:///?socket="+h.socket).CombinedOutput()
@@ -277,4 +280,58 @@ func TestRecoveryGivesUpALostPart(t *testing.T) {
 	h.fio("--verify_only", "--size=16M")
 	h.write()
 	h.verify()
+}
+
+func TestRecoveryFindsAPartThatReturns(t *testing.T) {
+	h := newSpreadSite(t, 2, 0.15)
+	h.write()
+	h.graven("volume", "snapshot", "create", "v1@s")
+	h.endGateway()
+	before, aside := h.volume().Parts, t.TempDir()
+	move := func(rename func(onDisk, aside string) error) {
+		for _, c := range before[1].Copies {
+			h.ok(h.agentOf(c.DaemonID).Stop())
+			h.ok(rename(filepath.Join(h.disk(c.DaemonID), "copies", c.CopyID), filepath.Join(aside, c.CopyID)))
+			h.ok(h.agentOf(c.DaemonID).Start())
+			h.until("the disks are back", func() bool { return len(h.disks()) == 6 })
+		}
+	}
+	move(os.Rename)
+	h.graven("volume", "recover", "v1", "--yes")
+	if got := len(h.volume().Parts); got != len(before)-1 {
+		t.Fatalf("%d of %d parts are left", got, len(before))
+	}
+	move(func(onDisk, aside string) error { return os.Rename(aside, onDisk) })
+	h.until("the part is found", func() bool {
+		t.Log(h.graven("volume", "recover", "v1", "--yes"))
+		return len(h.volume().Parts) == len(before)
+	})
+	h.serve()
+	h.verify()
+	h.awaitHealthy()
+}
+
+// The large disk attracts copies, and fails while it gets them.
+func TestLargeDiskFailsDuringBalance(t *testing.T) {
+	h := newSpreadSite(t, 2, 0.3)
+	h.write()
+	large := h.addHostWith(16 * *partDisk)
+	h.endGateway()
+	h.serve("--copy-rate", "4MiB")
+	h.graven("operator", "limits", "--grace", "3s")
+	eventuallyWithin(t, 2*tendPatience, func() string { return h.graven("df") + h.graven("operator", "ls") }, func() bool {
+		var complete []bool
+		for _, p := range h.volume().Parts {
+			for _, c := range p.Copies {
+				if c.DaemonID == large {
+					complete = append(complete, c.Complete)
+				}
+			}
+		}
+		return slices.Contains(complete, true) && slices.Contains(complete, false)
+	})
+	h.hide(large)
+	h.verify()
+	h.awaitHealthy(large)
+	h.graven("volume", "check", "v1")
 }

@@ -49,6 +49,9 @@ func (p *Process) Log() string { return filepath.Join(p.dir, p.Name+".log") }
 // Args returns the process's arguments, for running it by hand.
 func (p *Process) Args() []string { return p.args }
 
+// AddArgs appends arguments for the next start. The process must not be running.
+func (p *Process) AddArgs(more ...string) { p.args = append(p.args, more...) }
+
 // Use makes the next start run another program, as an upgrade does.
 func (p *Process) Use(program string) {
 	p.mu.Lock()

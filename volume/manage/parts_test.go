@@ -15,7 +15,7 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
-const partBytes = 1 << 20
+const partBytes, maxParts = 1 << 20, 256
 
 func newSpreading(t *testing.T) *restorable {
 	t.Helper()
@@ -132,4 +132,25 @@ func TestCloneFindsThePartsOfADeletedOriginAfterARestore(t *testing.T) {
 		return nil
 	})
 	clone.wantSpread(mib)
+}
+
+func TestVolumeGrowsBeyondItsLastPart(t *testing.T) {
+	c := newSpreading(t)
+	d := c.emptyDisk()
+	get(d.Resize(t.Context(), d.name, 1<<30, manage.ResizeOptions{}))(t)
+	v, mib := d.open(manage.GatewayOptions{}), 0
+	for beyond := 0; beyond < 8; mib++ {
+		get(v.WriteAt(filled(byte(mib+1), partBytes), int64(mib)*partBytes))(t)
+		d.snapshot("s")
+		get(d.DeleteSnapshots(t.Context(), d.name, "s"))(t)
+		if len(get(apicall.FindVolume(t.Context(), c.api, d.name))(t).Parts) >= maxParts {
+			beyond++
+		}
+	}
+	must(t, v.Close())
+	if got := len(c.awaitParts(d.name)); got != maxParts {
+		t.Errorf("%d parts", got)
+	}
+	d.wantSpread(mib)
+	get(d.Delete(t.Context(), d.name, manage.DeleteOptions{}))(t)
 }
