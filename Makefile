@@ -172,7 +172,7 @@ test-all: ## the checks and all tests, unless the same inputs have passed on thi
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
-	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) unit-full installations fuzz sim vmtest guesttest disktest soak
+	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 FAILOVERS=50 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) unit-full installations fuzz sim vmtest guesttest disktest soak
 
 .PHONY: check-prereqs
 check-prereqs: ## find (as root: install) what .ci/run needs
@@ -301,11 +301,12 @@ vmtest: prereqs build $(LINUX) $(GOTESTSUM) ## tests in a virtual machine with a
 
 POWERCUTS ?= 2
 MIGRATIONS ?= 12
+FAILOVERS ?= 4
 # Fresh seeds, except in make test-all.
 GUESTSEEDS ?= GRAVEN_FULL=1
 
-GUESTTESTS := ^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates)$$
-GUESTARGS = -timeout 0 -guestkernel $(LINUX) -powercuts $(POWERCUTS) -migrations $(MIGRATIONS) $(GUESTFLAGS)
+GUESTTESTS := ^TestSharedVolumeIsLinearizable$$|^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates|PublishedUnderGuest|SharedUnderOCFS2)$$
+GUESTARGS = -timeout 0 -guestkernel $(LINUX) -powercuts $(POWERCUTS) -migrations $(MIGRATIONS) -failovers $(FAILOVERS) $(GUESTFLAGS)
 
 .PHONY: guesttest
 guesttest: TEST_FORMAT := standard-verbose

@@ -245,6 +245,14 @@ func (d *Daemons) Proof() (clientKey string, config func(host string) (*tls.Conf
 	return d.key.Digest(), func(host string) (*tls.Config, error) { return d.key.Prove(d.tls.Client(host), host), nil }
 }
 
+// ClientTLS returns the configuration with which this program presents its own certificate to a host, or nil in a cluster without TLS.
+func (d *Daemons) ClientTLS(host string) *tls.Config {
+	if d.key == nil {
+		return nil
+	}
+	return d.tls.Client(host)
+}
+
 // Control returns the client by which replog opens a log. The control plane shows name to other users.
 func (d *Daemons) Control(api *openapi.ClientWithResponses, name string) *control.Client {
 	return control.New(api, name, 0).Proving(d.digest())

@@ -128,6 +128,8 @@ type Options struct {
 	// TakeJobs does the jobs of volumes until its context ends. If it fails, the agent logs the error
 	// and continues without jobs. Nil: other agents do them.
 	TakeJobs func(ctx context.Context, daemonID string) error
+	// Publish serves published volumes until its context ends. If it fails, so does the agent. Nil: other agents serve them.
+	Publish func(ctx context.Context, daemonID string) error
 
 	// Endpoints are the API servers, as http or https URLs. The agent uses one until it
 	// fails, then another.

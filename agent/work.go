@@ -104,6 +104,7 @@ func (w *work) run(ctx context.Context) error {
 		}
 		return nil
 	})
+	published := w.start(func() error { return w.a.publish(serving) })
 	stored := w.start(func() error {
 		if w.gateways == nil {
 			return nil
@@ -142,6 +143,7 @@ func (w *work) run(ctx context.Context) error {
 		<-reached
 		<-tended
 		<-took
+		<-published
 		<-stored
 		w.a.settle()
 		return nil
@@ -188,4 +190,11 @@ func (a *Agent) settle() {
 		h.hint.Stop()
 		h.hint.Persist()
 	}
+}
+
+func (a *Agent) publish(ctx context.Context) error {
+	if a.opts.Publish == nil {
+		return nil
+	}
+	return a.opts.Publish(ctx, a.id)
 }

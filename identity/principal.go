@@ -78,3 +78,9 @@ func In(ctx context.Context) (Principal, bool) {
 	p, ok := ctx.Value(principalKey{}).(Principal)
 	return p, ok
 }
+
+// Owns reports whether the principal has all rights on a log or a volume with this owner and these groups.
+func (p Principal) Owns(owner string, groups []string) bool {
+	return p.Is(RoleAdmin) || p.Is(RoleClient) &&
+		(owner != "" && owner == p.Name || slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(groups, g) }))
+}

@@ -1497,6 +1497,169 @@ paths:
           content: *problem
         '503': {$ref: '#/components/responses/Unavailable'}
         default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/publication:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    put:
+      operationId: publishVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Serve a volume over the network
+      description: |
+        An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+        The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PublishRequest'}
+      responses:
+        '200':
+          description: The volume is published.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Publication'}
+              examples: {Publication: {$ref: '#/components/examples/Publication'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The volume is in use, no agent can run its gateway, or an API server is older than 0.9.0.
+          x-problem-types: [conflict, log-in-use, other-host]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    delete:
+      operationId: unpublishVolume
+      x-roles: [client]
+      tags: [volumes]
+      summary: Stop serving a volume over the network
+      description: |
+        The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+      parameters:
+        - name: force
+          in: query
+          description: Evict the clients.
+          schema: {type: boolean}
+      responses:
+        '204':
+          description: The volume is not published.
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The volume has clients. Or the gateway is still stopping (gateway-silent); then repeat the request.
+          x-problem-types: [conflict, gateway-silent]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/publication/report:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    post:
+      operationId: reportPublication
+      x-internal: true
+      x-roles: [daemon]
+      tags: [volumes]
+      summary: Report as the gateway of a published volume
+      description: |
+        The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+        and then has the rights of the volume's owner as far as a gateway needs them.
+      x-audit: refusals
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PublicationReport'}
+      responses:
+        '200':
+          description: What the gateway has to obey.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PublicationOrders'}
+              examples: {PublicationOrders: {$ref: '#/components/examples/PublicationOrders'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The caller is no longer the gateway (other-host), or has to repeat the request.
+          x-problem-types: [other-host, conflict]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/volumes/{volume}/clients:
+    parameters:
+      - $ref: '#/components/parameters/VolumeRef'
+    get:
+      operationId: getVolumeClients
+      x-roles: [viewer, client]
+      tags: [volumes]
+      summary: List the clients of a published volume
+      description: |
+        The answer is read from etcd, so it is never out of date.
+      responses:
+        '200':
+          description: The clients.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/VolumeClients'}
+              examples: {VolumeClients: {$ref: '#/components/examples/VolumeClients'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+    post:
+      operationId: changeVolumeClient
+      x-roles: [client]
+      tags: [volumes]
+      summary: Evict, admit or name a client of a published volume
+      description: |
+        The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ClientChange'}
+      responses:
+        '200':
+          description: The change is in effect.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/VolumeClients'}
+              examples: {VolumeClients: {$ref: '#/components/examples/VolumeClients'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409':
+          description: The volume is not published, or its other clients do not allow the change (other-host). Or the change is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request.
+          x-problem-types: [conflict, other-host, gateway-silent]
+          content: *problem
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
+  /v1/daemons/{daemon_id}/proxy:
+    parameters:
+      - $ref: '#/components/parameters/DaemonRef'
+    put:
+      operationId: announceProxy
+      x-internal: true
+      x-roles: [daemon]
+      tags: [daemons]
+      summary: Announce an NBD proxy, and get the published volumes
+      description: |
+        An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+      x-audit: refusals
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ProxyAnnouncement'}
+      responses:
+        '200':
+          description: The published volumes.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ProxyRoutes'}
+              examples: {ProxyRoutes: {$ref: '#/components/examples/ProxyRoutes'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        default: {$ref: '#/components/responses/Other'}
   /v1/volumes/{volume}/hosts:
     parameters:
       - $ref: '#/components/parameters/VolumeRef'
@@ -2810,6 +2973,14 @@ components:
       x-problem-types: ['about:blank', unauthenticated, token-invalid, token-expired, forbidden, foreign-daemon, foreign-log, forbidden-origin, not-found, method-not-allowed, invalid-request, too-large, unsupported-media-type, rate-limited, unavailable]
       content: *problem
   examples:
+    Publication:
+      value: {state: serving, since: '2026-01-05T10:00:00Z', daemon_id: d1, proxies: [{address: '10.0.0.1:10809', tls: true}]}
+    VolumeClients:
+      value: {number: 1, shared: false, items: [{name: h1, state: writer}]}
+    PublicationOrders:
+      value: {clients: {number: 0, shared: false, items: []}, ticket: 5f2b}
+    ProxyRoutes:
+      value: {version: 9b1c, items: [{volume: v1, volume_id: 7c9e6679-7425-40de-944b-e07fc1f90ae7}]}
     Daemon:
       value: &daemon
         daemon_id: d1
@@ -5140,6 +5311,8 @@ components:
           type: array
           description: For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads.
           items: {$ref: '#/components/schemas/OriginCopies'}
+        publication: {$ref: '#/components/schemas/Publication'}
+        clients: {$ref: '#/components/schemas/VolumeClients'}
         unreconciled:
           type: boolean
           description: |
@@ -5267,6 +5440,217 @@ components:
           description: The key by which the other gateway of a live migration recognizes this one.
           allOf:
             - $ref: '#/components/schemas/ClientKey'
+    PublishRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        shared:
+          type: boolean
+          description: Whether many clients may write at once. It can change only while the volume has no clients. Absent keeps the volume's setting.
+          x-go-type-skip-optional-pointer: false
+      example: {shared: false}
+    Publication:
+      type: object
+      description: How a published volume is served.
+      x-go-type-skip-optional-pointer: false
+      required: [state, since, proxies]
+      properties:
+        state: {x-go-type: PublicationState, anyOf: [{$ref: '#/components/schemas/PublicationState'}, {type: string}]}
+        since: {type: string, format: date-time, description: When the volume was published.}
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        problem: {type: string, description: Why the volume has no gateway.}
+        proxies:
+          type: array
+          description: Up to 8 agents to which clients can connect. The agent that runs the gateway comes first.
+          items: {$ref: '#/components/schemas/Proxy'}
+    PublicationState:
+      type: string
+      description: While the gateway is `starting`, clients wait.
+      enum: [starting, serving, stopping]
+      x-enum-varnames: [PublicationStarting, PublicationServing, PublicationStopping]
+    Proxy:
+      type: object
+      description: An agent's address for NBD clients.
+      required: [address]
+      properties: &proxyMembers
+        address: {type: string, maxLength: 300, description: Host and port.}
+        tls: {type: boolean, description: Clients need a certificate.}
+    ReportedProxy:
+      type: object
+      description: A Proxy in a request.
+      x-go-type: Proxy
+      required: [address]
+      additionalProperties: false
+      properties: *proxyMembers
+    VolumeClients:
+      type: object
+      description: The machines that use a published volume, or are refused.
+      x-go-type-skip-optional-pointer: false
+      required: [number, shared, items]
+      properties:
+        number: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: Rises with each change of a state.}
+        shared: {type: boolean, description: Many clients may write at once.}
+        restored: {type: boolean, description: The list is from before a restore of etcd. Only getVolumeClients says so.}
+        items:
+          type: array
+          description: The clients, by name.
+          maxItems: 128
+          items: {$ref: '#/components/schemas/VolumeClient'}
+    ReportedClients:
+      type: object
+      description: A VolumeClients in a request.
+      x-go-type: VolumeClients
+      x-go-type-skip-optional-pointer: false
+      required: [number, shared, items]
+      additionalProperties: false
+      properties:
+        number: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: Rises with each change of a state.}
+        shared: {type: boolean, description: Many clients may write at once.}
+        items:
+          type: array
+          description: The clients, by name.
+          maxItems: 128
+          items: {$ref: '#/components/schemas/ReportedClient'}
+    VolumeClient:
+      type: object
+      description: A client has the name in its certificate, or without TLS its IP address. With `graven volume serve` it has its host's name.
+      required: [name, state]
+      properties:
+        name: {$ref: '#/components/schemas/HostName'}
+        state: {x-go-type: ClientState, anyOf: [{$ref: '#/components/schemas/ClientState'}, {type: string}]}
+        connection: {$ref: '#/components/schemas/ClientConnection'}
+    ReportedClient:
+      type: object
+      description: A VolumeClient in a request.
+      x-go-type: VolumeClient
+      required: [name, state]
+      additionalProperties: false
+      properties:
+        name: {$ref: '#/components/schemas/HostName'}
+        state: {$ref: '#/components/schemas/ClientState'}
+        connection: {$ref: '#/components/schemas/ReportedConnection'}
+    ClientState:
+      type: string
+      description: |
+        A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
+        Replaced and `evicted` clients are refused.
+      enum: [writer, joining, replaced, evicted]
+      x-enum-varnames: [ClientWriter, ClientJoining, ClientReplaced, ClientEvicted]
+    ClientConnection:
+      type: object
+      description: A client's connection to the disk.
+      x-go-type-skip-optional-pointer: false
+      required: [address]
+      properties:
+        address: {type: string, maxLength: 300, description: The client's IP address.}
+        since: {type: string, format: date-time, description: When the client connected.}
+        contested: {type: boolean, description: Connections with this name keep displacing each other.}
+    ReportedConnection:
+      type: object
+      description: A ClientConnection in a request.
+      x-go-type: ClientConnection
+      x-go-type-skip-optional-pointer: false
+      required: [address]
+      additionalProperties: false
+      properties:
+        address: {type: string, maxLength: 300, description: The client's IP address.}
+        contested: {type: boolean, description: Connections with this name keep displacing each other.}
+    ClientChange:
+      type: object
+      x-go-type-skip-optional-pointer: false
+      required: [action, client]
+      additionalProperties: false
+      properties:
+        action: {$ref: '#/components/schemas/ClientAction'}
+        client: {$ref: '#/components/schemas/HostName'}
+      example: {action: evict, client: h2}
+    ClientAction:
+      type: string
+      description: |
+        `evict` refuses the client until `admit`. `enter` reserves the volume for it, unless another client has the volume; `takeover` evicts
+        that client. `join` makes it the target of a live migration. `release` forgets a client that has stopped. Gateways send `write` for
+        the first write of a joining client, and `leave` for a disconnect in order.
+      enum: [evict, admit, enter, takeover, join, release, write, leave]
+      x-enum-varnames: [ClientEvict, ClientAdmit, ClientEnter, ClientTakeover, ClientJoin, ClientRelease, ClientWrite, ClientLeave]
+    HostedGateway:
+      type: object
+      description: How proxies reach the gateway of a published volume.
+      x-go-type-skip-optional-pointer: false
+      required: [epoch, address, secret]
+      properties: &hostedGatewayMembers
+        epoch: {type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: In which the gateway has opened the log.}
+        address: {type: string, maxLength: 300, description: IP address and port.}
+        key: {type: string, maxLength: 64, description: The SHA-256 of the gateway's TLS key; absent without TLS.}
+        secret: {type: string, maxLength: 64, description: By which the gateway recognizes proxies.}
+    ReportedGateway:
+      type: object
+      description: A HostedGateway in a request.
+      x-go-type: HostedGateway
+      x-go-type-skip-optional-pointer: false
+      required: [epoch, address, secret]
+      additionalProperties: false
+      properties: *hostedGatewayMembers
+    PublicationReport:
+      type: object
+      description: |
+        `gateway` is absent until the log is open. With `clients`, the gateway confirms that list, and names its connections.
+        A `change` is made only if the list still has the number `known`.
+      required: [daemon_id, entry_id]
+      additionalProperties: false
+      properties:
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        entry_id: {$ref: '#/components/schemas/UUID'}
+        ticket: {type: string, maxLength: 64, description: From the last answer. It proves the assignment to a restored etcd.}
+        gateway: {$ref: '#/components/schemas/ReportedGateway'}
+        clients: {$ref: '#/components/schemas/ReportedClients'}
+        change: {$ref: '#/components/schemas/ClientChange'}
+        known: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: The number of the newest list of clients that the gateway has.}
+        wait: {type: boolean, description: Wait up to 20 seconds for new orders.}
+        exited: {type: boolean, description: The gateway's process has ended.}
+        error: {type: string, maxLength: 512, description: Why the gateway keeps failing on this agent.}
+      example: {daemon_id: d1, entry_id: 7c9e6679-7425-40de-944b-e07fc1f90ae7}
+    PublicationOrders:
+      type: object
+      required: [clients, ticket]
+      properties:
+        clients: {$ref: '#/components/schemas/VolumeClients'}
+        ticket: {type: string, description: For the next report.}
+        stop: {type: boolean, description: The volume is being unpublished.}
+    ProxyAnnouncement:
+      type: object
+      required: [proxy, gateways]
+      additionalProperties: false
+      properties:
+        proxy: {$ref: '#/components/schemas/ReportedProxy'}
+        gateways: {type: integer, format: int32, minimum: 0, maximum: 1024, description: How many gateways the agent runs at most. 0 moves its gateways to other agents.}
+        stores:
+          type: array
+          description: The folders and buckets that its gateways may use.
+          maxItems: 64
+          items: {type: string, maxLength: 2048}
+        known: {type: string, maxLength: 64, description: A `version` that the agent has. The server waits up to 20 seconds for another version.}
+      example: {proxy: {address: '10.0.0.1:10809', tls: true}, gateways: 64}
+    ProxyRoutes:
+      type: object
+      required: [version]
+      properties:
+        version: {type: string, description: Changes with the items.}
+        items:
+          type: array
+          description: All published volumes; absent if the version is the known one.
+          items: {$ref: '#/components/schemas/ProxyRoute'}
+    ProxyRoute:
+      type: object
+      description: A published volume, the agent that has to run its gateway, and who may use it.
+      required: [volume, volume_id]
+      properties:
+        volume: {$ref: '#/components/schemas/ID'}
+        volume_id: {$ref: '#/components/schemas/UUID'}
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        entry_id: {$ref: '#/components/schemas/UUID'}
+        gateway: {$ref: '#/components/schemas/HostedGateway'}
+        owner: {type: string, description: Of the volume.}
+        groups: {type: array, items: {type: string}, description: Whose members may use the volume.}
     Tenure:
       type: object
       description: |
@@ -6346,6 +6730,8 @@ components:
         | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
         | `volume-renamed` | a volume has another name; `detail` has both |
         | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
+        | `volume-publication-changed` | a volume was published or unpublished, or another agent runs its gateway |
+        | `volume-client-changed` | a client of a published volume has come, has left, or was evicted or admitted |
         | `volume-taken-over` | a host has taken a volume from another one |
         | `volume-rolled-back` | a volume was rolled back to a snapshot; later writes are lost unless another snapshot has them |
         | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
@@ -6368,8 +6754,8 @@ components:
         | `grant-key-rotated` | a key for signing grants was published, started to sign, or was retired |
         | `set-adopted` | after etcd was rolled back, a log's newer replica set was restored from the seals that daemons reported |
         | `etcd-restored` | etcd was rolled back or replaced, as a server or a daemon's revision watermark showed; new epochs start far above the old ones |
-      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back]
-      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack]
+      enum: [log-created, log-deleted, volume-created, volume-deleting, volume-deleted, volume-store-moved, volume-log-replaced, volume-snapshot-created, volume-snapshot-deleted, volume-rolled-back, volume-resized, volume-copies-changed, volume-renamed, volume-hosts-changed, volume-taken-over, log-owner-changed, log-opened, log-taken-over, log-recovering, log-recovered, data-loss-accepted, replacement-started, replacement-done, replacement-abandoned, daemon-registered, daemon-refused, daemon-draining, daemon-undrained, daemon-deleted, daemon-lost, operators-paused, operators-resumed, operator-limits, operator-cancelled, grant-key-rotated, set-adopted, etcd-restored, daemon-down, daemon-up, daemon-restarted, quorum-lost, quorum-back, gateway-lost, gateway-back, store-failing, store-back, volume-publication-changed, volume-client-changed]
+      x-enum-varnames: [JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeStoreMoved, JournalVolumeLogReplaced, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeRolledBack, JournalVolumeResized, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumeTakenOver, JournalLogOwnerChanged, JournalLogOpened, JournalLogTakenOver, JournalLogRecovering, JournalLogRecovered, JournalDataLossAccepted, JournalReplacementStarted, JournalReplacementDone, JournalReplacementAbandoned, JournalDaemonRegistered, JournalDaemonRefused, JournalDaemonDraining, JournalDaemonUndrained, JournalDaemonDeleted, JournalDaemonLost, JournalOperatorsPaused, JournalOperatorsResumed, JournalOperatorLimits, JournalOperatorCancelled, JournalGrantKeyRotated, JournalSetAdopted, JournalEtcdRestored, JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack, JournalVolumePublication, JournalVolumeClient]
       example: log-taken-over
     JournalEntry:
       type: object
@@ -6754,8 +7140,8 @@ components:
           minimum: 0
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -10,6 +10,7 @@ import (
 // Defines values for AlarmKind.
 const (
 	AlarmCertificate        AlarmKind = "certificate"
+	AlarmClientContested    AlarmKind = "client-contested"
 	AlarmDaemonDown         AlarmKind = "daemon-down"
 	AlarmDaemonFlapping     AlarmKind = "daemon-flapping"
 	AlarmDaemonUnhealthy    AlarmKind = "daemon-unhealthy"
@@ -23,6 +24,7 @@ const (
 	AlarmNotReady           AlarmKind = "not-ready"
 	AlarmOperatorsBraked    AlarmKind = "operators-braked"
 	AlarmOperatorsPaused    AlarmKind = "operators-paused"
+	AlarmPublicationDown    AlarmKind = "publication-down"
 	AlarmQuarantine         AlarmKind = "quarantine"
 	AlarmRecordOutdated     AlarmKind = "record-outdated"
 	AlarmReplacement        AlarmKind = "replacement"
@@ -44,6 +46,8 @@ const (
 func (e AlarmKind) Valid() bool {
 	switch e {
 	case AlarmCertificate:
+		return true
+	case AlarmClientContested:
 		return true
 	case AlarmDaemonDown:
 		return true
@@ -70,6 +74,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmOperatorsBraked:
 		return true
 	case AlarmOperatorsPaused:
+		return true
+	case AlarmPublicationDown:
 		return true
 	case AlarmQuarantine:
 		return true
@@ -118,6 +124,66 @@ func (e ChangeReplicasRequestReplicasState) Valid() bool {
 	case ChangeToCondemned:
 		return true
 	case ChangeToPresent:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for ClientAction.
+const (
+	ClientAdmit    ClientAction = "admit"
+	ClientEnter    ClientAction = "enter"
+	ClientEvict    ClientAction = "evict"
+	ClientJoin     ClientAction = "join"
+	ClientLeave    ClientAction = "leave"
+	ClientRelease  ClientAction = "release"
+	ClientTakeover ClientAction = "takeover"
+	ClientWrite    ClientAction = "write"
+)
+
+// Valid indicates whether the value is a known member of the ClientAction enum.
+func (e ClientAction) Valid() bool {
+	switch e {
+	case ClientAdmit:
+		return true
+	case ClientEnter:
+		return true
+	case ClientEvict:
+		return true
+	case ClientJoin:
+		return true
+	case ClientLeave:
+		return true
+	case ClientRelease:
+		return true
+	case ClientTakeover:
+		return true
+	case ClientWrite:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for ClientState.
+const (
+	ClientEvicted  ClientState = "evicted"
+	ClientJoining  ClientState = "joining"
+	ClientReplaced ClientState = "replaced"
+	ClientWriter   ClientState = "writer"
+)
+
+// Valid indicates whether the value is a known member of the ClientState enum.
+func (e ClientState) Valid() bool {
+	switch e {
+	case ClientEvicted:
+		return true
+	case ClientJoining:
+		return true
+	case ClientReplaced:
+		return true
+	case ClientWriter:
 		return true
 	default:
 		return false
@@ -456,12 +522,14 @@ const (
 	JournalSetAdopted            JournalKind = "set-adopted"
 	JournalStoreBack             JournalKind = "store-back"
 	JournalStoreFailing          JournalKind = "store-failing"
+	JournalVolumeClient          JournalKind = "volume-client-changed"
 	JournalVolumeCopies          JournalKind = "volume-copies-changed"
 	JournalVolumeCreated         JournalKind = "volume-created"
 	JournalVolumeDeleted         JournalKind = "volume-deleted"
 	JournalVolumeDeleting        JournalKind = "volume-deleting"
 	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
 	JournalVolumeLogReplaced     JournalKind = "volume-log-replaced"
+	JournalVolumePublication     JournalKind = "volume-publication-changed"
 	JournalVolumeRenamed         JournalKind = "volume-renamed"
 	JournalVolumeResized         JournalKind = "volume-resized"
 	JournalVolumeRolledBack      JournalKind = "volume-rolled-back"
@@ -540,6 +608,8 @@ func (e JournalKind) Valid() bool {
 		return true
 	case JournalStoreFailing:
 		return true
+	case JournalVolumeClient:
+		return true
 	case JournalVolumeCopies:
 		return true
 	case JournalVolumeCreated:
@@ -551,6 +621,8 @@ func (e JournalKind) Valid() bool {
 	case JournalVolumeHosts:
 		return true
 	case JournalVolumeLogReplaced:
+		return true
+	case JournalVolumePublication:
 		return true
 	case JournalVolumeRenamed:
 		return true
@@ -940,6 +1012,27 @@ func (e ProblemType) Valid() bool {
 	case ProblemUploadIncomplete:
 		return true
 	case ProblemVolumeDamaged:
+		return true
+	default:
+		return false
+	}
+}
+
+// Defines values for PublicationState.
+const (
+	PublicationServing  PublicationState = "serving"
+	PublicationStarting PublicationState = "starting"
+	PublicationStopping PublicationState = "stopping"
+)
+
+// Valid indicates whether the value is a known member of the PublicationState enum.
+func (e PublicationState) Valid() bool {
+	switch e {
+	case PublicationServing:
+		return true
+	case PublicationStarting:
+		return true
+	case PublicationStopping:
 		return true
 	default:
 		return false
@@ -1444,6 +1537,36 @@ type ClaimTransferRequest struct {
 	WriterID WriterID `json:"writer_id,omitempty,omitzero"`
 }
 
+// ClientAction `evict` refuses the client until `admit`. `enter` reserves the volume for it, unless another client has the volume; `takeover` evicts
+// that client. `join` makes it the target of a live migration. `release` forgets a client that has stopped. Gateways send `write` for
+// the first write of a joining client, and `leave` for a disconnect in order.
+type ClientAction string
+
+// ClientChange Example: {"action":"evict","client":"h2"}
+type ClientChange struct {
+	// Action `evict` refuses the client until `admit`. `enter` reserves the volume for it, unless another client has the volume; `takeover` evicts
+	// that client. `join` makes it the target of a live migration. `release` forgets a client that has stopped. Gateways send `write` for
+	// the first write of a joining client, and `leave` for a disconnect in order.
+	Action ClientAction `json:"action"`
+
+	// Client The name of a host, as its gateways and commands give it.
+	//
+	// Example: h1
+	Client HostName `json:"client"`
+}
+
+// ClientConnection A client's connection to the disk.
+type ClientConnection struct {
+	// Address The client's IP address.
+	Address string `json:"address"`
+
+	// Contested Connections with this name keep displacing each other.
+	Contested bool `json:"contested,omitempty,omitzero"`
+
+	// Since When the client connected.
+	Since time.Time `json:"since,omitempty,omitzero"`
+}
+
 // ClientKey The key of the TLS certificate with which the client will connect to the daemons: the SHA-256 of its
 // SubjectPublicKeyInfo (DER), in hexadecimal. It may differ from the key of the certificate for this API. If absent, the
 // grant names the key of the certificate with which the client has connected to this API. If there is no such
@@ -1452,6 +1575,10 @@ type ClientKey = string
 
 // ClientLevel Which volumes the caller can maintain. Level 1 knows three copies, and parts.
 type ClientLevel = int32
+
+// ClientState A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
+// Replaced and `evicted` clients are refused.
+type ClientState string
 
 // Clone defines model for Clone.
 type Clone struct {
@@ -2242,6 +2369,21 @@ type HostLoss struct {
 // Example: h1
 type HostName = string
 
+// HostedGateway How proxies reach the gateway of a published volume.
+type HostedGateway struct {
+	// Address IP address and port.
+	Address string `json:"address"`
+
+	// Epoch In which the gateway has opened the log.
+	Epoch int64 `json:"epoch"`
+
+	// Key The SHA-256 of the gateway's TLS key; absent without TLS.
+	Key string `json:"key,omitempty,omitzero"`
+
+	// Secret By which the gateway recognizes proxies.
+	Secret string `json:"secret"`
+}
+
 // ID An ID or name.
 //
 // Example: d1
@@ -2699,6 +2841,8 @@ type JournalEntry struct {
 // | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
 // | `volume-renamed` | a volume has another name; `detail` has both |
 // | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
+// | `volume-publication-changed` | a volume was published or unpublished, or another agent runs its gateway |
+// | `volume-client-changed` | a client of a published volume has come, has left, or was evicted or admitted |
 // | `volume-taken-over` | a host has taken a volume from another one |
 // | `volume-rolled-back` | a volume was rolled back to a snapshot; later writes are lost unless another snapshot has them |
 // | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
@@ -3393,6 +3537,150 @@ type Problem struct {
 // ProblemType defines model for ProblemType.
 type ProblemType string
 
+// Proxy An agent's address for NBD clients.
+type Proxy struct {
+	// Address Host and port.
+	Address string `json:"address"`
+
+	// TLS Clients need a certificate.
+	TLS bool `json:"tls,omitempty,omitzero"`
+}
+
+// ProxyAnnouncement Example: {"gateways":64,"proxy":{"address":"10.0.0.1:10809","tls":true}}
+type ProxyAnnouncement struct {
+	// Gateways How many gateways the agent runs at most. 0 moves its gateways to other agents.
+	Gateways int32 `json:"gateways"`
+
+	// Known A `version` that the agent has. The server waits up to 20 seconds for another version.
+	Known string `json:"known,omitempty,omitzero"`
+
+	// Proxy A Proxy in a request.
+	Proxy ReportedProxy `json:"proxy"`
+
+	// Stores The folders and buckets that its gateways may use.
+	Stores []string `json:"stores,omitempty,omitzero"`
+}
+
+// ProxyRoute A published volume, the agent that has to run its gateway, and who may use it.
+type ProxyRoute struct {
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id,omitempty,omitzero"`
+
+	// EntryID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	EntryID UUID `json:"entry_id,omitempty,omitzero"`
+
+	// Gateway How proxies reach the gateway of a published volume.
+	Gateway *HostedGateway `json:"gateway,omitempty"`
+
+	// Groups Whose members may use the volume.
+	Groups []string `json:"groups,omitempty,omitzero"`
+
+	// Owner Of the volume.
+	Owner string `json:"owner,omitempty,omitzero"`
+
+	// Volume An ID or name.
+	//
+	// Example: d1
+	Volume ID `json:"volume"`
+
+	// VolumeID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	VolumeID UUID `json:"volume_id"`
+}
+
+// ProxyRoutes defines model for ProxyRoutes.
+type ProxyRoutes struct {
+	// Items All published volumes; absent if the version is the known one.
+	Items []ProxyRoute `json:"items,omitempty,omitzero"`
+
+	// Version Changes with the items.
+	Version string `json:"version"`
+}
+
+// Publication How a published volume is served.
+type Publication struct {
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id,omitempty,omitzero"`
+
+	// Problem Why the volume has no gateway.
+	Problem string `json:"problem,omitempty,omitzero"`
+
+	// Proxies Up to 8 agents to which clients can connect. The agent that runs the gateway comes first.
+	Proxies []Proxy `json:"proxies"`
+
+	// Since When the volume was published.
+	Since time.Time        `json:"since"`
+	State PublicationState `json:"state"`
+}
+
+// PublicationOrders defines model for PublicationOrders.
+type PublicationOrders struct {
+	// Clients The machines that use a published volume, or are refused.
+	Clients VolumeClients `json:"clients"`
+
+	// Stop The volume is being unpublished.
+	Stop bool `json:"stop,omitempty,omitzero"`
+
+	// Ticket For the next report.
+	Ticket string `json:"ticket"`
+}
+
+// PublicationReport `gateway` is absent until the log is open. With `clients`, the gateway confirms that list, and names its connections.
+// A `change` is made only if the list still has the number `known`.
+//
+// Example: {"daemon_id":"d1","entry_id":"7c9e6679-7425-40de-944b-e07fc1f90ae7"}
+type PublicationReport struct {
+	// Change Example: {"action":"evict","client":"h2"}
+	Change *ClientChange `json:"change,omitempty"`
+
+	// Clients A VolumeClients in a request.
+	Clients *ReportedClients `json:"clients,omitempty"`
+
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id"`
+
+	// EntryID A UUID in lower-case hexadecimal with dashes.
+	//
+	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
+	EntryID UUID `json:"entry_id"`
+
+	// Error Why the gateway keeps failing on this agent.
+	Error string `json:"error,omitempty,omitzero"`
+
+	// Exited The gateway's process has ended.
+	Exited bool `json:"exited,omitempty,omitzero"`
+
+	// Gateway A HostedGateway in a request.
+	Gateway *ReportedGateway `json:"gateway,omitempty"`
+
+	// Known The number of the newest list of clients that the gateway has.
+	Known int64 `json:"known,omitempty,omitzero"`
+
+	// Ticket From the last answer. It proves the assignment to a restored etcd.
+	Ticket string `json:"ticket,omitempty,omitzero"`
+
+	// Wait Wait up to 20 seconds for new orders.
+	Wait bool `json:"wait,omitempty,omitzero"`
+}
+
+// PublicationState While the gateway is `starting`, clients wait.
+type PublicationState string
+
+// PublishRequest Example: {"shared":false}
+type PublishRequest struct {
+	// Shared Whether many clients may write at once. It can change only while the volume has no clients. Absent keeps the volume's setting.
+	Shared *bool `json:"shared,omitempty"`
+}
+
 // RNICAddr IP address of the RDMA network card through which writers write to the daemon's pool; daemons may share it.
 //
 // Example: 10.0.0.1
@@ -3931,11 +4219,26 @@ type ReportVolumeRequest struct {
 	WritesFail bool `json:"writes_fail,omitempty,omitzero"`
 }
 
+// ReportedClient A VolumeClient in a request.
+type ReportedClient = VolumeClient
+
+// ReportedClients A VolumeClients in a request.
+type ReportedClients = VolumeClients
+
+// ReportedConnection A ClientConnection in a request.
+type ReportedConnection = ClientConnection
+
 // ReportedEtcdMark An `EtcdMark` in a request, which takes no other members.
 type ReportedEtcdMark = EtcdMark
 
+// ReportedGateway A HostedGateway in a request.
+type ReportedGateway = HostedGateway
+
 // ReportedGivenUpReplica A `GivenUpReplica` in a request, which takes no other members.
 type ReportedGivenUpReplica = GivenUpReplica
+
+// ReportedProxy A Proxy in a request.
+type ReportedProxy = Proxy
 
 // ReportedReplica A `ReplicaSummary` in a request, which takes no other members.
 type ReportedReplica = ReplicaSummary
@@ -4491,6 +4794,9 @@ type Volume struct {
 	// BlockSizeBytes Absent from servers of older releases.
 	BlockSizeBytes BlockSize `json:"block_size_bytes,omitempty,omitzero"`
 
+	// Clients The machines that use a published volume, or are refused.
+	Clients *VolumeClients `json:"clients,omitempty"`
+
 	// CloneCount How many volumes were cloned from this one, and need its objects. Absent if there are none.
 	CloneCount int32 `json:"clone_count,omitempty,omitzero"`
 
@@ -4540,6 +4846,9 @@ type Volume struct {
 
 	// Parts All of its parts; absent unless it has several.
 	Parts []VolumePart `json:"parts,omitempty,omitzero"`
+
+	// Publication How a published volume is served.
+	Publication *Publication `json:"publication,omitempty"`
 
 	// Report The last gateway's last report; null if there is none yet.
 	Report *VolumeReport `json:"report"`
@@ -4594,6 +4903,33 @@ type VolumeArrivedRequest struct {
 	//
 	// Example: 0b6b3c55-1f6c-4f2e-8d0e-6a3f9a4a7f10
 	WriterID WriterID `json:"writer_id"`
+}
+
+// VolumeClient A client has the name in its certificate, or without TLS its IP address. With `graven volume serve` it has its host's name.
+type VolumeClient struct {
+	// Connection A client's connection to the disk.
+	Connection *ClientConnection `json:"connection,omitempty"`
+
+	// Name The name of a host, as its gateways and commands give it.
+	//
+	// Example: h1
+	Name  HostName    `json:"name"`
+	State ClientState `json:"state"`
+}
+
+// VolumeClients The machines that use a published volume, or are refused.
+type VolumeClients struct {
+	// Items The clients, by name.
+	Items []VolumeClient `json:"items"`
+
+	// Number Rises with each change of a state.
+	Number int64 `json:"number"`
+
+	// Restored The list is from before a restore of etcd. Only getVolumeClients says so.
+	Restored bool `json:"restored,omitempty,omitzero"`
+
+	// Shared Many clients may write at once.
+	Shared bool `json:"shared"`
 }
 
 // VolumeCopy A copy of a volume's objects on a daemon's disk.
@@ -5411,6 +5747,12 @@ type ReplaceVolumeLogParams struct {
 	IdempotencyKey *IdempotencyKey `json:"Idempotency-Key,omitempty"`
 }
 
+// UnpublishVolumeParams defines parameters for UnpublishVolume.
+type UnpublishVolumeParams struct {
+	// Force Evict the clients.
+	Force bool `form:"force,omitempty" json:"force,omitempty,omitzero"`
+}
+
 // RetireVolumeParams defines parameters for RetireVolume.
 type RetireVolumeParams struct {
 	// IfMatch An `ETag`, or up to 16 separated by commas: the write is made only if the object's version is one of them. `*` matches
@@ -5471,6 +5813,9 @@ type DrainDiskJSONRequestBody = DrainDiskRequest
 // HeartbeatDaemonJSONRequestBody defines body for HeartbeatDaemon for application/json ContentType.
 type HeartbeatDaemonJSONRequestBody = HeartbeatRequest
 
+// AnnounceProxyJSONRequestBody defines body for AnnounceProxy for application/json ContentType.
+type AnnounceProxyJSONRequestBody = ProxyAnnouncement
+
 // ReportStoreJSONRequestBody defines body for ReportStore for application/json ContentType.
 type ReportStoreJSONRequestBody = ReportStoreRequest
 
@@ -5522,6 +5867,9 @@ type CreateVolumeJSONRequestBody = CreateVolumeRequest
 // VolumeArrivedJSONRequestBody defines body for VolumeArrived for application/json ContentType.
 type VolumeArrivedJSONRequestBody = VolumeArrivedRequest
 
+// ChangeVolumeClientJSONRequestBody defines body for ChangeVolumeClient for application/json ContentType.
+type ChangeVolumeClientJSONRequestBody = ClientChange
+
 // ChangeCopiesJSONRequestBody defines body for ChangeCopies for application/json ContentType.
 type ChangeCopiesJSONRequestBody = ChangeCopiesRequest
 
@@ -5548,6 +5896,12 @@ type MoveVolumeJSONRequestBody = NewVolumeStore
 
 // RenameVolumeJSONRequestBody defines body for RenameVolume for application/json ContentType.
 type RenameVolumeJSONRequestBody = RenameVolumeRequest
+
+// PublishVolumeJSONRequestBody defines body for PublishVolume for application/json ContentType.
+type PublishVolumeJSONRequestBody = PublishRequest
+
+// ReportPublicationJSONRequestBody defines body for ReportPublication for application/json ContentType.
+type ReportPublicationJSONRequestBody = PublicationReport
 
 // ReconcileVolumeJSONRequestBody defines body for ReconcileVolume for application/json ContentType.
 type ReconcileVolumeJSONRequestBody = ReconcileVolumeRequest

@@ -12,6 +12,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/go-chi/httprate"
+
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/store"
 )
@@ -162,7 +163,11 @@ func (s *Server) authorize(r *http.Request) (context.Context, identity.Principal
 	if err != nil {
 		return nil, identity.Principal{}, err
 	}
-	ctx, acting, err := s.enterJob(r, p)
+	ctx, err := s.enterHosting(r, p)
+	if err != nil {
+		return nil, p, err
+	}
+	ctx, acting, err := s.enterJob(ctx, r, identity.From(ctx))
 	if err != nil {
 		return nil, p, err
 	}

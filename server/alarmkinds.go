@@ -64,6 +64,16 @@ var alarmKinds = []alarmRules{
 		},
 	},
 	{
+		kind: openapi.AlarmPublicationDown, severity: critical, effect: lostGateway,
+		one: "published volume {volume} has had no gateway", many: "{n} published volumes have had no gateway",
+		steps: steps{do("graven volume show {volume}", "says why; it needs an agent with --nbd-listen, and a quorum of its log")},
+	},
+	{
+		kind: openapi.AlarmClientContested, severity: critical,
+		one: "several programs or machines use volume {volume} as client {place}", many: "several programs or machines use {n} volumes under one name",
+		steps: steps{do("graven volume clients {volume}", "shows their addresses in turn: stop all but one, and give each machine its own certificate")},
+	},
+	{
 		kind: openapi.AlarmVolumeWritesFail, severity: critical, effect: failing,
 		one: "the store is full", many: "the store is full",
 		steps: steps{do("graven volume snapshot ls {volume}", "shows what deleting snapshots frees; or add space to the store")},

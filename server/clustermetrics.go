@@ -74,6 +74,7 @@ func (c *alarmCollector) Collect(out chan<- prometheus.Metric) {
 // volumeCollector has the metrics of each volume. Those from reports have other names than the gateways' own, so that sums count nothing twice.
 type volumeCollector struct {
 	store                  *store.Store
+	published, clients     *prometheus.Desc
 	state, size            *prometheus.Desc
 	appends, bytes, append *prometheus.Desc
 	reported               []reportedMetric
@@ -94,12 +95,14 @@ func newVolumeCollector(st *store.Store) *volumeCollector {
 	)
 	served := func(v *volume, is bool) float64 { return oneIf(is && v.State == store.VolumeServed) }
 	return &volumeCollector{
-		store:   st,
-		state:   desc("state", "1 for the state of each volume: served, idle, deleting, or lost if it should have a gateway and has none.", "state"),
-		size:    desc("size_bytes", "Size of the disk."),
-		appends: desc("reported_appends_per_second", "Appends to the volume's log, in the newest step of its history."),
-		bytes:   desc("reported_bytes_per_second", "Bytes appended to the volume's log in a second."),
-		append:  desc("reported_append_seconds", "Mean time of the appends to the volume's log; absent without appends."),
+		store:     st,
+		state:     desc("state", "1 for the state of each volume: served, idle, deleting, or lost if it should have a gateway and has none.", "state"),
+		size:      desc("size_bytes", "Size of the disk."),
+		published: desc("publication_serving", "For each published volume: 1 while an agent runs its gateway, else 0."),
+		clients:   desc("clients", "Clients of each published volume: connected, disconnected, or refused.", "state"),
+		appends:   desc("reported_appends_per_second", "Appends to the volume's log, in the newest step of its history."),
+		bytes:     desc("reported_bytes_per_second", "Bytes appended to the volume's log in a second."),
+		append:    desc("reported_append_seconds", "Mean time of the appends to the volume's log; absent without appends."),
 		reported: []reportedMetric{
 			{desc("reported_timestamp_seconds", "Time of the last report, in seconds since 1970. A gateway reports only changes."), func(_ *volume, r *report) float64 { return float64(r.At.Unix()) }},
 			{desc("reported_used_bytes", "Data on the disk."), func(_ *volume, r *report) float64 { return float64(r.UsedBytes) }},
@@ -118,7 +121,7 @@ func newVolumeCollector(st *store.Store) *volumeCollector {
 
 // Describe implements prometheus.Collector.
 func (c *volumeCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.state, c.size, c.appends, c.bytes, c.append} {
+	for _, d := range []*prometheus.Desc{c.state, c.size, c.published, c.clients, c.appends, c.bytes, c.append} {
 		out <- d
 	}
 	for _, m := range c.reported {
@@ -140,6 +143,12 @@ func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
 		}
 		gauge(c.state, 1, state)
 		gauge(c.size, float64(v.SizeBytes))
+		if v.Publication != nil {
+			gauge(c.published, oneIf(v.Publication.Serving))
+			for state, n := range countClients(v.Clients) {
+				gauge(c.clients, n, state)
+			}
+		}
 		if v.Report == nil {
 			continue
 		}
@@ -154,4 +163,19 @@ func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
 			}
 		}
 	}
+}
+
+func countClients(all *store.Clients) map[string]float64 {
+	counts := map[string]float64{"connected": 0, "disconnected": 0, "refused": 0}
+	for _, c := range all.Clients {
+		switch _, connected := all.Connections[c.Name]; {
+		case !c.State.IsActive():
+			counts["refused"]++
+		case connected:
+			counts["connected"]++
+		default:
+			counts["disconnected"]++
+		}
+	}
+	return counts
 }

@@ -113,6 +113,9 @@ func (s volumeOps) CancelJob(ctx context.Context, r volumeops.CancelJobRequestOb
 // ClaimJob implements volumeops.StrictServerInterface.
 func (s volumeOps) ClaimJob(ctx context.Context, r volumeops.ClaimJobRequestObject) (volumeops.ClaimJobResponseObject, error) {
 	b := r.Body
+	if err := checkHostedClaim(ctx, b.VolumeID, b.JobID+b.DaemonID); err != nil {
+		return nil, err
+	}
 	wait, cancel := s.held(ctx, time.Duration(b.WaitSeconds)*time.Second)
 	defer cancel()
 	claim, err := s.store.ClaimJob(ctx, store.ClaimJobRequest{

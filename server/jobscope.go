@@ -40,8 +40,8 @@ func forOwners(operation string) (kinds []string, ok bool) {
 // enterJob returns the principal and the context for a request that may name a claim. An agent acts
 // as the job's creator as far as the job needs that, and a new volume always belongs to the creator.
 // Otherwise an owner acts as itself.
-func (s *Server) enterJob(r *http.Request, p identity.Principal) (context.Context, identity.Principal, error) {
-	ctx, info, header := r.Context(), infoOf(r), r.Header.Get(jobHeader)
+func (s *Server) enterJob(ctx context.Context, r *http.Request, p identity.Principal) (context.Context, identity.Principal, error) {
+	info, header := infoOf(r), r.Header.Get(jobHeader)
 	if header == "" || s.store == nil || info.operation == nil {
 		return ctx, p, nil
 	}

@@ -3,14 +3,16 @@ package server
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
-	"github.com/gravenio/graven/openapi"
-	"github.com/gravenio/graven/store"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/store"
 )
 
 // metrics holds the server's metrics.
@@ -88,7 +90,7 @@ func (m *metrics) observe(method, route string, status int, took time.Duration) 
 		route = "none"
 	}
 	m.requests.WithLabelValues(route, method, strconv.Itoa(status)).Inc()
-	if route != eventsPath && route != snapshotTasksPath && route != hostsPath {
+	if !slices.Contains([]string{eventsPath, snapshotTasksPath, hostsPath, publicationReportPath, proxyPath}, route) {
 		m.seconds.WithLabelValues(route, method).Observe(took.Seconds())
 	}
 }

@@ -27,6 +27,9 @@ func contentErrorf(t openapi.ProblemType, format string, args ...any) error {
 // ClaimTransfer implements volumeops.StrictServerInterface.
 func (s volumeOps) ClaimTransfer(ctx context.Context, r volumeops.ClaimTransferRequestObject) (volumeops.ClaimTransferResponseObject, error) {
 	b := r.Body
+	if err := checkHostedClaim(ctx, b.VolumeID, b.DaemonID); err != nil {
+		return nil, err
+	}
 	by := store.TransferTaker{DaemonID: b.DaemonID, Stores: b.Stores, VolumeID: b.VolumeID, WriterID: b.WriterID}
 	var offer *store.TransferOffer
 	if a := b.Accept; a != nil {

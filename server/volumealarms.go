@@ -17,6 +17,7 @@ func volumeAlarms(view *store.View, volumes []store.Volume) []alarm {
 	for i := range volumes {
 		v := &volumes[i]
 		out = append(out, gatewayAlarm(v)...)
+		out = append(out, publicationAlarms(v)...)
 		out = append(out, restoreAlarms(v)...)
 		if v.Report != nil {
 			out = append(out, reportAlarms(v, view.StoreFailingSince(v.VolumeID))...)
@@ -43,7 +44,7 @@ func gatewayAlarm(v *store.Volume) []alarm {
 		}
 		a = volumeAlarm(openapi.AlarmGatewayLost, v, "its gateway on host %s %s", g.Host, how)
 		a.since, a.place, a.reason = g.Since, g.Host, "the gateway "+how
-	case r != nil && r.UnstoredBytes > 0 && v.Log.Writer == nil && v.State != store.VolumeDeleting:
+	case r != nil && r.UnstoredBytes > 0 && v.Log.Writer == nil && v.Publication == nil && v.State != store.VolumeDeleting:
 		a = volumeAlarm(openapi.AlarmVolumeUnstored, v, "it has no gateway, and %d bytes of its writes are only in its log; the next gateway stores them", r.UnstoredBytes)
 		a.since, a.reason = r.At, r.StoreError
 	default:
@@ -78,6 +79,25 @@ func reportAlarms(v *store.Volume, storeFailing time.Time) (out []alarm) {
 	if r.StoreError != "" {
 		add(volumeAlarm(openapi.AlarmVolumeStore, v, "its gateway's requests to the store fail; writes will slow down, and stop when the log is full%s: %s", since(r.UnstoredSince), r.StoreError),
 			cmp.Or(storeFailing, r.At), place, r.StoreError)
+	}
+	return out
+}
+
+func publicationAlarms(v *store.Volume) (out []alarm) {
+	if v.Publication == nil {
+		return nil
+	}
+	if why := v.Publication.Problem; why != "" {
+		a := volumeAlarm(openapi.AlarmPublicationDown, v, "it is published, and has no gateway: %s", why)
+		a.reason = why
+		out = append(out, a)
+	}
+	for _, name := range v.Clients.Active() {
+		if v.Clients.Connections[name].Contested {
+			a := volumeAlarm(openapi.AlarmClientContested, v, "connections of client %s keep displacing each other, and all of them can write", name)
+			a.place = name
+			out = append(out, a)
+		}
 	}
 	return out
 }

@@ -220,6 +220,7 @@ func volume(v *store.Volume) openapi.Volume {
 		out.Parts = append(out.Parts, openapi.VolumePart{PartID: p.PartID, Copies: volumeCopies(p.Copies)})
 	}
 	out.Copies, out.WantedCopies, out.Hosts = volumeCopies(v.Copies), int32(v.WantedCopies), hostEntries(v.Hosts, nil)
+	out.Publication, out.Clients = publication(v.Publication), volumeClients(v.Clients)
 	out.Unreconciled, out.Differences = v.Unreconciled, differences(v.Differences)
 	out.Adopting, out.Origins = v.Adopting, originCopies(v.Origins)
 	for i, st := range v.Stores {

@@ -60,6 +60,7 @@
 //	balance*.go, copymove*   moves of copies and replicas
 //	space*.go                the sums of the store disks
 //	volume_hosts*.go         which host may serve a volume; live migration
+//	publication*.go          published volumes: their agents, gateways and clients
 //	job*.go                  jobs: their kinds, creation, claims, locks, reports and ends
 //	task*.go                 the elected leader, and the tasks that it plans and starts
 //	grant*.go                signing grants, and rotating their keys
@@ -140,6 +141,8 @@
 //	                    what DeleteLog compares for a clone, or what DropOrigin compares
 //	ReportVolume        log unchanged (and with it the writer)
 //	change hosts        hosts, volume and writer unchanged
+//	change publication  hosts unchanged; a new one: also volume, log, writer and queue of jobs; a gateway's
+//	                    report: also the log
 //	RenameVolume        volume and writer unchanged, the new name absent
 //	SetBlockSize        volume and writer unchanged
 //	MoveVolume          volume unchanged, no clone is newer than the view in which there was none; to the daemons'
@@ -250,6 +253,13 @@
 // older servers don't touch. The transaction in which a gateway opens the log also changes the
 // list. A list of an earlier cluster generation counts as empty. The log's record says whether a
 // command has changed the disk since a gateway last opened the log.
+//
+// # Publications
+//
+// The record of a volume's hosts also has its publication, and the roster of its clients. Only the
+// assigned agent opens the log, and nothing rewrites, renames or deletes the volume. A change of the
+// roster is recorded first, and succeeds when the log's writer has confirmed it. After a restore of
+// etcd, a gateway that still runs reports its assignment and its roster again.
 //
 // # Clones
 //

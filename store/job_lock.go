@@ -43,10 +43,6 @@ func (s *Store) readQueues(ctx context.Context, ids []string) ([]queueEntry, err
 // for its gateway. Otherwise it returns the comparisons that guard this.
 func (s *Store) checkUnused(ctx context.Context, v *snapshotVolume, generation uint64) ([]clientv3.Cmp, error) {
 	l := v.log
-	if w := l.writerRec; w != nil && !w.Recovering {
-		return nil, &JobError{Err: &InUseError{LogID: l.id, Writer: w.Writer}, Text: fmt.Sprintf(
-			"volume %s is in use by %q, process %d on host %s: stop its guest and that process, and repeat the request", v.rec.Name, w.Name, w.PID, w.Host)}
-	}
 	es, _, err := s.read(ctx, schema.PrefixHosts+v.id)
 	if err != nil {
 		return nil, err
@@ -54,6 +50,13 @@ func (s *Store) checkUnused(ctx context.Context, v *snapshotVolume, generation u
 	hosts, err := decodeIf[schema.HostsRecord](es[0])
 	if err != nil {
 		return nil, err
+	}
+	if hosts.Publication != nil {
+		return nil, &messageError{ErrOtherHost, publishedText(v.rec.Name)}
+	}
+	if w := l.writerRec; w != nil && !w.Recovering {
+		return nil, &JobError{Err: &InUseError{LogID: l.id, Writer: w.Writer}, Text: fmt.Sprintf(
+			"volume %s is in use by %q, process %d on host %s: stop its guest and that process, and repeat the request", v.rec.Name, w.Name, w.PID, w.Host)}
 	}
 	var crashed string
 	if host := unclosedGateway(&l.rec); host != nil {

@@ -30,6 +30,8 @@ const (
 	JournalVolumeRenamed         JournalKind = "volume-renamed"
 	JournalVolumeHosts           JournalKind = "volume-hosts-changed"
 	JournalVolumeTakenOver       JournalKind = "volume-taken-over"
+	JournalVolumePublication     JournalKind = "volume-publication-changed"
+	JournalVolumeClient          JournalKind = "volume-client-changed"
 	JournalLogOwnerChanged       JournalKind = "log-owner-changed"
 	JournalLogOpened             JournalKind = "log-opened"
 	JournalLogTakenOver          JournalKind = "log-taken-over"
@@ -81,7 +83,7 @@ func classOf(k JournalKind) journalClass {
 		return classRefused
 	case JournalDaemonDown, JournalDaemonUp, JournalDaemonRestarted, JournalQuorumLost, JournalQuorumBack, JournalGatewayLost, JournalGatewayBack, JournalStoreFailing, JournalStoreBack:
 		return classOutage
-	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
+	case JournalLogCreated, JournalLogDeleted, JournalVolumeCreated, JournalVolumeDeleting, JournalVolumeDeleted, JournalVolumeSnapshotCreated, JournalVolumeSnapshotDeleted, JournalVolumeCopies, JournalVolumeRenamed, JournalVolumeHosts, JournalVolumePublication, JournalVolumeClient, JournalLogOpened, JournalLogRecovering, JournalLogRecovered, JournalLogOwnerChanged, JournalDaemonRegistered:
 		return classRoutine
 	}
 	return classRare

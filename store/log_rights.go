@@ -45,14 +45,7 @@ func (l *logEntries) foreign(p caller.Principal) error {
 
 // isOwnedBy says whether the caller has all rights on the log.
 func isOwnedBy(l *schema.LogRecord, p caller.Principal) bool {
-	switch {
-	case p.Is(caller.RoleAdmin):
-		return true
-	case !p.Is(caller.RoleClient):
-		return false
-	}
-	return l.Owner != "" && l.Owner == p.Name ||
-		slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(l.Groups, g) })
+	return p.Owns(l.Owner, l.Groups)
 }
 
 // mayWrite returns an error unless the caller may write the log: its owners may, and to recover it,

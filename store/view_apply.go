@@ -26,7 +26,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 		return load(e, func(rec *schema.LiveRecord) {
 			d := t.row(id)
 			if d.live == nil || d.live.lease != e.Lease {
-				d.session = e.ModRevision
+				d.session, d.upAt = e.ModRevision, now
 			}
 			d.live, d.downAt = newLiveRow(rec, e, now), time.Time{}
 			t.refresh(id)
@@ -39,7 +39,10 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 			t.refresh(id)
 		})
 	case schema.TableLogs:
-		return loadGuarded(t, e, func(rec *schema.LogRecord) { t.setLog(id, rec, e.ModRevision) })
+		return loadGuarded(t, e, func(rec *schema.LogRecord) {
+			t.setLog(id, rec, e.ModRevision)
+			t.noteRoute(volumeOfLogName(rec.Name))
+		})
 	case schema.TableWriters:
 		return load(e, func(rec *schema.WriterRecord) {
 			if l := t.logs[id]; l != nil {
@@ -53,6 +56,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 			t.setVolume(id, rec, e.ModRevision)
 			t.volumes[id].created = e.CreateRevision
 			t.logChanged(rec.LogID)
+			t.noteRoute(id)
 		})
 	case schema.TableLastRestore:
 		t.restoredAt = e.ModRevision
@@ -75,6 +79,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableHosts:
 		return loadGuarded(t, e, func(rec *schema.HostsRecord) {
 			t.volumeRow(id).hosts = rec
+			t.noteRoute(id)
 			t.snapshotsChanged(id)
 		})
 	case schema.TableGateways:
@@ -109,6 +114,7 @@ func (t *tables) set(e etcd.Entry, now time.Time) error {
 	case schema.TableCluster:
 		return load(e, func(rec *schema.ClusterRecord) {
 			t.generation, t.schema.cluster, t.schema.mod = rec.Generation, rec, e.ModRevision
+			t.noteAllRoutes()
 		})
 	case schema.TableJournal:
 		t.journal.set(id, e)
@@ -132,6 +138,8 @@ func (t *tables) setInformational(table, id string, e etcd.Entry, now time.Time)
 		_ = load(e, func(rec *schema.OutageRecord) { t.outages.set(e.Key, rec, e.ModRevision) })
 	case schema.TableTransfers:
 		_ = load(e, func(rec *schema.TransferRecord) { t.setTransfer(id, rec, e.CreateRevision) })
+	case schema.TableProxies:
+		_ = load(e, func(rec *schema.ProxyRecord) { t.proxies.Set(id, proxyRow{rec.Proxy, e.Lease}) })
 	case schema.TableActivity:
 		_ = load(e, func(rec *schema.ActivityRecord) { t.addActivity(rec, now) })
 	}
@@ -236,6 +244,9 @@ func (t *tables) remove(key string, now time.Time) {
 		t.outages.remove(key)
 	case schema.TableTransfers:
 		t.removeTransfer(id)
+	case schema.TableProxies:
+		t.proxies.Delete(id)
+		t.snapshotsChanged(allRoutes)
 	}
 }
 

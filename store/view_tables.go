@@ -44,6 +44,7 @@ type tables struct {
 	transfers map[string]transferRow // by ID
 
 	diskTables
+	publicationTables
 	jobs *jobTables
 
 	changes    []*Changes
@@ -68,6 +69,7 @@ type daemonRow struct {
 	rec           *schema.DaemonRecord // nil if there are only other records about the daemon
 	recMod        int64
 	live          *liveRow
+	upAt          time.Time // when this view first saw that lease
 	reserved      int64
 	spaceMod      int64
 	replicas      map[string]string             // replica ID to log ID, from the logs' records

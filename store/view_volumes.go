@@ -67,6 +67,7 @@ func (t *tables) removeVolume(id string) {
 	t.forgetName(id)
 	delete(t.volumes, id)
 	delete(t.troubledVolumes, id)
+	t.noteRoute(id)
 	t.snapshotsChanged(id)
 	t.snapshotsChanged(transferWaits(id))
 }
@@ -96,6 +97,7 @@ func (t *tables) volumeWithoutCopies(id string) (Volume, bool) {
 		out.WantedCopies, out.NoLocality = set.Wanted(), set.NoLocality
 	}
 	out.Hosts = v.hosts.InGeneration(t.generation).Entries
+	out.Publication, out.Clients = t.publicationOf(id), t.clientsOf(id)
 	out.BlockSize = cmp.Or(v.blockSize, VolumeBlock)
 	out.LostGateway = t.lostGateway(id, v)
 	out.Adopting = v.rec.Adopted && v.report == nil

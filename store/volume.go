@@ -73,6 +73,9 @@ type Volume struct {
 	Origins []OriginCopies
 	// Hosts has the host that serves the volume, or two hosts during a live migration.
 	Hosts []hostlist.Entry
+	// Publication is nil unless the volume is published, and Clients unless it is published, shared or refuses a client.
+	Publication *Publication
+	Clients     *Clients
 	// LostGateway is nil unless the volume should have a gateway, and has none.
 	LostGateway *LostGateway
 	// Unreconciled says that the volume's records are from a backup of etcd, and have not been compared

@@ -91,7 +91,7 @@ func (s *Store) SetBlockSize(ctx context.Context, idOrName string, bytes int) er
 		if err != nil {
 			return false, err
 		}
-		if err := l.mayOwn(ctx); err != nil {
+		if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
 			return false, err
 		}
 		stored, err := s.readReconciliation(ctx, v)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -47,7 +48,7 @@ func (s *Store) tryBeginDeletion(ctx context.Context, v *volumeEntries) (bool, e
 	if err != nil {
 		return false, err
 	}
-	if err := l.mayOwn(ctx); err != nil {
+	if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
 		return false, err
 	}
 	switch {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 )
@@ -29,5 +30,5 @@ func (s *Store) protectMigration(ctx context.Context, o *opening, v *volumeEntri
 	if v == nil || o.req.Name != commandName || o.keepsClones {
 		return nil
 	}
-	return s.checkNoMigration(ctx, v)
+	return cmp.Or(s.checkNotPublished(ctx, v), s.checkNoMigration(ctx, v))
 }

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/roster"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
@@ -51,6 +52,7 @@ type hostEntries struct {
 	*volumeEntries
 	log        *logEntries
 	hosts      etcd.Entry
+	record     schema.HostsRecord
 	generation uint64
 	list       hostlist.List
 	tenure     hostlist.Tenure
@@ -72,7 +74,7 @@ func (s *Store) readHosts(ctx context.Context, idOrName string) (*hostEntries, e
 		return nil, err
 	}
 	rec, err := decodeIf[schema.HostsRecord](l.extra[0])
-	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], generation: ident.generation, list: rec.InGeneration(ident.generation)}
+	h := &hostEntries{volumeEntries: v, log: l, hosts: l.extra[0], record: rec, generation: ident.generation, list: rec.InGeneration(ident.generation)}
 	h.tenure, _ = s.view.tenure(l, ident.generation) // while it is unknown, the open is refused
 	if rec.Generation < ident.generation {
 		h.former = rec.List
@@ -118,6 +120,8 @@ func (s *Store) ListHost(ctx context.Context, idOrName string, r ListHostRequest
 		switch {
 		case !h.rec.DeletingSince.IsZero():
 			return h.list, fmt.Errorf("it is being deleted: %w", ErrConflict)
+		case h.record.Roster.StateOf(r.Host) == roster.Evicted:
+			return h.list, &messageError{ErrOtherHost, fmt.Sprintf("host %s was evicted: stop what has used the disk there, then run `graven volume admit`", r.Host)}
 		case r.Action == HostJoin:
 			return h.list.Join(e, h.now())
 		case r.Action == HostEnter:
@@ -165,6 +169,9 @@ func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*h
 		if err := h.log.mayOwn(ctx); err != nil {
 			return false, err
 		}
+		if h.publication() != nil {
+			return false, &messageError{ErrOtherHost, publishedText(h.rec.Name)}
+		}
 		next, err := change(h)
 		if err != nil {
 			return false, hostsError(h.rec.Name, err)
@@ -181,7 +188,7 @@ func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*h
 }
 
 func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.List) (bool, error) {
-	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, schema.HostsRecord{Header: schema.NewHeader(), Generation: h.generation, List: next})
+	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, hostsRecord(h.generation, next, nil, h.record.Roster.ReleaseAll()))
 	if err != nil {
 		return false, err
 	}

@@ -13,6 +13,7 @@ import (
 // hostOpen is the change to a volume's list of hosts when a gateway opens the volume's log.
 type hostOpen struct {
 	hosts        etcd.Entry
+	record       schema.HostsRecord
 	before, next hostlist.List
 	fences       bool // the current writer is on another host, and will be fenced
 }
@@ -20,6 +21,9 @@ type hostOpen struct {
 // openAsHost returns the change to the list of hosts, or nil unless a gateway opens the log.
 func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *volumeEntries) (*hostOpen, error) {
 	r := &o.req
+	if v != nil && r.HostEntry == "" && r.Name != gatewayName && o.mayRewrite() {
+		return nil, s.checkNotPublished(ctx, v)
+	}
 	if v == nil || r.Recovering || r.HostEntry == "" && r.Name != gatewayName {
 		return nil, nil //nolint:nilnil // there is nothing to do
 	}
@@ -31,7 +35,10 @@ func (s *Store) openAsHost(ctx context.Context, o *opening, l *logEntries, v *vo
 	if err != nil {
 		return nil, err
 	}
-	h := &hostOpen{hosts: es[0], before: rec.InGeneration(o.ident.generation)}
+	if p := rec.Publication; p != nil && (rec.Generation < o.ident.generation || p.EntryID != HostingIn(ctx).EntryID) {
+		return nil, &messageError{ErrOtherHost, publishedText(v.rec.Name)}
+	}
+	h := &hostOpen{hosts: es[0], record: rec, before: rec.InGeneration(o.ident.generation)}
 	if r.HostEntry == "" {
 		h.next, err = h.before.OpenUnlisted(r.Host, r.Takeover)
 	} else {
@@ -52,7 +59,7 @@ func (h *hostOpen) change(ctx context.Context, s *Store, v *volumeEntries, l *lo
 		return nil, nil, nil
 	}
 	if !h.next.Equal(h.before) {
-		ops, err = s.hostsOps(ctx, v, l, h.before, schema.HostsRecord{Header: schema.NewHeader(), Generation: generation, List: h.next})
+		ops, err = s.hostsOps(ctx, v, l, h.before, hostsRecord(generation, h.next, h.record.Publication, h.record.Roster))
 	}
 	return []clientv3.Cmp{h.hosts.Unchanged()}, ops, err
 }

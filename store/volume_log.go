@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -54,7 +55,7 @@ func (r *logReplacement) add(ctx context.Context, s *Store, newID string, rec *s
 	if err != nil {
 		return nil, err
 	}
-	if err := l.mayOwn(ctx); err != nil {
+	if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
 		return nil, err
 	}
 	switch {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -30,7 +31,7 @@ func (s *Store) RenameVolume(ctx context.Context, idOrName, name string) error {
 		if err != nil {
 			return false, err
 		}
-		if err := l.mayOwn(ctx); err != nil {
+		if err := cmp.Or(l.mayOwn(ctx), s.checkNotPublished(ctx, v)); err != nil {
 			return false, err
 		}
 		stored, err := s.readReconciliation(ctx, v)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,7 +85,7 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 	if err := s.checkReconciled(ctx, v); err != nil {
 		return nil, err
 	}
-	if err := s.checkNoMigration(ctx, v); err != nil {
+	if err := cmp.Or(s.checkNotPublished(ctx, v), s.checkNoMigration(ctx, v)); err != nil {
 		return nil, err
 	}
 	unlocked, err := s.checkUnlocked(ctx, v, l)

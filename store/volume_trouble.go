@@ -25,7 +25,7 @@ func unclosedGateway(l *schema.LogRecord) *string {
 // lostGateway returns nil while a gateway has the volume, and for a volume that is on no host.
 func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 	l, hosts := t.logs[v.rec.LogID], v.hosts.InGeneration(t.generation).Entries
-	if l == nil || len(hosts) == 0 || !v.rec.DeletingSince.IsZero() || l.writer != nil && l.writer.rec.Name == gatewayName {
+	if l == nil || len(hosts) == 0 || v.hosts.Publication != nil || !v.rec.DeletingSince.IsZero() || l.writer != nil && l.writer.rec.Name == gatewayName {
 		return nil
 	}
 	var lost LostGateway
@@ -47,7 +47,7 @@ func (t *tables) lostGateway(id string, v *volumeRow) *LostGateway {
 type VolumeSummary struct {
 	States               map[VolumeState]int
 	SizeBytes, UsedBytes int64
-	// Notable has, in no order, the volumes that have lost their gateway, whose last report names a
+	// Notable has, in no order, the volumes that are published, that have lost their gateway, whose last report names a
 	// problem, that are idle while their object store lacks data, or whose records may be outdated.
 	Notable []Volume
 }
@@ -72,7 +72,7 @@ func (v *View) SumVolumes() VolumeSummary {
 			out.UsedBytes += r.UsedBytes
 		}
 		if r != nil && (reportsFailure(r) || r.WritesFail || r.WaitsFor != "" || r.UnstoredBytes > 0 && writer == nil) || v.t.lostGateway(id, row) != nil ||
-			v.t.reconciliation(row).due || len(v.t.differences(row)) > 0 {
+			v.t.reconciliation(row).due || len(v.t.differences(row)) > 0 || v.t.routes[id] != nil {
 			vol, _ := v.t.volume(id)
 			out.Notable = append(out.Notable, vol)
 		}

@@ -14,7 +14,12 @@ import (
 // refusesRecords waits until a server of an older release has said that it can't read the cluster's record.
 func (s *site) refusesRecords(srv *fleet.Server, program string) {
 	s.t.Helper()
-	const refusal = "/graven/cluster has schema version 2"
+	s.refusesKey(srv, program, "/graven/cluster")
+}
+
+func (s *site) refusesKey(srv *fleet.Server, program, key string) {
+	s.t.Helper()
+	refusal := key + " has schema version 2"
 	said := func() int {
 		text, err := os.ReadFile(srv.Log())
 		s.ok(err)

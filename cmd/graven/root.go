@@ -48,7 +48,7 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	addGroup(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
 	addGroup(root, "Look at a cluster", clustercmd.NewStatus(a), clustercmd.NewDF(a), clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))
 	addGroup(root, "Run a cluster", servicecmd.NewDev(a), servicecmd.NewServer(a), servicecmd.NewAgent(a), servicecmd.NewCSI(a), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
-	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a))
+	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a), servicecmd.NewHostedGateway(a), volumecmd.NewFence(a))
 	ui.ReadDecimal(root)
 	complete(a, root)
 	root.Version = a.Build.String()

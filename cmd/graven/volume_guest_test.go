@@ -35,14 +35,14 @@ type guest struct {
 }
 
 // packGuest returns the file that guests boot into.
-func packGuest(t *testing.T) string {
+func packGuest(t *testing.T, programs ...string) string {
 	t.Helper()
 	if *guestKernel == "" {
 		t.Skip("it needs the kernel of the tests' virtual machine: see `make guesttest`")
 	}
 	file := filepath.Join(t.TempDir(), "initramfs")
 	args := []string{*guestKernel, "../../tools/vm/guest", file, "/etc/mke2fs.conf", "/usr/libexec/coreutils/libstdbuf.so"}
-	for _, program := range []string{"mkfs.ext4", "e2fsck", "sqlite3", "stdbuf"} {
+	for _, program := range append(programs, "mkfs.ext4", "e2fsck", "sqlite3", "stdbuf") {
 		path, err := exec.LookPath(program)
 		if err != nil {
 			path = "/usr/sbin/" + program // Debian's users don't have it in the PATH
@@ -63,8 +63,8 @@ func (h *volumeHost) boot(initramfs string) *guest {
 	return g
 }
 
-// launch starts QEMU with more options, as a shell reads them.
-func launch(t *testing.T, initramfs, options string) *guest {
+// launch starts QEMU with more options, as a shell reads them. The words of through come before its command.
+func launch(t *testing.T, initramfs, options string, through ...string) *guest {
 	t.Helper()
 	r, in, err := os.Pipe()
 	if err != nil {
@@ -72,11 +72,11 @@ func launch(t *testing.T, initramfs, options string) *guest {
 	}
 	defer r.Close()
 	t.Cleanup(func() { _ = in.Close() })
-	return &guest{t: t, in: in, qemu: startProgram(t, r, "sh", "-c", fmt.Sprintf(`exec qemu-system-x86_64 \
+	return &guest{t: t, in: in, qemu: startProgram(t, r, "sh", "-c", fmt.Sprintf(`exec %s qemu-system-x86_64 \
 		-accel tcg,thread=multi -cpu max -m 256M -nodefaults -display none -no-reboot \
 		-kernel %s/vmlinuz -initrd %s -append "panic=-1 mitigations=off tsc=unstable" \
 		-device virtio-serial-pci -chardev stdio,id=commands,signal=off -device virtserialport,chardev=commands \
-		%s`, words.Shell(*guestKernel), words.Shell(initramfs), options))}
+		%s`, strings.Join(through, " "), words.Shell(*guestKernel), words.Shell(initramfs), options))}
 }
 
 func (g *guest) send(command string) {

@@ -1,12 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,11 +66,11 @@ func TestSpeedOfParts(t *testing.T) {
 			if parts < c.least {
 				t.Errorf("only %d parts", parts)
 			}
-			begun := time.Now()
+			begun, uri := time.Now(), "nbd+unix:///?socket="+h.socket
 			h.serve()
 			h.fio("--verify_only", "--size=256k")
 			t.Logf("%d parts: first read after %v; IOPS %.0f", max(1, parts), time.Since(begun), []float64{
-				h.iops("randread", "4k", 1), h.iops("randread", "4k", 16), h.iops("read", "1m", 4), h.iops("randwrite", "4k", 16), h.iops("write", "1m", 4),
+				iops(t, uri, "randread", "4k", 1), iops(t, uri, "randread", "4k", 16), iops(t, uri, "read", "1m", 4), iops(t, uri, "randwrite", "4k", 16), iops(t, uri, "write", "1m", 4),
 			})
 			h.endGateway()
 			h.graven("volume", "rm", "v1", "--yes")
@@ -79,15 +78,12 @@ func TestSpeedOfParts(t *testing.T) {
 	}
 }
 
-func (h *spreadSite) iops(pattern, size string, depth int) float64 {
-	h.t.Helper()
-	file := filepath.Join(h.t.TempDir(), "result")
-	h.fio("--verify=0", "--rw="+pattern, "--bs="+size, fmt.Sprint("--iodepth=", depth), "--time_based", "--runtime=2", "--output-format=json", "--output="+file)
-	var result struct {
+// iops measures an NBD export for 2 s.
+func iops(t *testing.T, uri, pattern, size string, depth int) float64 {
+	t.Helper()
+	out := runOf(t, "fio", "--name=speed", "--ioengine=nbd", "--uri="+uri, "--rw="+pattern, "--bs="+size, fmt.Sprint("--iodepth=", depth), "--time_based", "--runtime=2", "--output-format=json")
+	job := decoded[struct {
 		Jobs []struct{ Read, Write struct{ IOPS float64 } }
-	}
-	b, err := os.ReadFile(file)
-	h.ok(err)
-	h.ok(json.Unmarshal(b[max(0, bytes.IndexByte(b, '{')):], &result))
-	return result.Jobs[0].Read.IOPS + result.Jobs[0].Write.IOPS
+	}](t, out[max(0, strings.Index(out, "{")):]).Jobs[0]
+	return job.Read.IOPS + job.Write.IOPS
 }

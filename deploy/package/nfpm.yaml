@@ -21,6 +21,7 @@ contents:
   - {src: deploy/systemd/graven-agent.service, dst: /usr/lib/systemd/system/graven-agent.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-volume@.service, dst: /usr/lib/systemd/system/graven-volume@.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-disk@.service, dst: /usr/lib/systemd/system/graven-disk@.service, file_info: {mode: 0644}}
+  - {src: deploy/pacemaker/fence_graven, dst: /usr/sbin/fence_graven, file_info: {mode: 0755}}
   - {src: deploy/libvirt/hook, dst: /etc/libvirt/hooks/qemu.d/graven, file_info: {mode: 0755}}
   - {src: "${FILES}/etc/server.yaml", dst: /etc/graven/server.yaml, type: config|noreplace, file_info: {mode: 0640, group: graven}, expand: true}
   - {src: "${FILES}/etc/agent.yaml", dst: /etc/graven/agent.yaml, type: config|noreplace, file_info: {mode: 0640, group: graven}, expand: true}

@@ -74,6 +74,20 @@ groups:
           summary: Volumes have lost their gateways
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#gateway-lost
+      - alert: GravenPublicationDown
+        expr: max by (job, kind, severity) (graven_alarms{kind="publication-down"}) > 0
+        for: 1m
+        annotations:
+          summary: Published volumes have no gateway
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#publication-down
+      - alert: GravenClientContested
+        expr: max by (job, kind, severity) (graven_alarms{kind="client-contested"}) > 0
+        for: 1m
+        annotations:
+          summary: Several machines use a volume under one name
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#client-contested
       - alert: GravenVolumeStore
         expr: max by (job, kind, severity) (graven_alarms{kind="volume-store"}) > 0
         for: 1m

@@ -37,7 +37,7 @@ func TestDisks(t *testing.T) {
 	sh(t, "mkdir -p /disk/store /run/units /run/systemd/system /mnt /etc && ln -sf /proc/mounts /etc/mtab && hostname h1 && echo running >/run/units/state")
 	must(t, os.WriteFile("/bin/systemctl", systemctl, 0o700))
 	_, first := os.Stat("/disk/cluster")
-	background(t, "dev", "dev", "--data", "/disk/cluster", "--daemons", "1", "--pool-size", "512MiB", "--ttl", "15s")
+	background(t, "dev", "dev", "--data", "/disk/cluster", "--daemons", "1", "--pool-size", "512MiB", "--ttl", "15s", "--job-store", "/disk/store")
 	eventually(t, "graven daemon ls | grep -q ' up '")
 	switch {
 	case *speed:
@@ -51,6 +51,7 @@ func TestDisks(t *testing.T) {
 		t.Run(driver, func(t *testing.T) { survives(t, driver) })
 	}
 	t.Run("bad input", badInput)
+	t.Run("published", published)
 	t.Run("csi", csiNode)
 }
 

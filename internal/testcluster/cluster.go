@@ -100,7 +100,7 @@ func (c *Cluster) start(dir string) error {
 	}
 	for {
 		daemons, _ := st.View().Daemons()
-		if len(daemons) == agents && st.View().HasDisks() && st.View().JobAgents() == agents {
+		if len(daemons) == agents && st.View().HasDisks() && st.View().JobAgents() == agents && st.View().Proxies() == agents {
 			return nil
 		}
 		if err := wait.Sleep(ctx, 10*time.Millisecond); err != nil {
@@ -167,7 +167,7 @@ func (c *Cluster) startAgent(dir, id string, log *slog.Logger) error {
 	}
 	o := agent.Options{
 		ID: id, Dir: filepath.Join(dir, id), Media: agent.MediaVolatile, PoolSize: poolSize, Endpoints: []string{c.URL},
-		StoreDir: disk, Labels: map[string]string{"host": id}, LeaseTTL: time.Minute, Logger: log, TakeJobs: c.takeJobs,
+		StoreDir: disk, Labels: map[string]string{"host": id}, LeaseTTL: time.Minute, Logger: log, TakeJobs: c.takeJobs, Publish: c.publish,
 	}
 	if c.repairs {
 		o.LeaseTTL, o.Tend = 0, func(ctx context.Context, volumeID string) error {

@@ -108,7 +108,7 @@ func (k *Key) Accept(ctx context.Context, ln net.Listener, peer string, patience
 func (s *Stream) handshake(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
-	err := s.tls.HandshakeContext(ctx)
+	err := s.conn.HandshakeContext(ctx)
 	if err != nil {
 		s.Close()
 	}

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"bufio"
 	"crypto/tls"
 	"encoding/binary"
 	"encoding/json"
@@ -9,8 +8,9 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
+
+	"github.com/gravenio/graven/internal/bulktls"
 )
 
 const (
@@ -60,8 +60,7 @@ func (f *Failure) Error() string { return f.Detail }
 
 // Stream is a connection between a server and an owner. It implements io.Reader and io.Writer for the data.
 type Stream struct {
-	conn    *batching
-	tls     *tls.Conn
+	conn    *bulktls.Conn
 	release func() bool
 
 	left  uint32 // bytes of the present data frame
@@ -69,8 +68,7 @@ type Stream struct {
 }
 
 func newStream(conn net.Conn, side func(net.Conn, *tls.Config) *tls.Conn, config *tls.Config) *Stream {
-	b := &batching{Conn: conn, in: bufio.NewReaderSize(conn, BufferSize)}
-	return &Stream{conn: b, tls: side(b, config), release: func() bool { return false }}
+	return &Stream{conn: bulktls.New(conn, side, config), release: func() bool { return false }}
 }
 
 // Close ends the connection.
@@ -113,13 +111,7 @@ func (s *Stream) sendJSON(kind byte, v any) error {
 
 func (s *Stream) send(kind byte, p []byte) error {
 	_ = s.conn.SetWriteDeadline(time.Now().Add(idleTime)) // if that fails, so does the write
-	return broken(s.conn.batch(func() error {
-		_, err := s.tls.Write(binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(p))))
-		if err == nil {
-			_, err = s.tls.Write(p)
-		}
-		return err
-	}))
+	return broken(s.conn.WriteAll(binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(p))), p))
 }
 
 // broken hides the cause from errors.Is, because callers take io.EOF for a regular end.
@@ -145,7 +137,7 @@ func (s *Stream) Request() (r Request, _ error) {
 // AwaitClose returns when either side has closed the connection. It is for a side that reads nothing more.
 func (s *Stream) AwaitClose() {
 	_ = s.conn.SetReadDeadline(time.Time{}) // if that fails, so does the read
-	_, _ = io.Copy(io.Discard, s.tls)       // any error is the end
+	_, _ = io.Copy(io.Discard, s.conn)      // any error is the end
 }
 
 // Read reads data. The errors are io.EOF, a *Failure, and ErrBroken.
@@ -200,42 +192,6 @@ func (s *Stream) readJSON(n uint32, v any) error {
 
 func (s *Stream) fill(p []byte) (int, error) {
 	_ = s.conn.SetReadDeadline(time.Now().Add(idleTime)) // if that fails, so does the read
-	n, err := io.ReadFull(s.tls, p)
+	n, err := io.ReadFull(s.conn, p)
 	return n, broken(err)
-}
-
-// batching is a connection that needs one system call for a frame, and not one for each TLS record.
-type batching struct {
-	net.Conn
-	in *bufio.Reader
-
-	mu      sync.Mutex // TLS also writes while it reads
-	holding bool
-	out     []byte // at most one frame
-}
-
-func (b *batching) Read(p []byte) (int, error) { return b.in.Read(p) }
-
-func (b *batching) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.holding {
-		return b.Conn.Write(p)
-	}
-	b.out = append(b.out, p...)
-	return len(p), nil
-}
-
-// batch sends all that f writes at once.
-func (b *batching) batch(f func() error) error {
-	b.mu.Lock()
-	b.holding, b.out = true, b.out[:0]
-	b.mu.Unlock()
-	err := f()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.holding = false; err == nil {
-		_, err = b.Conn.Write(b.out)
-	}
-	return err
 }

@@ -56,7 +56,7 @@ func TestOnlyAnEndMarkEndsTheData(t *testing.T) {
 			return ok && *f == failure
 		}},
 		"closed":        {func(*Stream) error { return nil }, func(err error) bool { return errors.Is(err, ErrBroken) && !errors.Is(err, io.EOF) }},
-		"closed by TLS": {func(s *Stream) error { return s.tls.Close() }, func(err error) bool { return errors.Is(err, ErrBroken) && !errors.Is(err, io.EOF) }},
+		"closed by TLS": {func(s *Stream) error { return s.conn.Conn.Close() }, func(err error) bool { return errors.Is(err, ErrBroken) && !errors.Is(err, io.EOF) }},
 	} {
 		server, owner := connect(t)
 		go func() {
@@ -104,7 +104,7 @@ func FuzzRead(f *testing.F) {
 		server, owner := connect(t)
 		go func() {
 			defer owner.Close()
-			_, _ = owner.tls.Write(frames)
+			_, _ = owner.conn.Write(frames)
 		}()
 		got, err := io.ReadAll(server)
 		if len(got) > len(frames) || err == nil && !bytes.Contains(frames, []byte{frameEnd}) {

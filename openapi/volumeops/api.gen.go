@@ -23,7 +23,11 @@ type Backlog = openapi.Backlog
 type BlockSize = openapi.BlockSize
 type ClaimJobRequest = openapi.ClaimJobRequest
 type ClaimTransferRequest = openapi.ClaimTransferRequest
+type ClientAction = openapi.ClientAction
+type ClientChange = openapi.ClientChange
+type ClientConnection = openapi.ClientConnection
 type ClientKey = openapi.ClientKey
+type ClientState = openapi.ClientState
 type Clone = openapi.Clone
 type CloneHold = openapi.CloneHold
 type ClonedFrom = openapi.ClonedFrom
@@ -42,6 +46,7 @@ type FieldProblem = openapi.FieldProblem
 type FormerStore = openapi.FormerStore
 type HostLoss = openapi.HostLoss
 type HostName = openapi.HostName
+type HostedGateway = openapi.HostedGateway
 type ID = openapi.ID
 type Job = openapi.Job
 type JobClaim = openapi.JobClaim
@@ -77,12 +82,26 @@ type PlacementProblem = openapi.PlacementProblem
 type PlacementRules = openapi.PlacementRules
 type Problem = openapi.Problem
 type ProblemType = openapi.ProblemType
+type Proxy = openapi.Proxy
+type ProxyAnnouncement = openapi.ProxyAnnouncement
+type ProxyRoute = openapi.ProxyRoute
+type ProxyRoutes = openapi.ProxyRoutes
+type Publication = openapi.Publication
+type PublicationOrders = openapi.PublicationOrders
+type PublicationReport = openapi.PublicationReport
+type PublicationState = openapi.PublicationState
+type PublishRequest = openapi.PublishRequest
 type ReconcileVolumeRequest = openapi.ReconcileVolumeRequest
 type RecordedJobRequest = openapi.RecordedJobRequest
 type Replica = openapi.Replica
 type ReplicaLacks = openapi.ReplicaLacks
 type ReplicaState = openapi.ReplicaState
 type ReplicaSummary = openapi.ReplicaSummary
+type ReportedClient = openapi.ReportedClient
+type ReportedClients = openapi.ReportedClients
+type ReportedConnection = openapi.ReportedConnection
+type ReportedGateway = openapi.ReportedGateway
+type ReportedProxy = openapi.ReportedProxy
 type RetiredVolume = openapi.RetiredVolume
 type SetCopyPolicyRequest = openapi.SetCopyPolicyRequest
 type Snapshot = openapi.Snapshot
@@ -96,6 +115,8 @@ type Transport = openapi.Transport
 type UUID = openapi.UUID
 type UnfinishedImport = openapi.UnfinishedImport
 type Volume = openapi.Volume
+type VolumeClient = openapi.VolumeClient
+type VolumeClients = openapi.VolumeClients
 type VolumeCopy = openapi.VolumeCopy
 type VolumeCopyState = openapi.VolumeCopyState
 type VolumeFlattenedAnswer = openapi.VolumeFlattenedAnswer
@@ -132,16 +153,21 @@ type ListJobsParams = openapi.ListJobsParams
 type CreateJobParams = openapi.CreateJobParams
 type CancelJobParams = openapi.CancelJobParams
 type GetJobParams = openapi.GetJobParams
+type UnpublishVolumeParams = openapi.UnpublishVolumeParams
 type ListSnapshotChangesParams = openapi.ListSnapshotChangesParams
 
 type DrainDiskJSONRequestBody = openapi.DrainDiskJSONRequestBody
+type AnnounceProxyJSONRequestBody = openapi.AnnounceProxyJSONRequestBody
 type ClaimJobJSONRequestBody = openapi.ClaimJobJSONRequestBody
 type CreateJobJSONRequestBody = openapi.CreateJobJSONRequestBody
 type ReportJobJSONRequestBody = openapi.ReportJobJSONRequestBody
 type ClaimTransferJSONRequestBody = openapi.ClaimTransferJSONRequestBody
+type ChangeVolumeClientJSONRequestBody = openapi.ChangeVolumeClientJSONRequestBody
 type MoveCopyJSONRequestBody = openapi.MoveCopyJSONRequestBody
 type SetCopyPolicyJSONRequestBody = openapi.SetCopyPolicyJSONRequestBody
 type VolumeFlattenedJSONRequestBody = openapi.VolumeFlattenedJSONRequestBody
+type PublishVolumeJSONRequestBody = openapi.PublishVolumeJSONRequestBody
+type ReportPublicationJSONRequestBody = openapi.ReportPublicationJSONRequestBody
 type ReconcileVolumeJSONRequestBody = openapi.ReconcileVolumeJSONRequestBody
 
 // RequestEditorFn is the function signature for the RequestEditor callback function
@@ -242,6 +268,24 @@ type ClientInterface interface {
 	//
 	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
 	DrainDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// AnnounceProxyWithBody Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxyWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// AnnounceProxy Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxy(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ClaimJobWithBody Wait for a job, and become its owner
 	//
@@ -367,6 +411,31 @@ type ClientInterface interface {
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransfer(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
+	// GetVolumeClients List the clients of a published volume
+	//
+	// The answer is read from etcd, so it is never out of date.
+	//
+	// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+	GetVolumeClients(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeVolumeClientWithBody Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClientWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ChangeVolumeClient Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClient(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
 	// MoveCopyWithBody Move a copy of a volume to another daemon's disk
 	//
 	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -430,6 +499,53 @@ type ClientInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
 	VolumeFlattened(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// UnpublishVolume Stop serving a volume over the network
+	//
+	// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+	UnpublishVolume(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PublishVolumeWithBody Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// PublishVolume Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolume(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportPublicationWithBody Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes any type of body and a specified content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublicationWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error)
+
+	// ReportPublication Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes a body of the `application/json` content type.
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublication(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error)
 
 	// ReconcileVolumeWithBody Report what a volume's store has, after a restore of etcd
 	//
@@ -504,6 +620,44 @@ func (c *Client) DrainDiskWithBody(ctx context.Context, daemonID DaemonRef, numb
 // Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
 func (c *Client) DrainDisk(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewDrainDiskRequest(c.Server, daemonID, number, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// AnnounceProxyWithBody Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *Client) AnnounceProxyWithBody(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewAnnounceProxyRequestWithBody(c.Server, daemonID, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// AnnounceProxy Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *Client) AnnounceProxy(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewAnnounceProxyRequest(c.Server, daemonID, body)
 	if err != nil {
 		return nil, err
 	}
@@ -758,6 +912,61 @@ func (c *Client) ClaimTransfer(ctx context.Context, body ClaimTransferJSONReques
 	return c.Client.Do(req)
 }
 
+// GetVolumeClients List the clients of a published volume
+//
+// The answer is read from etcd, so it is never out of date.
+//
+// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+func (c *Client) GetVolumeClients(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewGetVolumeClientsRequest(c.Server, volume)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeVolumeClientWithBody Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *Client) ChangeVolumeClientWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeVolumeClientRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ChangeVolumeClient Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *Client) ChangeVolumeClient(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewChangeVolumeClientRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
 // MoveCopyWithBody Move a copy of a volume to another daemon's disk
 //
 // Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -872,6 +1081,103 @@ func (c *Client) VolumeFlattenedWithBody(ctx context.Context, volume VolumeRef, 
 // Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
 func (c *Client) VolumeFlattened(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
 	req, err := NewVolumeFlattenedRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// UnpublishVolume Stop serving a volume over the network
+//
+// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+//
+// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+func (c *Client) UnpublishVolume(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewUnpublishVolumeRequest(c.Server, volume, params)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PublishVolumeWithBody Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *Client) PublishVolumeWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPublishVolumeRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// PublishVolume Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *Client) PublishVolume(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewPublishVolumeRequest(c.Server, volume, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportPublicationWithBody Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes any type of body and a specified content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *Client) ReportPublicationWithBody(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportPublicationRequestWithBody(c.Server, volume, contentType, body)
+	if err != nil {
+		return nil, err
+	}
+	req = req.WithContext(ctx)
+	if err := c.applyEditors(ctx, req, reqEditors); err != nil {
+		return nil, err
+	}
+	return c.Client.Do(req)
+}
+
+// ReportPublication Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes a body of the `application/json` content type.
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *Client) ReportPublication(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*http.Response, error) {
+	req, err := NewReportPublicationRequest(c.Server, volume, body)
 	if err != nil {
 		return nil, err
 	}
@@ -1015,6 +1321,53 @@ func NewDrainDiskRequestWithBody(server string, daemonID DaemonRef, number DiskN
 	}
 
 	operationPath := fmt.Sprintf("/v1/daemons/%s/disks/%s", pathParam0, pathParam1)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewAnnounceProxyRequest calls the generic AnnounceProxy builder with application/json body
+func NewAnnounceProxyRequest(server string, daemonID DaemonRef, body AnnounceProxyJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewAnnounceProxyRequestWithBody(server, daemonID, "application/json", bodyReader)
+}
+
+// NewAnnounceProxyRequestWithBody constructs an http.Request for the AnnounceProxy method, with any body, and a specified content type
+func NewAnnounceProxyRequestWithBody(server string, daemonID DaemonRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "daemon_id", daemonID, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/daemons/%s/proxy", pathParam0)
 	if operationPath[0] == '/' {
 		operationPath = "." + operationPath
 	}
@@ -1453,6 +1806,87 @@ func NewClaimTransferRequestWithBody(server string, contentType string, body io.
 	return req, nil
 }
 
+// NewGetVolumeClientsRequest constructs an http.Request for the GetVolumeClients method
+func NewGetVolumeClientsRequest(server string, volume VolumeRef) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/clients", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodGet, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewChangeVolumeClientRequest calls the generic ChangeVolumeClient builder with application/json body
+func NewChangeVolumeClientRequest(server string, volume VolumeRef, body ChangeVolumeClientJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewChangeVolumeClientRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewChangeVolumeClientRequestWithBody constructs an http.Request for the ChangeVolumeClient method, with any body, and a specified content type
+func NewChangeVolumeClientRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/clients", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
 // NewMoveCopyRequest calls the generic MoveCopy builder with application/json body
 func NewMoveCopyRequest(server string, volume VolumeRef, body MoveCopyJSONRequestBody) (*http.Request, error) {
 	var bodyReader io.Reader
@@ -1575,6 +2009,157 @@ func NewVolumeFlattenedRequestWithBody(server string, volume VolumeRef, contentT
 	}
 
 	operationPath := fmt.Sprintf("/v1/volumes/%s/flattened", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPost, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewUnpublishVolumeRequest constructs an http.Request for the UnpublishVolume method
+func NewUnpublishVolumeRequest(server string, volume VolumeRef, params *UnpublishVolumeParams) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/publication", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	if params != nil {
+		// queryValues collects non-styled parameters (passthrough, JSON)
+		// that are safe to round-trip through url.Values.Encode().
+		queryValues := queryURL.Query()
+		// rawQueryFragments collects pre-encoded query fragments from
+		// styled parameters, preserving literal commas as delimiters
+		// per the OpenAPI spec (e.g. "color=blue,black,brown").
+		var rawQueryFragments []string
+
+		if queryFrag, err := runtime.StyleParamWithOptions("form", true, "force", params.Force, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationQuery, Type: "boolean", Format: ""}); err != nil {
+			return nil, err
+		} else {
+			for _, qp := range strings.Split(queryFrag, "&") {
+				rawQueryFragments = append(rawQueryFragments, qp)
+			}
+		}
+
+		if encoded := queryValues.Encode(); encoded != "" {
+			rawQueryFragments = append(rawQueryFragments, encoded)
+		}
+		queryURL.RawQuery = strings.Join(rawQueryFragments, "&")
+	}
+
+	req, err := http.NewRequest(http.MethodDelete, queryURL.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+
+	return req, nil
+}
+
+// NewPublishVolumeRequest calls the generic PublishVolume builder with application/json body
+func NewPublishVolumeRequest(server string, volume VolumeRef, body PublishVolumeJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewPublishVolumeRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewPublishVolumeRequestWithBody constructs an http.Request for the PublishVolume method, with any body, and a specified content type
+func NewPublishVolumeRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/publication", pathParam0)
+	if operationPath[0] == '/' {
+		operationPath = "." + operationPath
+	}
+
+	queryURL, err := serverURL.Parse(operationPath)
+	if err != nil {
+		return nil, err
+	}
+
+	req, err := http.NewRequest(http.MethodPut, queryURL.String(), body)
+	if err != nil {
+		return nil, err
+	}
+
+	req.Header.Add("Content-Type", contentType)
+
+	return req, nil
+}
+
+// NewReportPublicationRequest calls the generic ReportPublication builder with application/json body
+func NewReportPublicationRequest(server string, volume VolumeRef, body ReportPublicationJSONRequestBody) (*http.Request, error) {
+	var bodyReader io.Reader
+	buf, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	bodyReader = bytes.NewReader(buf)
+	return NewReportPublicationRequestWithBody(server, volume, "application/json", bodyReader)
+}
+
+// NewReportPublicationRequestWithBody constructs an http.Request for the ReportPublication method, with any body, and a specified content type
+func NewReportPublicationRequestWithBody(server string, volume VolumeRef, contentType string, body io.Reader) (*http.Request, error) {
+	var err error
+
+	var pathParam0 string
+
+	pathParam0, err = runtime.StyleParamWithOptions("simple", false, "volume", volume, runtime.StyleParamOptions{ParamLocation: runtime.ParamLocationPath, Type: "string", Format: ""})
+	if err != nil {
+		return nil, err
+	}
+
+	serverURL, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+
+	operationPath := fmt.Sprintf("/v1/volumes/%s/publication/report", pathParam0)
 	if operationPath[0] == '/' {
 		operationPath = "." + operationPath
 	}
@@ -1804,6 +2389,24 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with PUT /v1/daemons/{daemon_id}/disks/{number} (the `DrainDisk` operationId).
 	DrainDiskWithResponse(ctx context.Context, daemonID DaemonRef, number DiskNumber, body DrainDiskJSONRequestBody, reqEditors ...RequestEditorFn) (*DrainDiskResponse, error)
 
+	// AnnounceProxyWithBodyWithResponse Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxyWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error)
+
+	// AnnounceProxyWithResponse Announce an NBD proxy, and get the published volumes
+	//
+	// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+	AnnounceProxyWithResponse(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error)
+
 	// ClaimJobWithBodyWithResponse Wait for a job, and become its owner
 	//
 	// Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
@@ -1936,6 +2539,33 @@ type ClientWithResponsesInterface interface {
 	// Corresponds with POST /v1/transfer-claims (the `ClaimTransfer` operationId).
 	ClaimTransferWithResponse(ctx context.Context, body ClaimTransferJSONRequestBody, reqEditors ...RequestEditorFn) (*ClaimTransferResponse, error)
 
+	// GetVolumeClientsWithResponse List the clients of a published volume
+	//
+	// The answer is read from etcd, so it is never out of date.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+	GetVolumeClientsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeClientsResponse, error)
+
+	// ChangeVolumeClientWithBodyWithResponse Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClientWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error)
+
+	// ChangeVolumeClientWithResponse Evict, admit or name a client of a published volume
+	//
+	// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+	ChangeVolumeClientWithResponse(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error)
+
 	// MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
 	//
 	// Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -1999,6 +2629,55 @@ type ClientWithResponsesInterface interface {
 	//
 	// Corresponds with POST /v1/volumes/{volume}/flattened (the `VolumeFlattened` operationId).
 	VolumeFlattenedWithResponse(ctx context.Context, volume VolumeRef, body VolumeFlattenedJSONRequestBody, reqEditors ...RequestEditorFn) (*VolumeFlattenedResponse, error)
+
+	// UnpublishVolumeWithResponse Stop serving a volume over the network
+	//
+	// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+	//
+	// Returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+	UnpublishVolumeWithResponse(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*UnpublishVolumeResponse, error)
+
+	// PublishVolumeWithBodyWithResponse Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error)
+
+	// PublishVolumeWithResponse Serve a volume over the network
+	//
+	// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+	// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+	PublishVolumeWithResponse(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error)
+
+	// ReportPublicationWithBodyWithResponse Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublicationWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error)
+
+	// ReportPublicationWithResponse Report as the gateway of a published volume
+	//
+	// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+	// and then has the rights of the volume's owner as far as a gateway needs them.
+	//
+	// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+	//
+	// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+	ReportPublicationWithResponse(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error)
 
 	// ReconcileVolumeWithBodyWithResponse Report what a volume's store has, after a restore of etcd
 	//
@@ -2176,6 +2855,82 @@ func (r DrainDiskResponse) StatusCode() int {
 
 // ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
 func (r DrainDiskResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// AnnounceProxyResponse503Headers the declared response headers of an HTTP 503 response for AnnounceProxy
+type AnnounceProxyResponse503Headers struct {
+	RetryAfter int
+}
+
+type AnnounceProxyResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *ProxyRoutes
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *AnnounceProxyResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r AnnounceProxyResponse) GetJSON200() *ProxyRoutes {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r AnnounceProxyResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r AnnounceProxyResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r AnnounceProxyResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r AnnounceProxyResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r AnnounceProxyResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r AnnounceProxyResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r AnnounceProxyResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r AnnounceProxyResponse) ContentType() string {
 	if r.HTTPResponse != nil {
 		return r.HTTPResponse.Header.Get("Content-Type")
 	}
@@ -2797,6 +3552,165 @@ func (r ClaimTransferResponse) ContentType() string {
 	return ""
 }
 
+// GetVolumeClientsResponse503Headers the declared response headers of an HTTP 503 response for GetVolumeClients
+type GetVolumeClientsResponse503Headers struct {
+	RetryAfter int
+}
+
+type GetVolumeClientsResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeClients
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *GetVolumeClientsResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r GetVolumeClientsResponse) GetJSON200() *VolumeClients {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r GetVolumeClientsResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r GetVolumeClientsResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r GetVolumeClientsResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r GetVolumeClientsResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r GetVolumeClientsResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r GetVolumeClientsResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r GetVolumeClientsResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r GetVolumeClientsResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ChangeVolumeClientResponse503Headers the declared response headers of an HTTP 503 response for ChangeVolumeClient
+type ChangeVolumeClientResponse503Headers struct {
+	RetryAfter int
+}
+
+type ChangeVolumeClientResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *VolumeClients
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ChangeVolumeClientResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ChangeVolumeClientResponse) GetJSON200() *VolumeClients {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ChangeVolumeClientResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ChangeVolumeClientResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ChangeVolumeClientResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ChangeVolumeClientResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ChangeVolumeClientResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ChangeVolumeClientResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ChangeVolumeClientResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ChangeVolumeClientResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ChangeVolumeClientResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // MoveCopyResponse503Headers the declared response headers of an HTTP 503 response for MoveCopy
 type MoveCopyResponse503Headers struct {
 	RetryAfter int
@@ -3039,6 +3953,248 @@ func (r VolumeFlattenedResponse) ContentType() string {
 	return ""
 }
 
+// UnpublishVolumeResponse503Headers the declared response headers of an HTTP 503 response for UnpublishVolume
+type UnpublishVolumeResponse503Headers struct {
+	RetryAfter int
+}
+
+type UnpublishVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *UnpublishVolumeResponse503Headers
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r UnpublishVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r UnpublishVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r UnpublishVolumeResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r UnpublishVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r UnpublishVolumeResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r UnpublishVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r UnpublishVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r UnpublishVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r UnpublishVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// PublishVolumeResponse503Headers the declared response headers of an HTTP 503 response for PublishVolume
+type PublishVolumeResponse503Headers struct {
+	RetryAfter int
+}
+
+type PublishVolumeResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *Publication
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *PublishVolumeResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r PublishVolumeResponse) GetJSON200() *Publication {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r PublishVolumeResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r PublishVolumeResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r PublishVolumeResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r PublishVolumeResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r PublishVolumeResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r PublishVolumeResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r PublishVolumeResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r PublishVolumeResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r PublishVolumeResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
+// ReportPublicationResponse503Headers the declared response headers of an HTTP 503 response for ReportPublication
+type ReportPublicationResponse503Headers struct {
+	RetryAfter int
+}
+
+type ReportPublicationResponse struct {
+	Body         []byte
+	HTTPResponse *http.Response
+	// JSON200 the response for an HTTP 200 `application/json` response
+	JSON200 *PublicationOrders
+	// ApplicationProblemJSON400 the response for an HTTP 400 `application/problem+json` response
+	ApplicationProblemJSON400 *BadRequest
+	// ApplicationProblemJSON404 the response for an HTTP 404 `application/problem+json` response
+	ApplicationProblemJSON404 *NotFound
+	// ApplicationProblemJSON409 the response for an HTTP 409 `application/problem+json` response
+	ApplicationProblemJSON409 *Problem
+	// ApplicationProblemJSON503 the response for an HTTP 503 `application/problem+json` response
+	ApplicationProblemJSON503 *Unavailable
+	// ApplicationProblemJSONDefault the response for an HTTP default `application/problem+json` response
+	ApplicationProblemJSONDefault *Other
+	// Headers503 the parsed response headers for an HTTP 503 response
+	Headers503 *ReportPublicationResponse503Headers
+}
+
+// GetJSON200 returns the response for an HTTP 200 `application/json` response
+func (r ReportPublicationResponse) GetJSON200() *PublicationOrders {
+	return r.JSON200
+}
+
+// GetApplicationProblemJSON400 returns the response for an HTTP 400 `application/problem+json` response
+func (r ReportPublicationResponse) GetApplicationProblemJSON400() *BadRequest {
+	return r.ApplicationProblemJSON400
+}
+
+// GetApplicationProblemJSON404 returns the response for an HTTP 404 `application/problem+json` response
+func (r ReportPublicationResponse) GetApplicationProblemJSON404() *NotFound {
+	return r.ApplicationProblemJSON404
+}
+
+// GetApplicationProblemJSON409 returns the response for an HTTP 409 `application/problem+json` response
+func (r ReportPublicationResponse) GetApplicationProblemJSON409() *Problem {
+	return r.ApplicationProblemJSON409
+}
+
+// GetApplicationProblemJSON503 returns the response for an HTTP 503 `application/problem+json` response
+func (r ReportPublicationResponse) GetApplicationProblemJSON503() *Unavailable {
+	return r.ApplicationProblemJSON503
+}
+
+// GetApplicationProblemJSONDefault returns the response for an HTTP default `application/problem+json` response
+func (r ReportPublicationResponse) GetApplicationProblemJSONDefault() *Other {
+	return r.ApplicationProblemJSONDefault
+}
+
+// GetBody returns the raw response body bytes
+func (r ReportPublicationResponse) GetBody() []byte {
+	return r.Body
+}
+
+// Status returns HTTPResponse.Status
+func (r ReportPublicationResponse) Status() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Status
+	}
+	return http.StatusText(0)
+}
+
+// StatusCode returns HTTPResponse.StatusCode
+func (r ReportPublicationResponse) StatusCode() int {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.StatusCode
+	}
+	return 0
+}
+
+// ContentType is a convenience method to retrieve the Content-Type value from the HTTP response headers
+func (r ReportPublicationResponse) ContentType() string {
+	if r.HTTPResponse != nil {
+		return r.HTTPResponse.Header.Get("Content-Type")
+	}
+	return ""
+}
+
 // ReconcileVolumeResponse503Headers the declared response headers of an HTTP 503 response for ReconcileVolume
 type ReconcileVolumeResponse503Headers struct {
 	RetryAfter int
@@ -3250,6 +4406,36 @@ func (c *ClientWithResponses) DrainDiskWithResponse(ctx context.Context, daemonI
 	return ParseDrainDiskResponse(rsp)
 }
 
+// AnnounceProxyWithBodyWithResponse Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *ClientWithResponses) AnnounceProxyWithBodyWithResponse(ctx context.Context, daemonID DaemonRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error) {
+	rsp, err := c.AnnounceProxyWithBody(ctx, daemonID, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseAnnounceProxyResponse(rsp)
+}
+
+// AnnounceProxyWithResponse Announce an NBD proxy, and get the published volumes
+//
+// An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/daemons/{daemon_id}/proxy (the `AnnounceProxy` operationId).
+func (c *ClientWithResponses) AnnounceProxyWithResponse(ctx context.Context, daemonID DaemonRef, body AnnounceProxyJSONRequestBody, reqEditors ...RequestEditorFn) (*AnnounceProxyResponse, error) {
+	rsp, err := c.AnnounceProxy(ctx, daemonID, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseAnnounceProxyResponse(rsp)
+}
+
 // ClaimJobWithBodyWithResponse Wait for a job, and become its owner
 //
 // Agents and gateways keep such a request open. The owner renews its claim with reports, and sends the header
@@ -3454,6 +4640,51 @@ func (c *ClientWithResponses) ClaimTransferWithResponse(ctx context.Context, bod
 	return ParseClaimTransferResponse(rsp)
 }
 
+// GetVolumeClientsWithResponse List the clients of a published volume
+//
+// The answer is read from etcd, so it is never out of date.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with GET /v1/volumes/{volume}/clients (the `GetVolumeClients` operationId).
+func (c *ClientWithResponses) GetVolumeClientsWithResponse(ctx context.Context, volume VolumeRef, reqEditors ...RequestEditorFn) (*GetVolumeClientsResponse, error) {
+	rsp, err := c.GetVolumeClients(ctx, volume, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseGetVolumeClientsResponse(rsp)
+}
+
+// ChangeVolumeClientWithBodyWithResponse Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *ClientWithResponses) ChangeVolumeClientWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error) {
+	rsp, err := c.ChangeVolumeClientWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeVolumeClientResponse(rsp)
+}
+
+// ChangeVolumeClientWithResponse Evict, admit or name a client of a published volume
+//
+// The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/clients (the `ChangeVolumeClient` operationId).
+func (c *ClientWithResponses) ChangeVolumeClientWithResponse(ctx context.Context, volume VolumeRef, body ChangeVolumeClientJSONRequestBody, reqEditors ...RequestEditorFn) (*ChangeVolumeClientResponse, error) {
+	rsp, err := c.ChangeVolumeClient(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseChangeVolumeClientResponse(rsp)
+}
+
 // MoveCopyWithBodyWithResponse Move a copy of a volume to another daemon's disk
 //
 // Starts a [task](#operation/getOperator) of the kind `move-copy`, also while tasks are paused. The old copy is removed when the new copy
@@ -3552,6 +4783,85 @@ func (c *ClientWithResponses) VolumeFlattenedWithResponse(ctx context.Context, v
 		return nil, err
 	}
 	return ParseVolumeFlattenedResponse(rsp)
+}
+
+// UnpublishVolumeWithResponse Stop serving a volume over the network
+//
+// The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+//
+// Returns a wrapper object for the known response body format(s).
+//
+// Corresponds with DELETE /v1/volumes/{volume}/publication (the `UnpublishVolume` operationId).
+func (c *ClientWithResponses) UnpublishVolumeWithResponse(ctx context.Context, volume VolumeRef, params *UnpublishVolumeParams, reqEditors ...RequestEditorFn) (*UnpublishVolumeResponse, error) {
+	rsp, err := c.UnpublishVolume(ctx, volume, params, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUnpublishVolumeResponse(rsp)
+}
+
+// PublishVolumeWithBodyWithResponse Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *ClientWithResponses) PublishVolumeWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error) {
+	rsp, err := c.PublishVolumeWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePublishVolumeResponse(rsp)
+}
+
+// PublishVolumeWithResponse Serve a volume over the network
+//
+// An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+// The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with PUT /v1/volumes/{volume}/publication (the `PublishVolume` operationId).
+func (c *ClientWithResponses) PublishVolumeWithResponse(ctx context.Context, volume VolumeRef, body PublishVolumeJSONRequestBody, reqEditors ...RequestEditorFn) (*PublishVolumeResponse, error) {
+	rsp, err := c.PublishVolume(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePublishVolumeResponse(rsp)
+}
+
+// ReportPublicationWithBodyWithResponse Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes any type of body and a specified content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *ClientWithResponses) ReportPublicationWithBodyWithResponse(ctx context.Context, volume VolumeRef, contentType string, body io.Reader, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error) {
+	rsp, err := c.ReportPublicationWithBody(ctx, volume, contentType, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportPublicationResponse(rsp)
+}
+
+// ReportPublicationWithResponse Report as the gateway of a published volume
+//
+// The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+// and then has the rights of the volume's owner as far as a gateway needs them.
+//
+// Takes a body of the `application/json` content type, and returns a wrapper object for the known response body format(s).
+//
+// Corresponds with POST /v1/volumes/{volume}/publication/report (the `ReportPublication` operationId).
+func (c *ClientWithResponses) ReportPublicationWithResponse(ctx context.Context, volume VolumeRef, body ReportPublicationJSONRequestBody, reqEditors ...RequestEditorFn) (*ReportPublicationResponse, error) {
+	rsp, err := c.ReportPublication(ctx, volume, body, reqEditors...)
+	if err != nil {
+		return nil, err
+	}
+	return ParseReportPublicationResponse(rsp)
 }
 
 // ReconcileVolumeWithBodyWithResponse Report what a volume's store has, after a restore of etcd
@@ -3728,6 +5038,73 @@ func ParseDrainDiskResponse(rsp *http.Response) (*DrainDiskResponse, error) {
 	switch {
 	case rsp.StatusCode == 503:
 		var headers DrainDiskResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseAnnounceProxyResponse parses an HTTP response from a AnnounceProxyWithResponse call
+func ParseAnnounceProxyResponse(rsp *http.Response) (*AnnounceProxyResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &AnnounceProxyResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest ProxyRoutes
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers AnnounceProxyResponse503Headers
 		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
 			var value int
 			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
@@ -4281,6 +5658,147 @@ func ParseClaimTransferResponse(rsp *http.Response) (*ClaimTransferResponse, err
 	return response, nil
 }
 
+// ParseGetVolumeClientsResponse parses an HTTP response from a GetVolumeClientsWithResponse call
+func ParseGetVolumeClientsResponse(rsp *http.Response) (*GetVolumeClientsResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &GetVolumeClientsResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeClients
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers GetVolumeClientsResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseChangeVolumeClientResponse parses an HTTP response from a ChangeVolumeClientWithResponse call
+func ParseChangeVolumeClientResponse(rsp *http.Response) (*ChangeVolumeClientResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ChangeVolumeClientResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest VolumeClients
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ChangeVolumeClientResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseMoveCopyResponse parses an HTTP response from a MoveCopyWithResponse call
 func ParseMoveCopyResponse(rsp *http.Response) (*MoveCopyResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -4499,6 +6017,224 @@ func ParseVolumeFlattenedResponse(rsp *http.Response) (*VolumeFlattenedResponse,
 	return response, nil
 }
 
+// ParseUnpublishVolumeResponse parses an HTTP response from a UnpublishVolumeWithResponse call
+func ParseUnpublishVolumeResponse(rsp *http.Response) (*UnpublishVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &UnpublishVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case rsp.StatusCode == 204:
+		break // No content-type
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers UnpublishVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParsePublishVolumeResponse parses an HTTP response from a PublishVolumeWithResponse call
+func ParsePublishVolumeResponse(rsp *http.Response) (*PublishVolumeResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &PublishVolumeResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest Publication
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers PublishVolumeResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
+// ParseReportPublicationResponse parses an HTTP response from a ReportPublicationWithResponse call
+func ParseReportPublicationResponse(rsp *http.Response) (*ReportPublicationResponse, error) {
+	bodyBytes, err := io.ReadAll(rsp.Body)
+	defer func() { _ = rsp.Body.Close() }()
+	if err != nil {
+		return nil, err
+	}
+
+	response := &ReportPublicationResponse{
+		Body:         bodyBytes,
+		HTTPResponse: rsp,
+	}
+
+	switch {
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 200:
+		var dest PublicationOrders
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.JSON200 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 400:
+		var dest BadRequest
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON400 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 404:
+		var dest NotFound
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON404 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 409:
+		var dest Problem
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON409 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && rsp.StatusCode == 503:
+		var dest Unavailable
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSON503 = &dest
+
+	case strings.Contains(rsp.Header.Get("Content-Type"), "json") && true:
+		var dest Other
+		if err := json.Unmarshal(bodyBytes, &dest); err != nil {
+			return nil, err
+		}
+		response.ApplicationProblemJSONDefault = &dest
+
+	}
+
+	switch {
+	case rsp.StatusCode == 503:
+		var headers ReportPublicationResponse503Headers
+		if values := rsp.Header.Values("Retry-After"); len(values) > 0 {
+			var value int
+			if err := runtime.BindStyledParameterWithOptions("simple", "Retry-After", values[0], &value, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationHeader, Explode: false, Required: false, Type: "integer", Format: ""}); err != nil {
+				return nil, err
+			}
+			headers.RetryAfter = value
+		}
+		response.Headers503 = &headers
+	}
+
+	return response, nil
+}
+
 // ParseReconcileVolumeResponse parses an HTTP response from a ReconcileVolumeWithResponse call
 func ParseReconcileVolumeResponse(rsp *http.Response) (*ReconcileVolumeResponse, error) {
 	bodyBytes, err := io.ReadAll(rsp.Body)
@@ -4655,6 +6391,9 @@ type ServerInterface interface {
 	// DrainDisk Begin or end the drain of one store disk
 	// (PUT /v1/daemons/{daemon_id}/disks/{number})
 	DrainDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber)
+	// AnnounceProxy Announce an NBD proxy, and get the published volumes
+	// (PUT /v1/daemons/{daemon_id}/proxy)
+	AnnounceProxy(w http.ResponseWriter, r *http.Request, daemonID DaemonRef)
 	// ClaimJob Wait for a job, and become its owner
 	// (POST /v1/job-claims)
 	ClaimJob(w http.ResponseWriter, r *http.Request)
@@ -4679,6 +6418,12 @@ type ServerInterface interface {
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(w http.ResponseWriter, r *http.Request)
+	// GetVolumeClients List the clients of a published volume
+	// (GET /v1/volumes/{volume}/clients)
+	GetVolumeClients(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// ChangeVolumeClient Evict, admit or name a client of a published volume
+	// (POST /v1/volumes/{volume}/clients)
+	ChangeVolumeClient(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// MoveCopy Move a copy of a volume to another daemon's disk
 	// (POST /v1/volumes/{volume}/copies/move)
 	MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef)
@@ -4688,6 +6433,15 @@ type ServerInterface interface {
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// UnpublishVolume Stop serving a volume over the network
+	// (DELETE /v1/volumes/{volume}/publication)
+	UnpublishVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, params UnpublishVolumeParams)
+	// PublishVolume Serve a volume over the network
+	// (PUT /v1/volumes/{volume}/publication)
+	PublishVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
+	// ReportPublication Report as the gateway of a published volume
+	// (POST /v1/volumes/{volume}/publication/report)
+	ReportPublication(w http.ResponseWriter, r *http.Request, volume VolumeRef)
 	// ReconcileVolume Report what a volume's store has, after a restore of etcd
 	// (POST /v1/volumes/{volume}/reconcile)
 	ReconcileVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef)
@@ -4709,6 +6463,12 @@ func (_ Unimplemented) ForgetDisk(w http.ResponseWriter, r *http.Request, daemon
 // DrainDisk Begin or end the drain of one store disk
 // (PUT /v1/daemons/{daemon_id}/disks/{number})
 func (_ Unimplemented) DrainDisk(w http.ResponseWriter, r *http.Request, daemonID DaemonRef, number DiskNumber) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// AnnounceProxy Announce an NBD proxy, and get the published volumes
+// (PUT /v1/daemons/{daemon_id}/proxy)
+func (_ Unimplemented) AnnounceProxy(w http.ResponseWriter, r *http.Request, daemonID DaemonRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -4760,6 +6520,18 @@ func (_ Unimplemented) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
+// GetVolumeClients List the clients of a published volume
+// (GET /v1/volumes/{volume}/clients)
+func (_ Unimplemented) GetVolumeClients(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ChangeVolumeClient Evict, admit or name a client of a published volume
+// (POST /v1/volumes/{volume}/clients)
+func (_ Unimplemented) ChangeVolumeClient(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
 // MoveCopy Move a copy of a volume to another daemon's disk
 // (POST /v1/volumes/{volume}/copies/move)
 func (_ Unimplemented) MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
@@ -4775,6 +6547,24 @@ func (_ Unimplemented) SetCopyPolicy(w http.ResponseWriter, r *http.Request, vol
 // VolumeFlattened Report that a clone no longer shares objects, and release its origins
 // (POST /v1/volumes/{volume}/flattened)
 func (_ Unimplemented) VolumeFlattened(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// UnpublishVolume Stop serving a volume over the network
+// (DELETE /v1/volumes/{volume}/publication)
+func (_ Unimplemented) UnpublishVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, params UnpublishVolumeParams) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// PublishVolume Serve a volume over the network
+// (PUT /v1/volumes/{volume}/publication)
+func (_ Unimplemented) PublishVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	w.WriteHeader(http.StatusNotImplemented)
+}
+
+// ReportPublication Report as the gateway of a published volume
+// (POST /v1/volumes/{volume}/publication/report)
+func (_ Unimplemented) ReportPublication(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	w.WriteHeader(http.StatusNotImplemented)
 }
 
@@ -4860,6 +6650,32 @@ func (siw *ServerInterfaceWrapper) DrainDisk(w http.ResponseWriter, r *http.Requ
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.DrainDisk(w, r, daemonID, number)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// AnnounceProxy operation middleware
+func (siw *ServerInterfaceWrapper) AnnounceProxy(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "daemon_id" -------------
+	var daemonID DaemonRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "daemon_id", chi.URLParam(r, "daemon_id"), &daemonID, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "daemon_id", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.AnnounceProxy(w, r, daemonID)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -5180,6 +6996,58 @@ func (siw *ServerInterfaceWrapper) ClaimTransfer(w http.ResponseWriter, r *http.
 	handler.ServeHTTP(w, r)
 }
 
+// GetVolumeClients operation middleware
+func (siw *ServerInterfaceWrapper) GetVolumeClients(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.GetVolumeClients(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ChangeVolumeClient operation middleware
+func (siw *ServerInterfaceWrapper) ChangeVolumeClient(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ChangeVolumeClient(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
 // MoveCopy operation middleware
 func (siw *ServerInterfaceWrapper) MoveCopy(w http.ResponseWriter, r *http.Request) {
 
@@ -5249,6 +7117,100 @@ func (siw *ServerInterfaceWrapper) VolumeFlattened(w http.ResponseWriter, r *htt
 
 	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		siw.Handler.VolumeFlattened(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// UnpublishVolume operation middleware
+func (siw *ServerInterfaceWrapper) UnpublishVolume(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	// Parameter object where we will unmarshal all parameters from the context
+	var params UnpublishVolumeParams
+
+	// ------------- Optional query parameter "force" -------------
+
+	err = runtime.BindQueryParameterWithOptions("form", true, false, "force", r.URL.Query(), &params.Force, runtime.BindQueryParameterOptions{Type: "boolean", Format: ""})
+	if err != nil {
+		var requiredError *runtime.RequiredParameterError
+		if errors.As(err, &requiredError) {
+			siw.ErrorHandlerFunc(w, r, &RequiredParamError{ParamName: "force"})
+		} else {
+			siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "force", Err: err})
+		}
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.UnpublishVolume(w, r, volume, params)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// PublishVolume operation middleware
+func (siw *ServerInterfaceWrapper) PublishVolume(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.PublishVolume(w, r, volume)
+	}))
+
+	for _, middleware := range siw.HandlerMiddlewares {
+		handler = middleware(handler)
+	}
+
+	handler.ServeHTTP(w, r)
+}
+
+// ReportPublication operation middleware
+func (siw *ServerInterfaceWrapper) ReportPublication(w http.ResponseWriter, r *http.Request) {
+
+	var err error
+	_ = err
+
+	// ------------- Path parameter "volume" -------------
+	var volume VolumeRef
+
+	err = runtime.BindStyledParameterWithOptions("simple", "volume", chi.URLParam(r, "volume"), &volume, runtime.BindStyledParameterOptions{ParamLocation: runtime.ParamLocationPath, Explode: false, Required: true, Type: "string", Format: "", ValueIsUnescaped: r.URL.RawPath == ""})
+	if err != nil {
+		siw.ErrorHandlerFunc(w, r, &InvalidParamFormatError{ParamName: "volume", Err: err})
+		return
+	}
+
+	handler := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		siw.Handler.ReportPublication(w, r, volume)
 	}))
 
 	for _, middleware := range siw.HandlerMiddlewares {
@@ -5493,6 +7455,24 @@ func HandlerWithOptions(si ServerInterface, options ChiServerOptions) http.Handl
 		r.Post(options.BaseURL+"/v1/volumes/{volume}/reconcile", wrapper.ReconcileVolume)
 	})
 	r.Group(func(r chi.Router) {
+		r.Delete(options.BaseURL+"/v1/volumes/{volume}/publication", wrapper.UnpublishVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/volumes/{volume}/publication", wrapper.PublishVolume)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/publication/report", wrapper.ReportPublication)
+	})
+	r.Group(func(r chi.Router) {
+		r.Get(options.BaseURL+"/v1/volumes/{volume}/clients", wrapper.GetVolumeClients)
+	})
+	r.Group(func(r chi.Router) {
+		r.Post(options.BaseURL+"/v1/volumes/{volume}/clients", wrapper.ChangeVolumeClient)
+	})
+	r.Group(func(r chi.Router) {
+		r.Put(options.BaseURL+"/v1/daemons/{daemon_id}/proxy", wrapper.AnnounceProxy)
+	})
+	r.Group(func(r chi.Router) {
 		r.Get(options.BaseURL+"/v1/volumes/{volume}/snapshots/{snapshot}/changes", wrapper.ListSnapshotChanges)
 	})
 	r.Group(func(r chi.Router) {
@@ -5728,6 +7708,95 @@ type DrainDiskdefaultApplicationProblemPlusJSONResponse struct {
 }
 
 func (response DrainDiskdefaultApplicationProblemPlusJSONResponse) VisitDrainDiskResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceProxyRequestObject struct {
+	DaemonID DaemonRef `json:"daemon_id"`
+	Body     *AnnounceProxyJSONRequestBody
+}
+
+type AnnounceProxyResponseObject interface {
+	VisitAnnounceProxyResponse(w http.ResponseWriter) error
+}
+
+type AnnounceProxy200JSONResponse ProxyRoutes
+
+func (response AnnounceProxy200JSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceProxy400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response AnnounceProxy400ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceProxy404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response AnnounceProxy404ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceProxy503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response AnnounceProxy503ApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type AnnounceProxydefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response AnnounceProxydefaultApplicationProblemPlusJSONResponse) VisitAnnounceProxyResponse(w http.ResponseWriter) error {
 
 	var buf bytes.Buffer
 	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
@@ -6466,6 +8535,197 @@ func (response ClaimTransferdefaultApplicationProblemPlusJSONResponse) VisitClai
 	return err
 }
 
+type GetVolumeClientsRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+}
+
+type GetVolumeClientsResponseObject interface {
+	VisitGetVolumeClientsResponse(w http.ResponseWriter) error
+}
+
+type GetVolumeClients200JSONResponse VolumeClients
+
+func (response GetVolumeClients200JSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeClients400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response GetVolumeClients400ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeClients404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response GetVolumeClients404ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeClients503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response GetVolumeClients503ApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type GetVolumeClientsdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response GetVolumeClientsdefaultApplicationProblemPlusJSONResponse) VisitGetVolumeClientsResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ChangeVolumeClientRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *ChangeVolumeClientJSONRequestBody
+}
+
+type ChangeVolumeClientResponseObject interface {
+	VisitChangeVolumeClientResponse(w http.ResponseWriter) error
+}
+
+type ChangeVolumeClient200JSONResponse VolumeClients
+
+func (response ChangeVolumeClient200JSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ChangeVolumeClient400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response ChangeVolumeClient400ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ChangeVolumeClient404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response ChangeVolumeClient404ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ChangeVolumeClient409ApplicationProblemPlusJSONResponse Problem
+
+func (response ChangeVolumeClient409ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ChangeVolumeClient503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response ChangeVolumeClient503ApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ChangeVolumeClientdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response ChangeVolumeClientdefaultApplicationProblemPlusJSONResponse) VisitChangeVolumeClientResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type MoveCopyRequestObject struct {
 	Volume VolumeRef `json:"volume"`
 	Body   *MoveCopyJSONRequestBody
@@ -6767,6 +9027,309 @@ func (response VolumeFlatteneddefaultApplicationProblemPlusJSONResponse) VisitVo
 	return err
 }
 
+type UnpublishVolumeRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Params UnpublishVolumeParams
+}
+
+type UnpublishVolumeResponseObject interface {
+	VisitUnpublishVolumeResponse(w http.ResponseWriter) error
+}
+
+type UnpublishVolume204Response struct {
+}
+
+func (response UnpublishVolume204Response) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+	w.WriteHeader(204)
+	return nil
+}
+
+type UnpublishVolume400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response UnpublishVolume400ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnpublishVolume404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response UnpublishVolume404ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnpublishVolume409ApplicationProblemPlusJSONResponse Problem
+
+func (response UnpublishVolume409ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnpublishVolume503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response UnpublishVolume503ApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type UnpublishVolumedefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response UnpublishVolumedefaultApplicationProblemPlusJSONResponse) VisitUnpublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type PublishVolumeRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *PublishVolumeJSONRequestBody
+}
+
+type PublishVolumeResponseObject interface {
+	VisitPublishVolumeResponse(w http.ResponseWriter) error
+}
+
+type PublishVolume200JSONResponse Publication
+
+func (response PublishVolume200JSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type PublishVolume400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response PublishVolume400ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type PublishVolume404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response PublishVolume404ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type PublishVolume409ApplicationProblemPlusJSONResponse Problem
+
+func (response PublishVolume409ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type PublishVolume503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response PublishVolume503ApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type PublishVolumedefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response PublishVolumedefaultApplicationProblemPlusJSONResponse) VisitPublishVolumeResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReportPublicationRequestObject struct {
+	Volume VolumeRef `json:"volume"`
+	Body   *ReportPublicationJSONRequestBody
+}
+
+type ReportPublicationResponseObject interface {
+	VisitReportPublicationResponse(w http.ResponseWriter) error
+}
+
+type ReportPublication200JSONResponse PublicationOrders
+
+func (response ReportPublication200JSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(200)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReportPublication400ApplicationProblemPlusJSONResponse struct {
+	BadRequestApplicationProblemPlusJSONResponse
+}
+
+func (response ReportPublication400ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(400)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReportPublication404ApplicationProblemPlusJSONResponse struct {
+	NotFoundApplicationProblemPlusJSONResponse
+}
+
+func (response ReportPublication404ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(404)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReportPublication409ApplicationProblemPlusJSONResponse Problem
+
+func (response ReportPublication409ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(409)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReportPublication503ApplicationProblemPlusJSONResponse struct {
+	UnavailableApplicationProblemPlusJSONResponse
+}
+
+func (response ReportPublication503ApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Retry-After", fmt.Sprint(response.Headers.RetryAfter))
+	w.WriteHeader(503)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
+type ReportPublicationdefaultApplicationProblemPlusJSONResponse struct {
+	Body       Problem
+	StatusCode int
+}
+
+func (response ReportPublicationdefaultApplicationProblemPlusJSONResponse) VisitReportPublicationResponse(w http.ResponseWriter) error {
+
+	var buf bytes.Buffer
+	if err := json.NewEncoder(&buf).Encode(response.Body); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(response.StatusCode)
+	_, err := buf.WriteTo(w)
+	return err
+}
+
 type ReconcileVolumeRequestObject struct {
 	Volume VolumeRef `json:"volume"`
 	Body   *ReconcileVolumeJSONRequestBody
@@ -6984,6 +9547,9 @@ type StrictServerInterface interface {
 	// DrainDisk Begin or end the drain of one store disk
 	// (PUT /v1/daemons/{daemon_id}/disks/{number})
 	DrainDisk(ctx context.Context, request DrainDiskRequestObject) (DrainDiskResponseObject, error)
+	// AnnounceProxy Announce an NBD proxy, and get the published volumes
+	// (PUT /v1/daemons/{daemon_id}/proxy)
+	AnnounceProxy(ctx context.Context, request AnnounceProxyRequestObject) (AnnounceProxyResponseObject, error)
 	// ClaimJob Wait for a job, and become its owner
 	// (POST /v1/job-claims)
 	ClaimJob(ctx context.Context, request ClaimJobRequestObject) (ClaimJobResponseObject, error)
@@ -7008,6 +9574,12 @@ type StrictServerInterface interface {
 	// ClaimTransfer Wait for a download or an upload, or accept one
 	// (POST /v1/transfer-claims)
 	ClaimTransfer(ctx context.Context, request ClaimTransferRequestObject) (ClaimTransferResponseObject, error)
+	// GetVolumeClients List the clients of a published volume
+	// (GET /v1/volumes/{volume}/clients)
+	GetVolumeClients(ctx context.Context, request GetVolumeClientsRequestObject) (GetVolumeClientsResponseObject, error)
+	// ChangeVolumeClient Evict, admit or name a client of a published volume
+	// (POST /v1/volumes/{volume}/clients)
+	ChangeVolumeClient(ctx context.Context, request ChangeVolumeClientRequestObject) (ChangeVolumeClientResponseObject, error)
 	// MoveCopy Move a copy of a volume to another daemon's disk
 	// (POST /v1/volumes/{volume}/copies/move)
 	MoveCopy(ctx context.Context, request MoveCopyRequestObject) (MoveCopyResponseObject, error)
@@ -7017,6 +9589,15 @@ type StrictServerInterface interface {
 	// VolumeFlattened Report that a clone no longer shares objects, and release its origins
 	// (POST /v1/volumes/{volume}/flattened)
 	VolumeFlattened(ctx context.Context, request VolumeFlattenedRequestObject) (VolumeFlattenedResponseObject, error)
+	// UnpublishVolume Stop serving a volume over the network
+	// (DELETE /v1/volumes/{volume}/publication)
+	UnpublishVolume(ctx context.Context, request UnpublishVolumeRequestObject) (UnpublishVolumeResponseObject, error)
+	// PublishVolume Serve a volume over the network
+	// (PUT /v1/volumes/{volume}/publication)
+	PublishVolume(ctx context.Context, request PublishVolumeRequestObject) (PublishVolumeResponseObject, error)
+	// ReportPublication Report as the gateway of a published volume
+	// (POST /v1/volumes/{volume}/publication/report)
+	ReportPublication(ctx context.Context, request ReportPublicationRequestObject) (ReportPublicationResponseObject, error)
 	// ReconcileVolume Report what a volume's store has, after a restore of etcd
 	// (POST /v1/volumes/{volume}/reconcile)
 	ReconcileVolume(ctx context.Context, request ReconcileVolumeRequestObject) (ReconcileVolumeResponseObject, error)
@@ -7118,6 +9699,39 @@ func (sh *strictHandler) DrainDisk(w http.ResponseWriter, r *http.Request, daemo
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(DrainDiskResponseObject); ok {
 		if err := validResponse.VisitDrainDiskResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// AnnounceProxy operation middleware
+func (sh *strictHandler) AnnounceProxy(w http.ResponseWriter, r *http.Request, daemonID DaemonRef) {
+	var request AnnounceProxyRequestObject
+
+	request.DaemonID = daemonID
+
+	var body AnnounceProxyJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.AnnounceProxy(ctx, request.(AnnounceProxyRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "AnnounceProxy")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(AnnounceProxyResponseObject); ok {
+		if err := validResponse.VisitAnnounceProxyResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {
@@ -7357,6 +9971,65 @@ func (sh *strictHandler) ClaimTransfer(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// GetVolumeClients operation middleware
+func (sh *strictHandler) GetVolumeClients(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request GetVolumeClientsRequestObject
+
+	request.Volume = volume
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.GetVolumeClients(ctx, request.(GetVolumeClientsRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "GetVolumeClients")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(GetVolumeClientsResponseObject); ok {
+		if err := validResponse.VisitGetVolumeClientsResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// ChangeVolumeClient operation middleware
+func (sh *strictHandler) ChangeVolumeClient(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request ChangeVolumeClientRequestObject
+
+	request.Volume = volume
+
+	var body ChangeVolumeClientJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ChangeVolumeClient(ctx, request.(ChangeVolumeClientRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ChangeVolumeClient")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ChangeVolumeClientResponseObject); ok {
+		if err := validResponse.VisitChangeVolumeClientResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
 // MoveCopy operation middleware
 func (sh *strictHandler) MoveCopy(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
 	var request MoveCopyRequestObject
@@ -7449,6 +10122,99 @@ func (sh *strictHandler) VolumeFlattened(w http.ResponseWriter, r *http.Request,
 		sh.options.ResponseErrorHandlerFunc(w, r, err)
 	} else if validResponse, ok := response.(VolumeFlattenedResponseObject); ok {
 		if err := validResponse.VisitVolumeFlattenedResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// UnpublishVolume operation middleware
+func (sh *strictHandler) UnpublishVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef, params UnpublishVolumeParams) {
+	var request UnpublishVolumeRequestObject
+
+	request.Volume = volume
+	request.Params = params
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.UnpublishVolume(ctx, request.(UnpublishVolumeRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "UnpublishVolume")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(UnpublishVolumeResponseObject); ok {
+		if err := validResponse.VisitUnpublishVolumeResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// PublishVolume operation middleware
+func (sh *strictHandler) PublishVolume(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request PublishVolumeRequestObject
+
+	request.Volume = volume
+
+	var body PublishVolumeJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.PublishVolume(ctx, request.(PublishVolumeRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "PublishVolume")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(PublishVolumeResponseObject); ok {
+		if err := validResponse.VisitPublishVolumeResponse(w); err != nil {
+			sh.options.ResponseErrorHandlerFunc(w, r, err)
+		}
+	} else if response != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, fmt.Errorf("unexpected response type: %T", response))
+	}
+}
+
+// ReportPublication operation middleware
+func (sh *strictHandler) ReportPublication(w http.ResponseWriter, r *http.Request, volume VolumeRef) {
+	var request ReportPublicationRequestObject
+
+	request.Volume = volume
+
+	var body ReportPublicationJSONRequestBody
+	if err := runtime.BindJSONBody(r, &body); err != nil {
+		sh.options.RequestErrorHandlerFunc(w, r, fmt.Errorf("can't decode JSON body: %w", err))
+		return
+	}
+	request.Body = &body
+
+	handler := func(ctx context.Context, w http.ResponseWriter, r *http.Request, request interface{}) (interface{}, error) {
+		return sh.ssi.ReportPublication(ctx, request.(ReportPublicationRequestObject))
+	}
+	for _, middleware := range sh.middlewares {
+		handler = middleware(handler, "ReportPublication")
+	}
+
+	response, err := handler(r.Context(), w, r, request)
+
+	if err != nil {
+		sh.options.ResponseErrorHandlerFunc(w, r, err)
+	} else if validResponse, ok := response.(ReportPublicationResponseObject); ok {
+		if err := validResponse.VisitReportPublicationResponse(w); err != nil {
 			sh.options.ResponseErrorHandlerFunc(w, r, err)
 		}
 	} else if response != nil {

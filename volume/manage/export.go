@@ -40,7 +40,7 @@ type ExportResult struct {
 }
 
 // Export writes a snapshot, or its changes since an older snapshot. If a gateway serves the volume,
-// that gateway must run on this host.
+// that gateway must run on this host, unless the volume is published.
 func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, o ExportOptions) (_ *ExportResult, err error) {
 	defer classify(ctx, &err)
 	if o.Raw && (o.From != "" || o.Checked) {
@@ -55,7 +55,13 @@ func (m *Manager) Export(ctx context.Context, name SnapshotName, out io.Writer, 
 		return nil, err
 	}
 	var copied atomic.Uint64
-	err = e.read(ctx, func(ctx context.Context, s image.Snapshot) error {
+	read := e.read
+	if e.volume.Publication != nil {
+		read = func(ctx context.Context, f func(context.Context, image.Snapshot) error) error {
+			return e.readStored(ctx, m, f)
+		}
+	}
+	err = read(ctx, func(ctx context.Context, s image.Snapshot) error {
 		defer e.Feedback.Track(feedback.Export, func() feedback.Progress {
 			done := copied.Load()
 			return feedback.Progress{Text: words.Size(done) + " exported", Done: int64(done)}
@@ -126,6 +132,19 @@ func (e *exporter) read(ctx context.Context, f func(ctx context.Context, s image
 		e.ids = rbddiff.Check{From: gateway.SnapshotNamed(v, e.from).ID, To: gateway.SnapshotNamed(v, e.to).ID}
 		return f(ctx, s)
 	})
+}
+
+// readStored calls f with the snapshot as the store has it.
+func (e *exporter) readStored(ctx context.Context, m *Manager, f func(ctx context.Context, s image.Snapshot) error) error {
+	s, err := m.OpenSnapshot(ctx, SnapshotName{e.volume.VolumeID, format.ID(e.ids.To).String()})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = s.Close() }() // it never fails
+	if s.base = e.from; e.from != "" && !slices.Contains(s.older, e.from) {
+		return e.notOlder()
+	}
+	return f(ctx, s.reader)
 }
 
 // readServed calls f with a snapshot that a gateway serves, which knows snapshots by their names.

@@ -21,6 +21,8 @@ type HostsResult struct {
 	Host    string               // that was added or removed
 	EntryID string               // of that host; "" if nothing was changed
 	Hosts   []openapi.VolumeHost // the list afterwards
+	// Clients is nil unless the volume is published. Host then names one of its clients.
+	Clients *openapi.VolumeClients
 }
 
 // AddHost pins a volume to a host, or to this host if host is "". With openapi.HostEnter, it fails
@@ -32,6 +34,9 @@ func (m *Manager) AddHost(ctx context.Context, name, host string, action openapi
 	v, err := c.Find(ctx, name)
 	if err != nil {
 		return nil, err
+	}
+	if v.Publication != nil {
+		return changeHostAsClient(ctx, c, &v, openapi.ClientAction(action), cmp.Or(host, c.Hostname))
 	}
 	r := openapi.ListHostRequest{Action: action, EntryID: uuid.NewString(), Host: cmp.Or(host, c.Hostname), Pin: true, ClientLevel: release.ClientLevel, Wanted: true}
 	rsp, err := apicall.Checked(c.API.ListHostWithResponse(apiclient.Optional(apiclient.Repeatable(ctx), "client_level"), v.VolumeID, r))
@@ -49,7 +54,7 @@ func (m *Manager) AddHost(ctx context.Context, name, host string, action openapi
 	if err != nil {
 		return nil, err
 	}
-	return &HostsResult{resultOf(c, &v), r.Host, r.EntryID, now.Hosts}, nil
+	return &HostsResult{resultOf(c, &v), r.Host, r.EntryID, now.Hosts, nil}, nil
 }
 
 // RemoveHost removes an entry from a volume's list of hosts: the entry with the ID, or without an
@@ -61,6 +66,9 @@ func (m *Manager) RemoveHost(ctx context.Context, name, host, entryID string) (_
 	v, err := c.Find(ctx, name)
 	if err != nil {
 		return nil, err
+	}
+	if v.Publication != nil && entryID == "" {
+		return changeHostAsClient(ctx, c, &v, openapi.ClientRelease, host)
 	}
 	rsp, err := apicall.Checked(c.API.GetVolumeHostsWithResponse(ctx, v.VolumeID, nil))
 	if err != nil {
@@ -77,7 +85,7 @@ func (m *Manager) RemoveHost(ctx context.Context, name, host, entryID string) (_
 			what = "Entry " + entryID
 		}
 		c.Feedback.Infof("%s is not in the list of volume %s. Nothing was changed.", what, v.Name)
-		return &HostsResult{resultOf(c, &v), host, "", now.Hosts}, nil
+		return &HostsResult{resultOf(c, &v), host, "", now.Hosts, nil}, nil
 	}
 	gone := now.Hosts[i]
 	if _, err := apicall.Checked(c.API.ReleaseHostWithResponse(ctx, v.VolumeID, gone.EntryID)); err != nil {
@@ -86,7 +94,7 @@ func (m *Manager) RemoveHost(ctx context.Context, name, host, entryID string) (_
 	if w := now.Writer; w != nil && w.Host == gone.Host && len(now.Hosts) == 1 {
 		c.Feedback.Infof("The gateway on %s still runs, and keeps the volume if it has a client.", gone.Host)
 	}
-	return &HostsResult{resultOf(c, &v), gone.Host, gone.EntryID, slices.Delete(now.Hosts, i, i+1)}, nil
+	return &HostsResult{resultOf(c, &v), gone.Host, gone.EntryID, slices.Delete(now.Hosts, i, i+1), nil}, nil
 }
 
 // Fence ends all writes of the gateways on other hosts. It opens and closes the volume's log as the

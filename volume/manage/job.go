@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,19 +62,20 @@ func (m *Manager) process(role string) string {
 
 // takeServedJobs does the jobs and the downloads of a volume that this process serves, until ctx ends.
 func (m *Manager) takeServedJobs(ctx context.Context, g *gateway.Gateway) {
-	quiet := m.WithFeedback(nil, nil) // the feedback is for the job's creator
+	quiet := m.WithFeedback(nil, nil)                    // the feedback is for the job's creator
+	reaches := cmp.Or(g.Owner, &gateway.Owner{}).Reaches // an agent's gateway uses only the agent's places
 	loop := &owner.Loop{
 		API: m.cluster.API, Logger: m.cluster.Logger,
 		Request: openapi.ClaimJobRequest{Owner: m.process("gateway"), VolumeID: g.Record.VolumeID, WriterID: g.WriterID()},
 		// The control plane hands out one short and one long job at a time.
 		Lanes: []owner.Lane{{Kinds: kindsWhere(func(k jobKind) bool { return k.served }), Slots: 3}},
 		Work: func(ctx context.Context, c *owner.Claim) (*openapi.JobResult, error) {
-			return quiet.doJob(ctx, c, &gateway.Owner{Serves: true}, g)
+			return quiet.doJob(ctx, c, &gateway.Owner{Serves: true, Reaches: reaches}, g)
 		},
 	}
 	defer wait.Background(ctx, func(ctx context.Context) {
 		who := openapi.ClaimTransferRequest{VolumeID: g.Record.VolumeID, WriterID: g.WriterID()}
-		m.sendDownloads(ctx, &gateway.Owner{Serves: true, Listen: g.ListenNear}, who, gatewayDownloads)
+		m.sendDownloads(ctx, &gateway.Owner{Serves: true, Reaches: reaches, Listen: g.ListenNear}, who, gatewayDownloads)
 	})()
 	loop.Run(ctx)
 }

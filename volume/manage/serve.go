@@ -64,6 +64,8 @@ type Served struct {
 	Open   bool   // the gateway has the volume; otherwise it waits for the volume
 	Joined bool   // this host is the target of a live migration
 	Host   string // the other host that has the volume, or ""
+	// Published says that an agent runs the gateway, and that the socket leads there.
+	Published bool
 }
 
 // Serve serves a volume over NBD until ctx ends, and then stores the writes that only the log has,
@@ -73,6 +75,9 @@ type Served struct {
 func (m *Manager) Serve(ctx context.Context, name string, o GatewayOptions, ready func(Served) error) (err error) {
 	defer classify(ctx, &err)
 	s, err := m.start(ctx, name, o, nil)
+	if errors.Is(err, gateway.ErrPublished) {
+		return m.bridge(ctx, name, o, ready)
+	}
 	if err != nil {
 		return err
 	}

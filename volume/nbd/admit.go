@@ -34,11 +34,9 @@ func (c *conn) admit(snapshot bool) error {
 	if c.opts.Admit == nil || c.admitted[snapshot] != nil {
 		return nil
 	}
-	v := Visitor{PID: c.peer(), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }, Refuse: c.refuseAll}
-	v.Linger = func(d time.Duration) { c.linger.Store(int64(d)) }
 	var leave func(bool)
 	var err error
-	c.whileConnected(func() { leave, err = c.opts.Admit(c.ctx, v) })
+	c.whileConnected(func() { leave, err = c.opts.Admit(c.ctx, c.visitor(snapshot)) })
 	if err != nil {
 		return notAdmitted{err}
 	}
@@ -47,6 +45,12 @@ func (c *conn) admit(snapshot bool) error {
 	}
 	c.admitted[snapshot] = leave
 	return nil
+}
+
+func (c *conn) visitor(snapshot bool) Visitor {
+	v := Visitor{PID: c.peer(), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }, Refuse: c.refuseAll}
+	v.Linger = func(d time.Duration) { c.linger.Store(int64(d)) }
+	return v
 }
 
 // close closes the connection, and notes whether the client has done so first: the server may not have read that far.

@@ -21,6 +21,7 @@ type conn struct {
 	*export            // what the client has chosen; the disk until then
 	opened     *export // the snapshot that is open, or nil
 	net        net.Conn
+	proxied    proxied            // nil for a client on this machine
 	in         *bufio.Reader      // used by the worker whose turn it is
 	ctx        context.Context    //nolint:containedctx // the connection's
 	cancel     context.CancelFunc // closes the socket
@@ -61,11 +62,15 @@ const (
 const sendBuffer = 1 << 20
 
 func newConn(s *server, accepted net.Conn) *conn {
+	far, ok := accepted.(proxied)
+	if ok {
+		accepted = far.Transport()
+	}
 	if local, ok := accepted.(*net.UnixConn); ok { // TCP sizes its buffer itself
 		_ = local.SetWriteBuffer(sendBuffer) // any size works
 	}
 	socket := rawsock.Of(accepted)
-	c := &conn{server: s, export: s.live, net: accepted, in: bufio.NewReaderSize(socket, 64<<10), turn: make(chan struct{}, 1)}
+	c := &conn{server: s, export: s.live, net: accepted, proxied: far, in: bufio.NewReaderSize(socket, 64<<10), turn: make(chan struct{}, 1)}
 	c.out.init(accepted, socket)
 	return c
 }

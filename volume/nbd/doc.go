@@ -20,7 +20,7 @@
 // # What it assumes
 //
 // Whoever can connect may read and write the disk, and read its snapshots: the listener is a unix socket that only its owner can open, or
-// on loopback.
+// on loopback. The gateway of a published volume instead has a listener whose connections admit their own clients (proxied.go).
 //
 // # Concurrency
 //

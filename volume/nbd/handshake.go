@@ -53,12 +53,12 @@ func (c *conn) handshake() error {
 func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, err error) {
 	switch option {
 	case optExportName:
-		e, err := c.find(data)
+		e, err := c.enter(data)
 		if err != nil { // the option has no answer for that
 			return false, fmt.Errorf("the client asks for the export %.100q: %w", data, err)
 		}
 		c.choose(e)
-		reply := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, e.disk.Size()), e.flags)
+		reply := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint64(nil, e.disk.Size()), c.flagsOf(e))
 		if !noZeroes {
 			reply = append(reply, make([]byte, 124)...)
 		}
@@ -104,7 +104,11 @@ func (c *conn) info(option uint32, data []byte) (chosen bool, err error) {
 	if len(name) > maxName {
 		return false, c.reply(option, repErrTooBig, []byte("the name is too long"))
 	}
-	e, err := c.find(name)
+	find := c.find
+	if option == optGo {
+		find = c.enter
+	}
+	e, err := find(name)
 	if err != nil {
 		return false, c.refuse(option, err)
 	}
@@ -112,7 +116,7 @@ func (c *conn) info(option uint32, data []byte) (chosen bool, err error) {
 		c.choose(e)
 	}
 	export := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint16(nil, infoExport), e.disk.Size())
-	replies := [][]byte{binary.BigEndian.AppendUint16(export, e.flags)}
+	replies := [][]byte{binary.BigEndian.AppendUint16(export, c.flagsOf(e))}
 	sizes := binary.BigEndian.AppendUint16(nil, infoBlockSize)
 	for _, size := range []uint32{minBlock, bestBlock, MaxPayload} {
 		sizes = binary.BigEndian.AppendUint32(sizes, size)

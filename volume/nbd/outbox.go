@@ -101,6 +101,9 @@ func (o *outbox) write(b []byte, data [][]byte) error {
 		return err
 	}
 	buffers := append(net.Buffers{b}, data...)
+	if bulk, ok := o.to.(interface{ WriteAll(buffers ...[]byte) error }); ok {
+		return bulk.WriteAll(buffers...)
+	}
 	_, err := buffers.WriteTo(o.to)
 	return err
 }

@@ -169,13 +169,13 @@ func (s *server) serve(c *conn) {
 	_ = c.net.SetDeadline(time.Now().Add(negotiationTime))
 	if err := c.handshake(); err != nil {
 		defer c.end(err)
-		if !errors.Is(err, errDone) && c.ctx.Err() == nil {
+		if !errors.Is(err, errDone) && c.ctx.Err() == nil && c.proxied == nil { // a proxy logs that itself
 			s.opts.Logger.Info("an NBD client did not choose an export", "err", err)
 		}
 		return
 	}
 	_ = c.net.SetDeadline(time.Time{})
-	if c.snapshot == nil && !s.settle(c) {
+	if c.snapshot == nil && c.proxied == nil && !s.settle(c) {
 		return
 	}
 	n, ok := s.begin(c)

@@ -939,6 +939,120 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/volumes/{volume}/publication": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Serve a volume over the network
+         * @description An agent with `--nbd-listen` runs the gateway, and another agent takes over if that one is lost, drained or stopped.
+         *     The server waits up to 5 seconds for the gateway. Repeat the request until `state` is `serving`.
+         */
+        put: operations["publishVolume"];
+        post?: never;
+        /**
+         * Stop serving a volume over the network
+         * @description The gateway stores the writes that only the log has, and exits. It is no error if the volume is not published.
+         */
+        delete: operations["unpublishVolume"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/publication/report": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Report as the gateway of a published volume
+         * @description The gateway keeps such a request open. It sends the header `Graven-Publication: VOLUME_ID.ENTRY_ID` with its other requests,
+         *     and then has the rights of the volume's owner as far as a gateway needs them.
+         */
+        post: operations["reportPublication"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/volumes/{volume}/clients": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        /**
+         * List the clients of a published volume
+         * @description The answer is read from etcd, so it is never out of date.
+         */
+        get: operations["getVolumeClients"];
+        put?: never;
+        /**
+         * Evict, admit or name a client of a published volume
+         * @description The request succeeds when the gateway has confirmed the change. No request of a client that has lost the disk takes effect after that.
+         */
+        post: operations["changeVolumeClient"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/daemons/{daemon_id}/proxy": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+            };
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Announce an NBD proxy, and get the published volumes
+         * @description An agent with `--nbd-listen` keeps such a request open. The announcement ends with the daemon's lease.
+         */
+        put: operations["announceProxy"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/volumes/{volume}/hosts": {
         parameters: {
             query?: never;
@@ -3544,6 +3658,8 @@ export interface components {
             stores: components["schemas"]["VolumeStore"][];
             /** @description For a clone on the cluster's own disks. The volumes from which it descends, the nearest first, whose copies it reads. */
             origins?: components["schemas"]["OriginCopies"][];
+            publication?: components["schemas"]["Publication"];
+            clients?: components["schemas"]["VolumeClients"];
             /**
              * @description etcd was restored, and the volume has not been compared with its store since. Its name, size, snapshots and clones may be out of
              *     date, and it can't be deleted or moved. Any open of the volume ends this state, as does `graven volume reconcile`.
@@ -3640,6 +3756,230 @@ export interface components {
             address?: string;
             /** @description The key by which the other gateway of a live migration recognizes this one. */
             key?: components["schemas"]["ClientKey"];
+        };
+        /**
+         * @example {
+         *       "shared": false
+         *     }
+         */
+        PublishRequest: {
+            /** @description Whether many clients may write at once. It can change only while the volume has no clients. Absent keeps the volume's setting. */
+            shared?: boolean;
+        };
+        /** @description How a published volume is served. */
+        Publication: {
+            state: components["schemas"]["PublicationState"] | string;
+            /**
+             * Format: date-time
+             * @description When the volume was published.
+             */
+            since: string;
+            daemon_id?: components["schemas"]["ID"];
+            /** @description Why the volume has no gateway. */
+            problem?: string;
+            /** @description Up to 8 agents to which clients can connect. The agent that runs the gateway comes first. */
+            proxies: components["schemas"]["Proxy"][];
+        };
+        /**
+         * @description While the gateway is `starting`, clients wait.
+         * @enum {string}
+         */
+        PublicationState: "starting" | "serving" | "stopping";
+        /** @description An agent's address for NBD clients. */
+        Proxy: {
+            /** @description Host and port. */
+            address: string;
+            /** @description Clients need a certificate. */
+            tls?: boolean;
+        };
+        /** @description A Proxy in a request. */
+        ReportedProxy: {
+            /** @description Host and port. */
+            address: string;
+            /** @description Clients need a certificate. */
+            tls?: boolean;
+        };
+        /** @description The machines that use a published volume, or are refused. */
+        VolumeClients: {
+            /**
+             * Format: int64
+             * @description Rises with each change of a state.
+             */
+            number: number;
+            /** @description Many clients may write at once. */
+            shared: boolean;
+            /** @description The list is from before a restore of etcd. Only getVolumeClients says so. */
+            restored?: boolean;
+            /** @description The clients, by name. */
+            items: components["schemas"]["VolumeClient"][];
+        };
+        /** @description A VolumeClients in a request. */
+        ReportedClients: {
+            /**
+             * Format: int64
+             * @description Rises with each change of a state.
+             */
+            number: number;
+            /** @description Many clients may write at once. */
+            shared: boolean;
+            /** @description The clients, by name. */
+            items: components["schemas"]["ReportedClient"][];
+        };
+        /** @description A client has the name in its certificate, or without TLS its IP address. With `graven volume serve` it has its host's name. */
+        VolumeClient: {
+            name: components["schemas"]["HostName"];
+            state: components["schemas"]["ClientState"] | string;
+            connection?: components["schemas"]["ClientConnection"];
+        };
+        /** @description A VolumeClient in a request. */
+        ReportedClient: {
+            name: components["schemas"]["HostName"];
+            state: components["schemas"]["ClientState"];
+            connection?: components["schemas"]["ReportedConnection"];
+        };
+        /**
+         * @description A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
+         *     Replaced and `evicted` clients are refused.
+         * @enum {string}
+         */
+        ClientState: "writer" | "joining" | "replaced" | "evicted";
+        /** @description A client's connection to the disk. */
+        ClientConnection: {
+            /** @description The client's IP address. */
+            address: string;
+            /**
+             * Format: date-time
+             * @description When the client connected.
+             */
+            since?: string;
+            /** @description Connections with this name keep displacing each other. */
+            contested?: boolean;
+        };
+        /** @description A ClientConnection in a request. */
+        ReportedConnection: {
+            /** @description The client's IP address. */
+            address: string;
+            /** @description Connections with this name keep displacing each other. */
+            contested?: boolean;
+        };
+        /**
+         * @example {
+         *       "action": "evict",
+         *       "client": "h2"
+         *     }
+         */
+        ClientChange: {
+            action: components["schemas"]["ClientAction"];
+            client: components["schemas"]["HostName"];
+        };
+        /**
+         * @description `evict` refuses the client until `admit`. `enter` reserves the volume for it, unless another client has the volume; `takeover` evicts
+         *     that client. `join` makes it the target of a live migration. `release` forgets a client that has stopped. Gateways send `write` for
+         *     the first write of a joining client, and `leave` for a disconnect in order.
+         * @enum {string}
+         */
+        ClientAction: "evict" | "admit" | "enter" | "takeover" | "join" | "release" | "write" | "leave";
+        /** @description How proxies reach the gateway of a published volume. */
+        HostedGateway: {
+            /**
+             * Format: int64
+             * @description In which the gateway has opened the log.
+             */
+            epoch: number;
+            /** @description IP address and port. */
+            address: string;
+            /** @description The SHA-256 of the gateway's TLS key; absent without TLS. */
+            key?: string;
+            /** @description By which the gateway recognizes proxies. */
+            secret: string;
+        };
+        /** @description A HostedGateway in a request. */
+        ReportedGateway: {
+            /**
+             * Format: int64
+             * @description In which the gateway has opened the log.
+             */
+            epoch: number;
+            /** @description IP address and port. */
+            address: string;
+            /** @description The SHA-256 of the gateway's TLS key; absent without TLS. */
+            key?: string;
+            /** @description By which the gateway recognizes proxies. */
+            secret: string;
+        };
+        /**
+         * @description `gateway` is absent until the log is open. With `clients`, the gateway confirms that list, and names its connections.
+         *     A `change` is made only if the list still has the number `known`.
+         * @example {
+         *       "daemon_id": "d1",
+         *       "entry_id": "7c9e6679-7425-40de-944b-e07fc1f90ae7"
+         *     }
+         */
+        PublicationReport: {
+            daemon_id: components["schemas"]["ID"];
+            entry_id: components["schemas"]["UUID"];
+            /** @description From the last answer. It proves the assignment to a restored etcd. */
+            ticket?: string;
+            gateway?: components["schemas"]["ReportedGateway"];
+            clients?: components["schemas"]["ReportedClients"];
+            change?: components["schemas"]["ClientChange"];
+            /**
+             * Format: int64
+             * @description The number of the newest list of clients that the gateway has.
+             */
+            known?: number;
+            /** @description Wait up to 20 seconds for new orders. */
+            wait?: boolean;
+            /** @description The gateway's process has ended. */
+            exited?: boolean;
+            /** @description Why the gateway keeps failing on this agent. */
+            error?: string;
+        };
+        PublicationOrders: {
+            clients: components["schemas"]["VolumeClients"];
+            /** @description For the next report. */
+            ticket: string;
+            /** @description The volume is being unpublished. */
+            stop?: boolean;
+        };
+        /**
+         * @example {
+         *       "proxy": {
+         *         "address": "10.0.0.1:10809",
+         *         "tls": true
+         *       },
+         *       "gateways": 64
+         *     }
+         */
+        ProxyAnnouncement: {
+            proxy: components["schemas"]["ReportedProxy"];
+            /**
+             * Format: int32
+             * @description How many gateways the agent runs at most. 0 moves its gateways to other agents.
+             */
+            gateways: number;
+            /** @description The folders and buckets that its gateways may use. */
+            stores?: string[];
+            /** @description A `version` that the agent has. The server waits up to 20 seconds for another version. */
+            known?: string;
+        };
+        ProxyRoutes: {
+            /** @description Changes with the items. */
+            version: string;
+            /** @description All published volumes; absent if the version is the known one. */
+            items?: components["schemas"]["ProxyRoute"][];
+        };
+        /** @description A published volume, the agent that has to run its gateway, and who may use it. */
+        ProxyRoute: {
+            volume: components["schemas"]["ID"];
+            volume_id: components["schemas"]["UUID"];
+            daemon_id?: components["schemas"]["ID"];
+            entry_id?: components["schemas"]["UUID"];
+            gateway?: components["schemas"]["HostedGateway"];
+            /** @description Of the volume. */
+            owner?: string;
+            /** @description Whose members may use the volume. */
+            groups?: string[];
         };
         /** @description Names a writer that was allowed to change a volume's disk. A gateway refuses its earlier clients if another writer has come between. */
         Tenure: {
@@ -4590,6 +4930,8 @@ export interface components {
          *     | `volume-copies-changed` | a copy of a volume on the cluster's own disks was added or removed, became complete, or lacks something; `detail` names its daemon |
          *     | `volume-renamed` | a volume has another name; `detail` has both |
          *     | `volume-hosts-changed` | a host was added to a volume's empty host list, has joined the list for a live migration, or has left the list |
+         *     | `volume-publication-changed` | a volume was published or unpublished, or another agent runs its gateway |
+         *     | `volume-client-changed` | a client of a published volume has come, has left, or was evicted or admitted |
          *     | `volume-taken-over` | a host has taken a volume from another one |
          *     | `volume-rolled-back` | a volume was rolled back to a snapshot; later writes are lost unless another snapshot has them |
          *     | `log-owner-changed` | a log, or a volume with its log, belongs to another client or to other groups |
@@ -4615,7 +4957,7 @@ export interface components {
          * @example log-taken-over
          * @enum {string}
          */
-        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back";
+        JournalKind: "log-created" | "log-deleted" | "volume-created" | "volume-deleting" | "volume-deleted" | "volume-store-moved" | "volume-log-replaced" | "volume-snapshot-created" | "volume-snapshot-deleted" | "volume-rolled-back" | "volume-resized" | "volume-copies-changed" | "volume-renamed" | "volume-hosts-changed" | "volume-taken-over" | "log-owner-changed" | "log-opened" | "log-taken-over" | "log-recovering" | "log-recovered" | "data-loss-accepted" | "replacement-started" | "replacement-done" | "replacement-abandoned" | "daemon-registered" | "daemon-refused" | "daemon-draining" | "daemon-undrained" | "daemon-deleted" | "daemon-lost" | "operators-paused" | "operators-resumed" | "operator-limits" | "operator-cancelled" | "grant-key-rotated" | "set-adopted" | "etcd-restored" | "daemon-down" | "daemon-up" | "daemon-restarted" | "quorum-lost" | "quorum-back" | "gateway-lost" | "gateway-back" | "store-failing" | "store-back" | "volume-publication-changed" | "volume-client-changed";
         /**
          * @description An event that operators may need to look up later. The control plane makes no decisions by the journal. Repeated
          *     refusals of the same client share one entry, which counts them.
@@ -4885,7 +5227,7 @@ export interface components {
             store_lag_seconds?: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */
@@ -7176,6 +7518,239 @@ export interface operations {
                     "application/problem+json": components["schemas"]["Problem"];
                 };
             };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    publishVolume: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PublishRequest"];
+            };
+        };
+        responses: {
+            /** @description The volume is published. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Publication"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The volume is in use, no agent can run its gateway, or an API server is older than 0.9.0. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    unpublishVolume: {
+        parameters: {
+            query?: {
+                /** @description Evict the clients. */
+                force?: boolean;
+            };
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The volume is not published. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The volume has clients. Or the gateway is still stopping (gateway-silent); then repeat the request. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    reportPublication: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PublicationReport"];
+            };
+        };
+        responses: {
+            /** @description What the gateway has to obey. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PublicationOrders"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The caller is no longer the gateway (other-host), or has to repeat the request. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    getVolumeClients: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The clients. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VolumeClients"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    changeVolumeClient: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description A volume's `volume_id` or its name.
+                 * @example v1
+                 */
+                volume: components["parameters"]["VolumeRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ClientChange"];
+            };
+        };
+        responses: {
+            /** @description The change is in effect. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["VolumeClients"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
+            /** @description The volume is not published, or its other clients do not allow the change (other-host). Or the change is recorded, but no gateway has confirmed it yet (gateway-silent); then repeat the request. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            503: components["responses"]["Unavailable"];
+            default: components["responses"]["Other"];
+        };
+    };
+    announceProxy: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /**
+                 * @description The daemon.
+                 * @example d1
+                 */
+                daemon_id: components["parameters"]["DaemonRef"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["ProxyAnnouncement"];
+            };
+        };
+        responses: {
+            /** @description The published volumes. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ProxyRoutes"];
+                };
+            };
+            400: components["responses"]["BadRequest"];
+            404: components["responses"]["NotFound"];
             503: components["responses"]["Unavailable"];
             default: components["responses"]["Other"];
         };

@@ -54,6 +54,7 @@
 //	volumenames/<name>             VolumeNameRecord       the volume's
 //	blocksizes/<volume>            BlockSizeRecord        the volume's
 //	volumereports/<volume>         VolumeReportRecord     the volume's
+//	proxies/<daemon>               ProxyRecord            the daemon's lease
 //	hosts/<volume>                 HostsRecord            the volume's
 //	gateways/<volume>/<entry>      GatewayRecord          one minute
 //	snapshots/<volume>             SnapshotsRecord        the volume's

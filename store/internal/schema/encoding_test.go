@@ -42,6 +42,7 @@ func TestStoredBytes(t *testing.T) {
 		sample[SnapshotsRecord](t, PrefixSnapshots),
 		sample[SnapshotChangesRecord](t, PrefixSnapshotChanges),
 		sample[SnapshotTaskRecord](t, SnapshotTaskKey("volume", "task")),
+		sample[ProxyRecord](t, PrefixProxies+"daemon"),
 		sample[TransferRecord](t, PrefixTransfers+"transfer"),
 		sample[CloneRecord](t, CloneKey("volume", "clone")),
 		sample[RetiredRecord](t, PrefixRetired),

@@ -1,6 +1,9 @@
 package schema
 
-import "github.com/gravenio/graven/volume/hostlist"
+import (
+	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/volume/hostlist"
+)
 
 // HostsRecord is a volume's list of hosts. A list of an earlier cluster generation is ignored,
 // because the guest may have migrated since.
@@ -8,6 +11,10 @@ type HostsRecord struct {
 	Header
 	Generation uint64 `json:"life"`
 	hostlist.List
+	// Publication is nil unless the volume is published. Its gateway is then the only entry of the list.
+	Publication *Publication `json:"publication,omitempty"`
+	// Roster outlasts the publication, so that evicted clients stay refused.
+	Roster roster.Roster `json:"roster,omitzero"`
 }
 
 // InGeneration returns the list if it belongs to this cluster generation, and otherwise an empty

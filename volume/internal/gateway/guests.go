@@ -23,6 +23,9 @@ import (
 // It leaves a volume that a gateway serves to the command, which names that gateway; predecessor is the ID of a
 // writer that has crashed with its lease, or "".
 func (c *Cluster) NoGuest(v *openapi.Volume, predecessor string) error {
+	if v.Publication != nil {
+		return errPublished(v)
+	}
 	if c.Owner != nil || v.State == openapi.VolumeDeleting || hasGateway(v, predecessor) {
 		return nil
 	}
@@ -54,7 +57,7 @@ func (c *Cluster) Unused(v *openapi.Volume) error {
 
 // servesGuests reports whether NoGuest leaves the volume's guests unchecked because of a gateway.
 func (c *Cluster) servesGuests(v *openapi.Volume, predecessor string) bool {
-	return c.Owner == nil && v.State != openapi.VolumeDeleting && hasGateway(v, predecessor) && len(v.Hosts) > 0 // only a listed host has guests
+	return c.Owner == nil && v.Publication == nil && v.State != openapi.VolumeDeleting && hasGateway(v, predecessor) && len(v.Hosts) > 0 // only a listed host has guests
 }
 
 func hasGateway(v *openapi.Volume, predecessor string) bool {
@@ -158,4 +161,8 @@ func WasKilledHere(v *openapi.Volume) bool {
 	}
 	r, err := socket.ReadRecord(path)
 	return err == nil && r.WriterID == w.WriterID && errors.Is(syscall.Kill(int(w.PID), 0), syscall.ESRCH)
+}
+
+func errPublished(v *openapi.Volume) error {
+	return fault.WithHint(InUsef("volume %s is published", v.Name), "stop its clients, and run `graven volume unpublish %s`", v.Name)
 }

@@ -100,7 +100,7 @@ func (c recordedOpen) Open(ctx context.Context, r replog.OpenRequest) (replog.Gr
 	if err != nil {
 		return grant, err
 	}
-	if c.g.o.Mode == serve {
+	if c.g.o.Mode == serve && c.g.o.server.Disk != nil {
 		c.g.o.server.Disk.Granted(grant.Term.Epoch)
 	}
 	if err := c.g.lock.Update(c.g.Record.VolumeID, func(r *socket.Record) { r.WriterID = grant.Writer }); err != nil {

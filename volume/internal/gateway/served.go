@@ -25,7 +25,16 @@ type servedVolume struct {
 }
 
 // open opens the volume with a new Gateway, each time that the volume comes to this host.
-func (s *Server) open(ctx context.Context, as serving.Opening) (_ serving.Volume, err error) {
+func (s *Server) open(ctx context.Context, as serving.Opening) (serving.Volume, error) {
+	v, err := s.openServed(ctx, as, s.Disk.Reconnect)
+	if err != nil {
+		return nil, err // and not a nil *servedVolume
+	}
+	return v, nil
+}
+
+// openServed calls reconnect when clients have to learn a new size.
+func (s *Server) openServed(ctx context.Context, as serving.Opening, reconnect func()) (_ *servedVolume, err error) {
 	g := &Gateway{Cluster: s.c, o: Options{Mode: serve, server: s, opening: as}, lock: s.at.lock}
 	if g.Record, err = s.c.findUsable(ctx, s.record.VolumeID); err != nil {
 		return nil, err
@@ -46,7 +55,7 @@ func (s *Server) open(ctx context.Context, as serving.Opening) (_ serving.Volume
 	if err != nil {
 		return nil, err
 	}
-	g.Snapshots.Reconnecting(s.Disk.Reconnect)
+	g.Snapshots.Reconnecting(reconnect)
 	if g.monitor != nil {
 		g.monitor.Opened(g.Volume.Stats, g.Copying, g.writer)
 	}
@@ -83,11 +92,14 @@ func (s *servedVolume) Confirm(ctx context.Context) error {
 
 // Listen implements serving.Volume.
 func (s *servedVolume) Listen() (net.Listener, error) {
-	var daemons []string
+	return s.g.o.server.o.Migration.Listen(s.daemonAddresses())
+}
+
+func (s *servedVolume) daemonAddresses() (daemons []string) {
 	for _, r := range s.g.writer.Grant().Replicas {
 		daemons = append(daemons, r.Address)
 	}
-	return s.g.o.server.o.Migration.Listen(daemons)
+	return daemons
 }
 
 // Final implements serving.Volume.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/ports"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/openapi"
@@ -45,8 +46,8 @@ type ServerOptions struct {
 
 // Server serves a volume over NBD. It opens the volume whenever the volume comes to this host.
 type Server struct {
-	Disk  *serving.Gateway
-	Place serving.Place // where the volume was at the start
+	Disk  *serving.Gateway // nil for a published volume
+	Place serving.Place    // where the volume was at the start
 
 	c         *Cluster
 	o         ServerOptions
@@ -62,6 +63,9 @@ func (c *Cluster) Start(ctx context.Context, name string, o ServerOptions) (_ *S
 	s := &Server{c: c, o: o}
 	if s.record, err = c.findUsable(ctx, name); err != nil {
 		return nil, errors.Join(err, noteGone(err, o.Socket, name))
+	}
+	if s.record.Publication != nil {
+		return nil, fault.Mark(errPublished(&s.record), ErrPublished)
 	}
 	key, err := tcp.NewKey()
 	if err != nil {

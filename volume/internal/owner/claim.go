@@ -62,26 +62,13 @@ func claim(ctx context.Context, api *openapi.ClientWithResponses, r *openapi.Cla
 		return nil, err
 	}
 	c := &Claim{
-		Job: got.Job, API: withHeader(api, got.Job.JobID+"."+r.ClaimID),
+		Job: got.Job, API: apicall.WithHeader(api, "Graven-Job", got.Job.JobID+"."+r.ClaimID),
 		plain: api, id: r.ClaimID, every: time.Duration(max(1, got.RenewEverySeconds)) * time.Second,
 	}
 	if got.SecondsLeft != nil {
 		c.Deadline = time.Now().Add(time.Duration(*got.SecondsLeft) * time.Second)
 	}
 	return c, nil
-}
-
-// withHeader returns a client that names a claim. Only the generated client can have claimed a job.
-func withHeader(api *openapi.ClientWithResponses, claim string) *openapi.ClientWithResponses {
-	var with openapi.Client
-	if plain, ok := api.ClientInterface.(*openapi.Client); ok {
-		with = *plain
-	}
-	with.RequestEditors = append(slices.Clone(with.RequestEditors), func(_ context.Context, r *http.Request) error {
-		r.Header.Set("Graven-Job", claim)
-		return nil
-	})
-	return &openapi.ClientWithResponses{ClientInterface: &with}
 }
 
 // One claims the job that r names, and does it. It returns the job as the server has it afterwards,

@@ -1,6 +1,7 @@
 package servicecmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -26,6 +27,7 @@ type AgentFlags struct {
 	Pool, recovered, scrubRate, createRate                              ui.Size
 	Store                                                               StoreDiskFlags
 	jobs                                                                jobFlags
+	nbd                                                                 nbdFlags
 	ttl, scrubEvery                                                     time.Duration
 	spin                                                                ui.SpinFlags
 	RDMA                                                                RDMAFlags
@@ -58,6 +60,7 @@ func (fl *AgentFlags) Register(f *pflag.FlagSet) {
 	f.Var(&fl.createRate, "create-rate", "write rate of a new log's replica until a writer needs it, in bytes a second")
 	fl.Store.register(f)
 	fl.jobs.register(f)
+	fl.nbd.register(f)
 	ui.DurationVar(f, &fl.ttl, "ttl", 0, "lease to request, in whole seconds (default the server's)")
 	f.StringVar(&fl.Metrics, "metrics-listen", "", "`HOST:PORT` to serve /metrics and /healthz on (default none)")
 	f.StringVar(&fl.RDMA.Addr, "rdma-addr", "", "IP `ADDRESS` of the network card for RDMA (default the card that receives the connection)")
@@ -86,7 +89,10 @@ prepared once, with ` + "`graven store format`" + `. If the disk fails or is not
 later, the agent still serves its pool.
 
 The agent does the jobs of volumes that no gateway serves, such as snapshots,
-clones and rollbacks. It uses a folder or a bucket only if --job-store names it.`,
+clones and rollbacks. It uses a folder or a bucket only if --job-store names it.
+
+With --nbd-listen, the agent accepts NBD clients of all published volumes, and
+runs the gateways of some of them.`,
 		Example: `  graven agent --id d1 --dir /var/lib/graven --listen 10.0.0.1:7071 \
     --api http://10.0.0.9:7070 --label host=h1 --label zone=z1
   graven agent --id d2 --dir /var/lib/graven --listen 10.0.0.2:7071 \
@@ -225,7 +231,8 @@ func (fl *AgentFlags) Options(a *ui.App) (agent.Options, error) {
 	if !fl.Sized {
 		o.PoolSize = 0 // the default is for new pools only
 	}
-	return o, fl.secure(a, &o)
+	o.Publish, err = fl.publisher(a, log)
+	return o, cmp.Or(err, fl.secure(a, &o))
 }
 
 // checkExposed refuses addresses at which other machines could connect without authentication.

@@ -42,7 +42,7 @@ func (d *dev) agentArgs(id string) []string {
 	args := []string{
 		"agent", "--id", id, "--dir", d.folder.pool(id), "--store-dir", d.folder.storeDisk(id), "--listen", "127.0.0.1:0", "--api", d.url,
 		"--label", "host=" + id, "--label", "zone=z" + n,
-		"--media", d.media, "--ttl", d.ttl.String(),
+		"--media", d.media, "--ttl", d.ttl.String(), "--nbd-listen", "127.0.0.1:0",
 	}
 	if d.daemons == 1 {
 		args = append(args, "--job-store", d.folder.volumesDir())

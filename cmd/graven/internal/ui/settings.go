@@ -123,7 +123,7 @@ func boolText(text string) string {
 // the CSI driver.
 func RunsForLong(cmd *cobra.Command) bool {
 	return cmd.Name() == "serve" || cmd.HasParent() && cmd.Parent().Name() == "csi" ||
-		cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev"}, cmd.Name())
+		cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev", HostedGateway}, cmd.Name())
 }
 
 // SettingNames are the flags of any command that are settings.

@@ -3,6 +3,7 @@ package volumecmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -82,6 +83,7 @@ volume is deleted; if the command is killed, repeat it.`,
 	ui.FormerFlag(f, "capacity", "log-capacity")
 	r.Register(f)
 	transport.Register(f, verbs.Auto)
+	shared := f.Bool("shared", false, "publish the volume for many writers at once, such as the nodes of a cluster file system")
 	var job jobFlags
 	job.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -93,6 +95,8 @@ volume is deleted; if the command is killed, repeat it.`,
 		}
 		var err error
 		switch o.Placement = r.Placement(); {
+		case *shared && job.noWait:
+			err = fault.Invalidf("--no-wait can't be combined with --shared: run `graven volume set --shared` after the job")
 		case isImage(from) && job.noWait:
 			err = fault.Invalidf("--no-wait can't be combined with an image: this command reads the image")
 		case isImage(from):
@@ -112,7 +116,7 @@ volume is deleted; if the command is killed, repeat it.`,
 			}
 			return r.Explain(job.leave(cmd.Context(), a, request))
 		}
-		return r.Explain(create(cmd.Context(), a, transport, args[0], o))
+		return r.Explain(create(cmd.Context(), a, transport, args[0], o, *shared))
 	}
 	return cmd
 }
@@ -156,7 +160,7 @@ func isImage(from string) bool {
 }
 
 // create creates a volume, and prints it. The warnings come last, where the user sees them.
-func create(ctx context.Context, a *ui.App, transport ui.TransportFlags, name string, o manage.CreateOptions) error {
+func create(ctx context.Context, a *ui.App, transport ui.TransportFlags, name string, o manage.CreateOptions, shared bool) error {
 	m, err := a.Volumes(transport)
 	if err != nil {
 		return err
@@ -178,6 +182,14 @@ func create(ctx context.Context, a *ui.App, transport ui.TransportFlags, name st
 		return err
 	}
 	v := &r.Record
+	if shared {
+		if err := share(ctx, m, v, &shared); err != nil {
+			return fault.WithHint(err, "the volume was created; `graven volume set %s --shared` completes this command", v.Name)
+		}
+		if r.JSON, err = json.Marshal(v); err != nil {
+			return err
+		}
+	}
 	if err := a.Show(r.JSON, func(t *ui.Table) { volumeDetails(t, v) }); err != nil {
 		return err
 	}

@@ -14,6 +14,10 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
+const onPublished = `
+
+On a published volume, the command acts on the client that --hostname names.`
+
 func newTakeover(a *ui.App) *cobra.Command {
 	var host string
 	var ifFree bool
@@ -26,7 +30,7 @@ here, unless it is already waiting.
 
 Use it when the volume's host is lost. A guest that still runs there gets I/O
 errors from then on, so it can't damage the disk, even if its host comes back.
-To move a running guest, use ` + "`graven volume join`.",
+To move a running guest, use ` + "`graven volume join`." + onPublished,
 		Example: `  graven volume takeover v1
   graven volume takeover v1 --if-free  # before an ordinary start of its guest`,
 		Args: ui.Exactly("NAME"),
@@ -54,7 +58,7 @@ migrate the guest.
 The target's gateway reads through the source's gateway. The guest's first write
 on this host brings the volume here, and the other host can't write from then
 on. Afterwards, stop the gateway on the host that the guest is not on, and run
-` + "`graven volume release`" + ` there, whether the migration has succeeded or not.`,
+` + "`graven volume release`" + ` there, whether the migration has succeeded or not.` + onPublished,
 		Example: `  graven volume join v1`,
 		Args:    ui.Exactly("NAME"),
 	}
@@ -95,7 +99,7 @@ rename or delete its volume.
 
 A script that may run late should pass --entry with the ID that
 ` + "`graven volume join`" + ` or ` + "`graven volume takeover`" + ` has printed. The command then
-does nothing if the volume has returned to this host in the meantime.`,
+does nothing if the volume has returned to this host in the meantime.` + onPublished,
 		Example: `  graven volume release v1
   graven volume release v1 --hostname h2  # for another host`,
 		Args: ui.Exactly("NAME"),
@@ -128,15 +132,20 @@ does nothing if the volume has returned to this host in the meantime.`,
 
 // hostsResult is what the commands for a volume's hosts print.
 type hostsResult struct {
-	Volume  string               `json:"volume"`
-	Host    string               `json:"host"`
-	EntryID string               `json:"entry_id,omitempty"` // that was added or removed
-	Hosts   []openapi.VolumeHost `json:"hosts"`
+	Volume  string                 `json:"volume"`
+	Host    string                 `json:"host"`
+	EntryID string                 `json:"entry_id,omitempty"` // that was added or removed
+	Hosts   []openapi.VolumeHost   `json:"hosts"`
+	Clients *openapi.VolumeClients `json:"clients,omitempty"`
 }
 
 func showHosts(a *ui.App, r *manage.HostsResult) error {
-	return a.ShowValue(hostsResult{r.Volume, r.Host, r.EntryID, r.Hosts}, func(t *ui.Table) {
+	return a.ShowValue(hostsResult{r.Volume, r.Host, r.EntryID, r.Hosts, r.Clients}, func(t *ui.Table) {
 		t.Row("volume", r.Volume)
+		if r.Clients != nil {
+			t.Row("clients", clientsText(r.Clients))
+			return
+		}
 		t.Row("host", listedText(r.Hosts))
 		if r.EntryID != "" {
 			t.Row("entry", r.EntryID)

@@ -157,6 +157,8 @@ func sayReady(a *ui.App, s manage.Served) error {
 	defer ui.NotifyReady()
 	state, more := "serving", ""
 	switch {
+	case s.Published:
+		more = "It is published, so this host is a client of an agent's gateway. One program at a time can use the disk here."
 	case s.Joined:
 		state, more = "joined", fmt.Sprintf("It is being migrated from host %s. The first write here brings it to this host.", s.Host)
 	case !s.Open && s.Host != "":

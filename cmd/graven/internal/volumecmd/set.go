@@ -53,13 +53,14 @@ delete the volume. Only its owner and admins may change them.`,
 	cmd.Flags().Var(&copies, "copies", "copies on the daemons' disks, 2 or 3")
 	cmd.Flags().Var(&locality, "locality", "whether a copy moves to the host on which the volume has been served for an hour")
 	fl.Register(cmd.Flags())
+	shared := sharedFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		owner, err := fl.Request(cmd.Flags())
 		if err != nil {
 			return err
 		}
-		if store == "" && owner == nil && block == 0 && copies == 0 && locality.on == nil {
-			return fault.Invalidf("--copies, --locality, --block-size, --store, --owner or --group is missing: say what to change")
+		if store == "" && owner == nil && block == 0 && copies == 0 && locality.on == nil && shared() == nil {
+			return fault.Invalidf("--shared, --copies, --locality, --block-size, --store, --owner or --group is missing: say what to change")
 		}
 		m, err := a.Volumes(ui.TransportFlags{})
 		if err != nil {
@@ -67,6 +68,9 @@ delete the volume. Only its owner and admins may change them.`,
 		}
 		o := manage.SetOptions{Store: store, BlockSize: int32(block), Copies: int32(copies), Locality: locality.on, Owner: owner}
 		r, err := m.Set(cmd.Context(), args[0], o)
+		if err == nil {
+			err = share(cmd.Context(), m, &r.Record, shared())
+		}
 		if err != nil {
 			return err
 		}
@@ -78,6 +82,9 @@ delete the volume. Only its owner and admins may change them.`,
 func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 	result := map[string]any{
 		"volume": v.Name, "store": v.Stores[0], "owner": v.Log.Owner, "groups": v.Log.Groups, "block_size_bytes": cmp.Or(v.BlockSizeBytes, apicall.FormerBlockSize),
+	}
+	if v.Clients != nil {
+		result["shared"] = v.Clients.Shared
 	}
 	if v.WantedCopies != 0 {
 		result["wanted_copies"], result["no_locality"] = v.WantedCopies, v.NoLocality
@@ -94,6 +101,7 @@ func showSet(a *ui.App, v *openapi.Volume, o *manage.SetOptions) error {
 		if o.Locality != nil {
 			t.Row("locality", (&onOff{o.Locality}).String())
 		}
+		publicationRows(t, v)
 		if v.Log.Owner != "" {
 			t.Row("owner", ui.OwnerText(&v.Log))
 		}

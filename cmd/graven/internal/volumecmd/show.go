@@ -63,7 +63,8 @@ func volumeDetails(t *ui.Table, v *openapi.Volume) {
 	if r := v.Report; r != nil {
 		t.Row("used", words.Size(r.UsedBytes))
 	}
-	if len(v.Hosts) > 0 {
+	publicationRows(t, v)
+	if len(v.Hosts) > 0 && v.Publication == nil {
 		t.Row("host", listedText(v.Hosts))
 	}
 	if w := v.Log.Writer; w != nil {

@@ -1,0 +1,20 @@
+package ui
+
+import "os"
+
+// HostedGateway is the command with which an agent runs the gateway of a published volume.
+const HostedGateway = "hosted-gateway"
+
+// ForChild returns the flags and the environment with which another process of this program reaches the API as this one does, without its other settings.
+func (a *App) ForChild() (args, env []string) {
+	for _, f := range [][2]string{{"api", a.Endpoints}, {"tls-ca", a.Files.CA}, {"tls-cert", a.Files.Cert}, {"tls-key", a.Files.Key}, {"token-file", a.tokenFile}} {
+		if f[1] != "" {
+			args = append(args, "--"+f[0]+"="+f[1])
+		}
+	}
+	env = WithoutSettings(os.Environ())
+	if token, ok := os.LookupEnv(tokenVariable); ok {
+		env = append(env, tokenVariable+"="+token)
+	}
+	return args, env
+}

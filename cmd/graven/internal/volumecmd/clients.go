@@ -1,0 +1,123 @@
+package volumecmd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+func newClients(a *ui.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "clients NAME",
+		Short: "List the clients of a published volume",
+		Long: `List the machines that use a published volume, and those that it refuses.
+
+A client has the name in its certificate, or without TLS its IP address. A host
+that runs ` + "`graven volume serve`" + ` has its host name.`,
+		Example: `  graven volume clients v1`,
+		Args:    ui.Exactly("NAME"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := a.Client()
+			if err != nil {
+				return err
+			}
+			all, err := findClients(cmd.Context(), api, args[0])
+			if err != nil {
+				return err
+			}
+			return showClients(a, all)
+		},
+	}
+}
+
+func showClients(a *ui.App, all *openapi.VolumeClients) error {
+	return a.ShowValue(all, func(t *ui.Table) {
+		t.Row("CLIENT", "STATE", "ADDRESS", "CONNECTED SINCE")
+		for _, c := range all.Items {
+			if at := c.Connection; at != nil {
+				t.Row(c.Name, c.State, at.Address, t.Stamp(at.Since))
+			} else {
+				t.Row(c.Name, c.State, "-", "-")
+			}
+		}
+	})
+}
+
+func clientsText(all *openapi.VolumeClients) string {
+	texts := make([]string, len(all.Items))
+	for i, c := range all.Items {
+		switch texts[i] = c.Name; {
+		case c.State != openapi.ClientWriter:
+			texts[i] += " (" + string(c.State) + ")"
+		case c.Connection == nil:
+			texts[i] += " (not connected)"
+		}
+	}
+	return cmp.Or(strings.Join(texts, ", "), "none")
+}
+
+func onClient(a *ui.App, action openapi.ClientAction, cmd *cobra.Command) *cobra.Command {
+	cmd.Args = ui.Exactly("NAME", "CLIENT")
+	return withTimeout(a, cmd, func(ctx context.Context, m *manage.Manager, args []string) error {
+		client := strings.TrimSpace(args[1])
+		if client == "" {
+			return fault.Invalidf("CLIENT is empty: `graven volume clients %s` lists the names", args[0])
+		}
+		v, err := m.Find(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		if v.Clients != nil && !slices.ContainsFunc(v.Clients.Items, func(c openapi.VolumeClient) bool { return c.Name == client }) {
+			ui.Note(a.Err, "warning: volume %s has no client %q; its clients: %s", v.Name, client, clientsText(v.Clients))
+		}
+		all, err := m.ChangeClient(ctx, v.VolumeID, action, client)
+		if err != nil {
+			return err
+		}
+		return showClients(a, all)
+	})
+}
+
+func newEvict(a *ui.App) *cobra.Command {
+	return onClient(a, openapi.ClientEvict, &cobra.Command{
+		Use:   "evict NAME CLIENT",
+		Short: "Refuse a client of a published volume",
+		Long: `Fence a client. When the command has succeeded, none of that client's requests
+takes effect any more, wherever they wait. The client gets I/O errors, and is
+refused until ` + "`graven volume admit`" + `. The command waits for the volume's gateway.`,
+		Example: `  graven volume evict v1 h2`,
+	})
+}
+
+func newAdmit(a *ui.App) *cobra.Command {
+	return onClient(a, openapi.ClientAdmit, &cobra.Command{
+		Use:   "admit NAME CLIENT",
+		Short: "Let an evicted client use a volume again",
+		Long: `End a client's eviction. First restart that machine, or stop the guest that has
+used the volume there: it would otherwise reconnect, and write outdated data.`,
+		Example: `  graven volume admit v1 h2`,
+	})
+}
+
+func findClients(ctx context.Context, api *openapi.ClientWithResponses, name string) (*openapi.VolumeClients, error) {
+	v, err := apicall.FindVolume(ctx, api, name)
+	if err != nil {
+		return nil, err
+	}
+	rsp, err := apicall.Checked(apiclient.VolumeOps(api).GetVolumeClientsWithResponse(ctx, v.VolumeID))
+	if err != nil {
+		return nil, apicall.OlderServer(err)
+	}
+	all, err := apicall.Decoded[openapi.VolumeClients](rsp.Body)
+	return &all, err
+}

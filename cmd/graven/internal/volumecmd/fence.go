@@ -1,0 +1,113 @@
+package volumecmd
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// fenceMetadata describes the fence agent to Pacemaker.
+//
+//go:embed fence.xml
+var fenceMetadata string
+
+const maxFenceInput = 64 << 10
+
+// NewFence returns the hidden command behind fence_graven, the fence agent for Pacemaker.
+func NewFence(a *ui.App) *cobra.Command {
+	return &cobra.Command{
+		Use:    "fence-agent",
+		Short:  "Evict or admit a node, as Pacemaker asks on the standard input",
+		Hidden: true,
+		Args:   ui.Exactly(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			text, err := io.ReadAll(io.LimitReader(a.In, maxFenceInput))
+			if err != nil {
+				return err
+			}
+			return parseFence(string(text)).run(cmd.Context(), a)
+		},
+	}
+}
+
+type fenceRequest struct {
+	action, node string
+	volumes      []string
+}
+
+// parseFence reads lines of NAME=VALUE. Pacemaker sends further names.
+func parseFence(text string) fenceRequest {
+	given := map[string]string{}
+	for line := range strings.Lines(text) {
+		name, value, _ := strings.Cut(line, "=")
+		given[strings.TrimSpace(name)] = strings.Trim(strings.TrimSpace(value), `"`)
+	}
+	volumes := strings.FieldsFunc(given["volumes"], func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+	return fenceRequest{strings.ToLower(given["action"]), cmp.Or(given["plug"], given["port"], given["nodename"]), volumes}
+}
+
+// run prints "Status: OFF" for an evicted node, which fence_graven turns into the exit status 2.
+func (r fenceRequest) run(ctx context.Context, a *ui.App) error {
+	onNode := slices.Contains([]string{"off", "on", "status"}, r.action)
+	switch {
+	case r.action == "metadata":
+		_, err := io.WriteString(a.Out, fenceMetadata)
+		return err
+	case !onNode && r.action != "monitor" && r.action != "validate-all":
+		return fault.Invalidf("action is %q: must be off, on, status, monitor, validate-all or metadata", r.action)
+	case len(r.volumes) == 0:
+		return fault.Invalidf("volumes is missing: name the shared volumes, such as volumes=v1,v2")
+	case onNode && r.node == "":
+		return fault.Invalidf("plug is missing: name the node as `graven volume clients` does")
+	case r.action == "validate-all":
+		return nil
+	}
+	m, err := a.Volumes(ui.TransportFlags{})
+	if err != nil {
+		return err
+	}
+	status := "OFF"
+	for _, name := range r.volumes {
+		evicted, err := r.runOn(ctx, m, name)
+		if err != nil {
+			return err
+		}
+		if !evicted {
+			status = "ON"
+		}
+	}
+	if r.action == "status" {
+		_, err = fmt.Fprintln(a.Out, "Status:", status)
+	}
+	return err
+}
+
+func (r fenceRequest) runOn(ctx context.Context, m *manage.Manager, name string) (evicted bool, _ error) {
+	v, err := m.Find(ctx, name)
+	switch {
+	case err != nil:
+		return false, err
+	case v.Publication == nil || v.Clients == nil:
+		return false, fault.WithHint(fmt.Errorf("volume %s is not published, so no node can be fenced from it", name), "run `graven volume publish %s --shared`", name)
+	}
+	evicted = slices.ContainsFunc(v.Clients.Items, func(c openapi.VolumeClient) bool { return c.Name == r.node && c.State == openapi.ClientEvicted })
+	switch {
+	case r.action == "off", r.action == "status" && evicted: // the record is no proof until the gateway has confirmed it
+		_, err = m.ChangeClient(ctx, v.VolumeID, openapi.ClientEvict, r.node)
+	case r.action == "on":
+		_, err = m.ChangeClient(ctx, v.VolumeID, openapi.ClientAdmit, r.node)
+	}
+	return evicted, err
+}

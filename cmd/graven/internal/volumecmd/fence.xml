@@ -1,0 +1,27 @@
+<?xml version="1.0"?>
+<resource-agent name="fence_graven" shortdesc="Fence agent for Graven's shared volumes">
+  <longdesc>fence_graven evicts a node from published volumes. After that, none of the node's writes takes effect. It needs unfencing.</longdesc>
+  <vendor-url>https://github.com/gravenio/graven</vendor-url>
+  <parameters>
+    <parameter name="action" unique="0" required="0">
+      <content type="string"/>
+      <shortdesc lang="en">Fencing action</shortdesc>
+    </parameter>
+    <parameter name="volumes" unique="0" required="1">
+      <content type="string"/>
+      <shortdesc lang="en">Names of the volumes, separated by commas</shortdesc>
+    </parameter>
+    <parameter name="plug" unique="0" required="0">
+      <content type="string"/>
+      <shortdesc lang="en">The node's name as a client of the volumes</shortdesc>
+    </parameter>
+  </parameters>
+  <actions>
+    <action name="on" on_target="1" automatic="1"/>
+    <action name="off"/>
+    <action name="status"/>
+    <action name="monitor"/>
+    <action name="metadata"/>
+    <action name="validate-all"/>
+  </actions>
+</resource-agent>

@@ -1,0 +1,22 @@
+package apicall
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/gravenio/graven/openapi"
+)
+
+// WithHeader returns a client that adds a header to each request. api must be the generated client.
+func WithHeader(api *openapi.ClientWithResponses, name, value string) *openapi.ClientWithResponses {
+	var with openapi.Client
+	if plain, ok := api.ClientInterface.(*openapi.Client); ok {
+		with = *plain
+	}
+	with.RequestEditors = append(slices.Clone(with.RequestEditors), func(_ context.Context, r *http.Request) error {
+		r.Header.Set(name, value)
+		return nil
+	})
+	return &openapi.ClientWithResponses{ClientInterface: &with}
+}

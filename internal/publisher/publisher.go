@@ -1,0 +1,127 @@
+package publisher
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/nbdproxy"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+)
+
+const (
+	pollTime     = 30 * time.Second // a server holds a request for 20 s
+	retryPause   = 250 * time.Millisecond
+	longestPause = 2 * time.Second
+	// leaveTime is how long an agent that stops tries to give its gateways to other agents.
+	leaveTime = time.Second
+)
+
+// Assignment is the order to run a volume's gateway.
+type Assignment struct {
+	VolumeID, EntryID string
+	Socket            string // on which the gateway listens for this agent's proxy
+}
+
+// Options configure [Run].
+type Options struct {
+	API      *openapi.ClientWithResponses
+	DaemonID string
+	Listener net.Listener
+	Announce openapi.ProxyAnnouncement
+	// TLS is nil in a cluster without TLS.
+	TLS *identity.TLS
+	// Gateway runs a gateway until that exits, or ctx ends.
+	Gateway func(ctx context.Context, a Assignment) error
+	Logger  *slog.Logger
+}
+
+// Run works until ctx ends, and closes the listener.
+func Run(ctx context.Context, o Options) (err error) {
+	defer o.Listener.Close()
+	sockets, err := os.MkdirTemp("", "graven-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(sockets)) }()
+	r := newRoutes(o.DaemonID, sockets)
+	proxy := nbdproxy.Options{Volumes: r, Logger: o.Logger}
+	if o.TLS != nil {
+		if proxy.TLS, err = o.TLS.Server(tls.RequestClientCert); err != nil {
+			return err
+		}
+		proxy.Identify = o.identify
+	}
+	g := &gateways{Options: &o, routes: r, running: map[string]bool{}}
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer g.all.Wait()
+	defer stop()
+	defer wait.Background(serving, func(ctx context.Context) { nbdproxy.Serve(ctx, o.Listener, proxy) })()
+	o.follow(ctx, func(all []openapi.ProxyRoute) {
+		r.set(all)
+		g.start(serving, all)
+	})
+	o.leave(serving)
+	return nil
+}
+
+func (o *Options) identify(conn *tls.ConnectionState) (identity.Principal, error) {
+	if len(conn.PeerCertificates) == 0 {
+		return identity.Principal{}, errors.New("the client has sent no certificate of this cluster: `graven ca issue` makes one")
+	}
+	p, err := o.TLS.Verify(conn.PeerCertificates)
+	if err != nil {
+		return p, errors.New(strings.TrimPrefix(err.Error(), "identity: "))
+	}
+	return p, nil
+}
+
+func (o *Options) announce(ctx context.Context, a openapi.ProxyAnnouncement) (openapi.ProxyRoutes, error) {
+	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).AnnounceProxyWithResponse(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), o.DaemonID, a))
+	if err != nil {
+		return openapi.ProxyRoutes{}, err
+	}
+	return apicall.Decoded[openapi.ProxyRoutes](rsp.Body)
+}
+
+// follow calls changed with each new version of the routes, until ctx ends.
+func (o *Options) follow(ctx context.Context, changed func([]openapi.ProxyRoute)) {
+	a, warnings := o.Announce, rate.Sometimes{Interval: 10 * time.Minute}
+	for pause := retryPause; ctx.Err() == nil; {
+		begun := time.Now()
+		now, err := o.announce(ctx, a)
+		if err == nil && now.Version != a.Known {
+			a.Known, pause = now.Version, retryPause
+			changed(now.Items)
+			continue
+		}
+		if err != nil && pause == longestPause {
+			warnings.Do(func() {
+				o.Logger.Warn("the published volumes are not known; API servers need 0.9.0 for them; retrying", "err", err)
+			})
+		}
+		_ = wait.Sleep(ctx, pause-time.Since(begun)) // a server that stops answers at once
+		if pause = min(2*pause, longestPause); err == nil {
+			pause = retryPause
+		}
+	}
+}
+
+func (o *Options) leave(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, leaveTime)
+	defer cancel()
+	if _, err := o.announce(ctx, openapi.ProxyAnnouncement{Proxy: o.Announce.Proxy}); err != nil {
+		o.Logger.Debug("other agents get this agent's gateways when its lease has ended", "err", err)
+	}
+}

@@ -1,0 +1,16 @@
+// Package roster decides which clients may use a published volume.
+//
+// # What it promises
+//
+// A volume that is not shared has at most one writer, and during a live migration one joining client, which only reads.
+// A client stays listed until it disconnects in order or an operator removes it, so an outage never gives its disk to another client.
+// A client that has lost the disk is refused until an operator names it again.
+//
+// # What it assumes
+//
+// The caller stores each result only if the roster is still the one that it has passed.
+//
+// # Concurrency
+//
+// No function changes its arguments.
+package roster

@@ -1,0 +1,211 @@
+package roster
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Limits of a roster.
+const (
+	MaxClients = 128
+	MaxName    = 255 // bytes
+)
+
+// State says what a client may do.
+type State string
+
+// The states. A client that is not listed has the state "".
+const (
+	Writer   State = "writer"
+	Joining  State = "joining"  // the target of a live migration; its first write makes it the writer
+	Replaced State = "replaced" // the source of a live migration; refused until it disconnects in order
+	Evicted  State = "evicted"
+)
+
+// IsActive reports whether a client in this state may use the disk.
+func (s State) IsActive() bool { return s == Writer || s == Joining }
+
+// Client is a machine that uses a volume, or must not.
+type Client struct {
+	Name  string `json:"name"`
+	State State  `json:"state"`
+}
+
+// Roster lists the clients of a volume.
+type Roster struct {
+	Number  int64    `json:"number,omitempty"` // rises with each change
+	Shared  bool     `json:"shared,omitempty"`
+	Clients []Client `json:"clients,omitempty"`
+}
+
+// Action is a change of one client.
+type Action string
+
+// The actions. The gateway requests the first three, and operators the others and Enter.
+const (
+	Enter    Action = "enter" // use the disk, unless another client has it
+	Write    Action = "write" // the first write of a joining client
+	Leave    Action = "leave" // a disconnect in order
+	Takeover Action = "takeover"
+	Join     Action = "join"
+	Release  Action = "release" // the client has stopped without a disconnect in order
+	Evict    Action = "evict"
+	Admit    Action = "admit" // ends an eviction
+)
+
+// IsName reports whether a text can name a client.
+func IsName(name string) bool {
+	return name != "" && len(name) <= MaxName && utf8.ValidString(name) && !strings.ContainsFunc(name, unicode.IsControl)
+}
+
+// StateOf returns a client's state.
+func (r Roster) StateOf(name string) State {
+	for _, c := range r.Clients {
+		if c.Name == name {
+			return c.State
+		}
+	}
+	return ""
+}
+
+// In returns the names of the clients in some states.
+func (r Roster) In(states ...State) (names []string) {
+	for _, c := range r.Clients {
+		if slices.Contains(states, c.State) {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// Active returns the names of the clients that may use the disk.
+func (r Roster) Active() []string { return r.In(Writer, Joining) }
+
+func (r Roster) with(state State, names ...string) Roster {
+	r.Clients = slices.DeleteFunc(slices.Clone(r.Clients), func(c Client) bool { return slices.Contains(names, c.Name) })
+	if state != "" {
+		for _, name := range names {
+			r.Clients = append(r.Clients, Client{name, state})
+		}
+	}
+	slices.SortFunc(r.Clients, func(a, b Client) int { return strings.Compare(a.Name, b.Name) })
+	return r
+}
+
+// Apply returns the roster after an action. The number rises even if nothing else changes, which outdates requests that are still under way.
+func (r Roster) Apply(action Action, name string) (Roster, error) {
+	next, err := r.apply(action, name)
+	if err == nil && len(next.Clients) > MaxClients {
+		err = fmt.Errorf("it lists %d clients, which is the maximum: admit or release those that no longer exist", MaxClients)
+	}
+	if err != nil {
+		return r, err
+	}
+	next.Number++
+	return next, nil
+}
+
+func (r Roster) apply(action Action, name string) (Roster, error) {
+	state := r.StateOf(name)
+	switch action {
+	case Enter:
+		return r.enter(name)
+	case Write:
+		if state != Joining {
+			return r, fmt.Errorf("client %s is not the target of a migration", name)
+		}
+		return r.with(Replaced, r.In(Writer)...).with(Writer, name), nil
+	case Leave, Release:
+		if state == Evicted {
+			return r, nil
+		}
+		return r.with("", name).withSuccessor(), nil
+	case Takeover:
+		if r.Shared {
+			return r, errors.New("it is shared, so no client takes it from another: evict or admit a client instead")
+		}
+		return r.with(Evicted, r.Active()...).with(Writer, name), nil
+	case Join:
+		return r.join(name)
+	case Evict:
+		return r.with(Evicted, name).withSuccessor(), nil
+	case Admit:
+		if state.IsActive() {
+			return r, nil
+		}
+		return r.with("", name), nil
+	}
+	return r, fmt.Errorf("there is no action %q", action)
+}
+
+// withSuccessor ends a migration whose source has gone.
+func (r Roster) withSuccessor() Roster {
+	if len(r.In(Writer)) > 0 {
+		return r
+	}
+	return r.with(Writer, r.In(Joining)...)
+}
+
+func (r Roster) enter(name string) (Roster, error) {
+	switch state, writers := r.StateOf(name), r.In(Writer); {
+	case state.IsActive():
+		return r, nil
+	case state != "":
+		return r, fmt.Errorf("client %s was %s: stop what has used the disk there, then run `graven volume admit`", name, state)
+	case !r.Shared && len(writers) > 0:
+		return r, fmt.Errorf("client %s has it, and it is not shared: if that client is lost, run `graven volume takeover` for client %s", writers[0], name)
+	}
+	return r.with(Writer, name), nil
+}
+
+func (r Roster) join(name string) (Roster, error) {
+	writers, joining := r.In(Writer), r.In(Joining)
+	switch state := r.StateOf(name); {
+	case r.Shared, state == Evicted:
+		return r.enter(name)
+	case len(writers) == 0:
+		return r, errors.New("it has no client from which a guest could migrate")
+	case state == Writer && len(joining) == 0:
+		return r, fmt.Errorf("client %s has it already", name)
+	case state == Writer: // the guest migrates back, and has only read on the other client
+		r = r.with(Writer, joining...)
+	case state != Joining && len(joining) > 0:
+		return r, fmt.Errorf("it is being migrated from client %s to %s", writers[0], joining[0])
+	}
+	return r.with(Joining, name), nil
+}
+
+// Share changes whether the volume takes several writers. No client may use it then: a fenced gateway that has missed the change
+// would serve that client stale reads.
+func (r Roster) Share(on bool) (Roster, error) {
+	if r.Shared == on {
+		return r, nil
+	}
+	if active := r.Active(); len(active) > 0 {
+		return r, fmt.Errorf("sharing can't change while it has clients (%s): stop or release them first", strings.Join(active, ", "))
+	}
+	r.Shared, r.Number = on, r.Number+1
+	return r, nil
+}
+
+// EvictAll evicts each client that may use the disk.
+func (r Roster) EvictAll() Roster {
+	r.Number++
+	return r.with(Evicted, r.Active()...)
+}
+
+// Connection is a client's connection to the disk.
+type Connection struct {
+	Address string    `json:"address"` // of the client, as its proxy sees it
+	Since   time.Time `json:"since"`   // by the clock of an API server
+	// Contested says that the client's connections keep displacing each other.
+	Contested bool `json:"contested,omitempty"`
+}
+
+// ReleaseAll forgets each client that may use the disk. It is for a roster from a backup, of a volume that is no longer published.
+func (r Roster) ReleaseAll() Roster { return r.with("", r.Active()...) }

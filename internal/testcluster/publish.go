@@ -1,0 +1,36 @@
+package testcluster
+
+import (
+	"context"
+	"log/slog"
+	"net"
+
+	"github.com/gravenio/graven"
+	"github.com/gravenio/graven/internal/publisher"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+// publish serves published volumes, with gateways in this process.
+func (c *Cluster) publish(ctx context.Context, daemonID string) error {
+	const anyPort = "127.0.0.1:0"
+	client, err := graven.Connect(graven.Config{API: c.URL, NoEnvironment: true})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ln, err := net.Listen("tcp", anyPort)
+	if err != nil {
+		return err
+	}
+	return publisher.Run(ctx, publisher.Options{
+		API: client.API(), DaemonID: daemonID, Listener: ln, Logger: slog.New(slog.DiscardHandler),
+		Announce: openapi.ProxyAnnouncement{Proxy: openapi.Proxy{Address: ln.Addr().String()}, Gateways: 16},
+		Gateway: func(ctx context.Context, a publisher.Assignment) error {
+			return c.asAgent(daemonID, func(m *manage.Manager) error {
+				agent := manage.AgentOptions{DaemonID: daemonID, TransferListen: anyPort}
+				return m.Host(ctx, manage.HostOptions{Agent: agent, VolumeID: a.VolumeID, EntryID: a.EntryID, Socket: a.Socket, Listen: anyPort})
+			})
+		},
+	})
+}

@@ -1,0 +1,138 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/openapi/volumeops"
+	"github.com/gravenio/graven/store"
+)
+
+// The routes on which agents and their gateways wait.
+const (
+	publicationReportPath = "/v1/volumes/{volume}/publication/report"
+	proxyPath             = "/v1/daemons/{daemon_id}/proxy"
+)
+
+// gatewayWait is how long a user's request waits for the gateway of a published volume.
+const gatewayWait = 5 * time.Second
+
+// PublishVolume implements volumeops.StrictServerInterface.
+func (s volumeOps) PublishVolume(ctx context.Context, r volumeops.PublishVolumeRequestObject) (volumeops.PublishVolumeResponseObject, error) {
+	wait, cancel := s.held(ctx, gatewayWait)
+	defer cancel()
+	p, err := s.store.Publish(ctx, r.Volume, r.Body.Shared, wait.Done())
+	if err != nil {
+		return nil, err
+	}
+	return volumeops.PublishVolume200JSONResponse(*publication(p)), nil
+}
+
+// UnpublishVolume implements volumeops.StrictServerInterface.
+func (s volumeOps) UnpublishVolume(ctx context.Context, r volumeops.UnpublishVolumeRequestObject) (volumeops.UnpublishVolumeResponseObject, error) {
+	wait, cancel := s.held(ctx, gatewayWait)
+	defer cancel()
+	if err := s.store.Unpublish(ctx, r.Volume, r.Params.Force, wait.Done()); err != nil {
+		return nil, err
+	}
+	return volumeops.UnpublishVolume204Response{}, nil
+}
+
+// GetVolumeClients implements volumeops.StrictServerInterface.
+func (s volumeOps) GetVolumeClients(ctx context.Context, r volumeops.GetVolumeClientsRequestObject) (volumeops.GetVolumeClientsResponseObject, error) {
+	all, err := s.store.Clients(ctx, r.Volume)
+	if err != nil {
+		return nil, err
+	}
+	return volumeops.GetVolumeClients200JSONResponse(*volumeClients(all)), nil
+}
+
+// ChangeVolumeClient implements volumeops.StrictServerInterface.
+func (s volumeOps) ChangeVolumeClient(ctx context.Context, r volumeops.ChangeVolumeClientRequestObject) (volumeops.ChangeVolumeClientResponseObject, error) {
+	wait, cancel := s.held(ctx, gatewayWait)
+	defer cancel()
+	all, err := s.store.ChangeClient(ctx, r.Volume, clientChange(r.Body), wait.Done())
+	if err != nil {
+		return nil, err
+	}
+	return volumeops.ChangeVolumeClient200JSONResponse(*volumeClients(all)), nil
+}
+
+// ReportPublication implements volumeops.StrictServerInterface.
+func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPublicationRequestObject) (volumeops.ReportPublicationResponseObject, error) {
+	b := r.Body
+	report := store.PublicationReport{DaemonID: b.DaemonID, EntryID: b.EntryID, Ticket: b.Ticket, Known: b.Known, Exited: b.Exited, Error: b.Error}
+	if g := b.Gateway; g != nil {
+		report.Gateway = store.HostedGateway{Epoch: uint64(g.Epoch), Address: g.Address, Key: g.Key, Secret: g.Secret}
+	}
+	if b.Clients != nil {
+		report.Clients = &store.Clients{}
+		report.Clients.Roster, report.Clients.Connections = apicall.RosterOf(b.Clients)
+	}
+	if b.Change != nil {
+		report.Change = new(clientChange(b.Change))
+	}
+	var until <-chan struct{}
+	if b.Wait {
+		wait, cancel := s.held(ctx, hostsWait)
+		defer cancel()
+		until = wait.Done()
+	}
+	o, err := s.store.ReportPublication(ctx, r.Volume, report, until)
+	if err != nil {
+		return nil, err
+	}
+	return volumeops.ReportPublication200JSONResponse{Clients: *apicall.ClientsOf(o.Roster, nil), Ticket: o.Ticket, Stop: o.Stop}, nil
+}
+
+// AnnounceProxy implements volumeops.StrictServerInterface.
+func (s volumeOps) AnnounceProxy(ctx context.Context, r volumeops.AnnounceProxyRequestObject) (volumeops.AnnounceProxyResponseObject, error) {
+	wait, cancel := s.held(ctx, hostsWait)
+	defer cancel()
+	b := r.Body
+	version, routes, err := s.store.AnnounceProxy(ctx, wait, r.DaemonID, store.Proxy{Address: b.Proxy.Address, TLS: b.Proxy.TLS, Gateways: int(b.Gateways), Stores: b.Stores}, b.Known)
+	if err != nil {
+		return nil, err
+	}
+	answer := volumeops.AnnounceProxy200JSONResponse{Version: version}
+	for _, r := range routes {
+		route := openapi.ProxyRoute{Volume: r.Volume, VolumeID: r.VolumeID, DaemonID: r.DaemonID, EntryID: r.EntryID, Owner: r.Owner, Groups: r.Groups}
+		if g := r.Gateway; g.Epoch > 0 {
+			route.Gateway = &openapi.HostedGateway{Epoch: int64(g.Epoch), Address: g.Address, Key: g.Key, Secret: g.Secret}
+		}
+		answer.Items = append(answer.Items, route)
+	}
+	return answer, nil
+}
+
+func clientChange(c *openapi.ClientChange) store.ClientChange {
+	return store.ClientChange{Action: roster.Action(c.Action), Client: c.Client}
+}
+
+func volumeClients(all *store.Clients) *openapi.VolumeClients {
+	if all == nil {
+		return nil
+	}
+	out := apicall.ClientsOf(all.Roster, all.Connections)
+	out.Restored = all.Restored
+	return out
+}
+
+func publication(p *store.Publication) *openapi.Publication {
+	if p == nil {
+		return nil
+	}
+	out := &openapi.Publication{State: openapi.PublicationStarting, Since: p.Since, DaemonID: p.DaemonID, Problem: p.Problem, Proxies: []openapi.Proxy{}}
+	if p.Stopping {
+		out.State = openapi.PublicationStopping
+	} else if p.Serving {
+		out.State = openapi.PublicationServing
+	}
+	for _, at := range p.Proxies {
+		out.Proxies = append(out.Proxies, openapi.Proxy{Address: at.Address, TLS: at.TLS})
+	}
+	return out
+}

@@ -1,0 +1,57 @@
+package schema
+
+import (
+	"time"
+
+	"github.com/gravenio/graven/internal/roster"
+)
+
+// PublishedVersion is the schema version of a HostsRecord with a publication. It stops servers older than 0.9.0,
+// which would drop the publication and its clients.
+const PublishedVersion = 2
+
+func (HostsRecord) newestSchema() int { return PublishedVersion }
+
+// Publication says which agent runs the gateway of a published volume.
+type Publication struct {
+	Since    time.Time `json:"since"`
+	Stopping bool      `json:"stopping,omitempty"`
+	DaemonID string    `json:"daemon_id"`
+	EntryID  string    `json:"entry_id"` // new with each assignment
+	// Gateway is zero until the assigned gateway has opened the log.
+	Gateway HostedGateway `json:"gateway,omitzero"`
+	// Confirmed is the number of the newest roster that the log's writer has put into effect.
+	Confirmed   int64                        `json:"confirmed,omitempty"`
+	Connections map[string]roster.Connection `json:"connections,omitempty"`
+	// Failed has the daemons on which the gateway has failed since it last served, and Error the last reason.
+	Failed []string `json:"failed,omitempty"`
+	Error  string   `json:"error,omitempty"`
+}
+
+// HostedGateway says how proxies reach the gateway of a published volume.
+type HostedGateway struct {
+	Epoch   uint64 `json:"epoch"`
+	Address string `json:"address"`
+	Key     string `json:"key,omitempty"`
+	Secret  string `json:"secret"`
+}
+
+// The table of ProxyRecords, and their prefix.
+const (
+	TableProxies  = "proxies"
+	PrefixProxies = Prefix + TableProxies + "/"
+)
+
+// ProxyRecord has the lease of its daemon.
+type ProxyRecord struct {
+	Header
+	Proxy
+}
+
+// Proxy is an agent that accepts NBD clients, and runs gateways.
+type Proxy struct {
+	Address  string   `json:"address"`
+	TLS      bool     `json:"tls,omitempty"`
+	Gateways int      `json:"gateways"`         // that it runs at most
+	Stores   []string `json:"stores,omitempty"` // the folders and buckets that they may use
+}

@@ -1,0 +1,147 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/store/internal/schema"
+)
+
+// noWait is a closed channel.
+func noWait() <-chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}
+
+func offerProxy(t *testing.T, s *Store, v *Volume) {
+	t.Helper()
+	_, _, err := s.AnnounceProxy(t.Context(), t.Context(), v.Log.Replicas[0].DaemonID, Proxy{Address: "127.0.0.1:10809", Gateways: 64, Stores: []string{v.Stores[0].URL}}, "")
+	check(t, err)
+}
+
+func publish(ctx context.Context, s *Store, v *Volume) error {
+	_, err := s.Publish(ctx, v.VolumeID, nil, noWait())
+	return err
+}
+
+// hostGateway publishes a volume if need be, and opens it as its agent does. It returns that gateway's report.
+func hostGateway(t *testing.T, s *Store, v *Volume) PublicationReport {
+	t.Helper()
+	offerProxy(t, s, v)
+	check(t, publish(t.Context(), s, v))
+	route := s.view.route(v.VolumeID)
+	ctx, err := s.EnterHosting(t.Context(), Hosting{v.VolumeID, route.EntryID})
+	check(t, err)
+	r := OpenLogRequest{Log: v.Log.LogID, Takeover: true}
+	onHost(hostOfAgent(route.DaemonID), route.EntryID, false)(&r)
+	a, err := s.OpenLog(ctx, r)
+	check(t, err)
+	return PublicationReport{DaemonID: route.DaemonID, EntryID: route.EntryID, Gateway: HostedGateway{Epoch: a.Epoch, Address: "127.0.0.1:1"}}
+}
+
+func reportHosted(ctx context.Context, s *Store, v *Volume, r PublicationReport) error {
+	_, err := s.ReportPublication(ctx, v.VolumeID, r, nil)
+	return err
+}
+
+func TestPublishedVolumeIsLeftToItsAgent(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	ctx, v := t.Context(), idleWithSnapshot(t, s)
+	check(t, answered(publish(ctx, s, v), ErrConflict)) // no proxy
+	r := hostGateway(t, s, v)
+	expire(t, s, schema.PrefixWriters+v.Log.LogID) // between two gateways
+	_, listed := s.ListHost(ctx, v.Name, hostReq(HostTakeover, "h1"))
+	for what, err := range map[string]error{
+		"takeover":        listed,
+		"release":         s.ReleaseHost(ctx, v.Name, r.EntryID),
+		"another gateway": openOn(ctx, s, v, onHost("h1", r.EntryID, false)),
+		"older command":   openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Name = true, commandName }),
+		"rewrite":         openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Name, r.KeepsClones, r.Rewrites = true, commandName, true, true }),
+		"rollback":        posted(s.CreateJob(ctx, jobReq("rollback", v))),
+		"rename":          s.RenameVolume(ctx, v.Name, "other"),
+		"block size":      s.SetBlockSize(ctx, v.Name, 512),
+		"delete":          s.DeleteVolume(ctx, v.Name, 0, false),
+	} {
+		if err == nil || !strings.Contains(err.Error(), publishedText(v.Name)) {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+}
+
+func TestEvictionNeedsThePresentWriter(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	ctx, v := t.Context(), makeVolume(t, s)
+	former, present := hostGateway(t, s, v), hostGateway(t, s, v)
+	_, err := s.ChangeClient(ctx, v.Name, ClientChange{roster.Evict, "h1"}, noWait())
+	former.Clients = &Clients{Roster: roster.Roster{Number: 1}}
+	check(t, errors.Join(answered(err, ErrGatewaySilent), answered(reportHosted(ctx, s, v, former), ErrOtherHost)))
+
+	present.Change = &ClientChange{roster.Enter, "h2"} // for an older roster
+	orders, err := s.ReportPublication(ctx, v.Name, present, nil)
+	check(t, err)
+	check(t, equal("clients", fmt.Sprint(orders.Roster.Clients), "[{h1 evicted}]"))
+
+	present.Exited = true
+	check(t, errors.Join(answered(s.Unpublish(ctx, v.Name, false, noWait()), ErrGatewaySilent), reportHosted(ctx, s, v, present)))
+	_, err = s.ListHost(ctx, v.Name, hostReq(HostTakeover, "h1"))
+	rec, _ := recordIn[schema.HostsRecord](t, s, schema.PrefixHosts+v.VolumeID)
+	check(t, errors.Join(answered(err, ErrOtherHost), equal("schema", rec.V, schema.Version), hasHosts(t, s, v, "")))
+}
+
+func publicationRaces() []race {
+	one := func(name, guard string, want error, stage func(x *jobScene) (other func() error)) race {
+		return jobRace("change publication", name, guard, func(x *jobScene) error {
+			offerProxy(x.T, x.s, x.v)
+			x.p.at, x.p.before = schema.TableHosts, stage(x)
+			return answered(publish(x.p.in(x.Context()), x.edge, x.v), want)
+		})
+	}
+	return []race{
+		one("pinned to a host", schema.TableHosts, ErrOtherHost, func(x *jobScene) func() error {
+			pin := hostReq(HostEnter, "h1")
+			pin.Pin = true
+			return func() error { _, err := x.s.ListHost(x.Context(), x.v.Name, pin); return err }
+		}),
+		one("a gateway gets its lease back", schema.TableWriters, ErrLogInUse, func(x *jobScene) func() error {
+			w := x.lostWriter(asGateway)
+			return func() error { return renewing(x.Context(), x.s, w) }
+		}),
+		one("locked by a job", schema.TableJobQueues, ErrLogInUse, func(x *jobScene) func() error {
+			return func() error { x.job("rollback"); return nil }
+		}),
+		one("being deleted", schema.TableVolumes, ErrConflict, func(x *jobScene) func() error {
+			return func() error { return x.s.DeleteVolume(x.Context(), x.v.Name, 0, false) }
+		}),
+		jobRace("change publication", "another writer before a report", schema.TableLogs, func(x *jobScene) error {
+			r := hostGateway(x.T, x.s, x.v)
+			expire(x.T, x.s, schema.PrefixWriters+x.v.Log.LogID)
+			eventually(x.T, "the agent is known", func() bool { return x.edge.view.route(x.v.VolumeID).EntryID != "" })
+			x.p.at, x.p.before = schema.TableHosts, func() error {
+				return openOn(x.Context(), x.s, x.v, func(r *OpenLogRequest) { r.Recovering = true })
+			}
+			return answered(reportHosted(x.p.in(x.Context()), x.edge, x.v, r), ErrOtherHost)
+		}),
+		jobRace("DeleteVolume", "published meanwhile", schema.TableVolumes, func(x *jobScene) error {
+			offerProxy(x.T, x.s, x.v)
+			x.p.at, x.p.before = schema.TableVolumes, func() error { return publish(x.Context(), x.s, x.v) }
+			return answered(x.edge.DeleteVolume(x.p.in(x.Context()), x.v.Name, 0, false), ErrConflict)
+		}),
+	}
+}
+
+func lostOfPublications() []lostAnswer {
+	return []lostAnswer{{action: "change publication", stage: func(t *testing.T, s *Store) (lostCall, func() error) {
+		v := makeVolume(t, s)
+		offerProxy(t, s, v)
+		return func(ctx context.Context, s *Store) (any, error) { return nil, publish(ctx, s, v) }, func() error {
+			return hasHosts(t, s, v, hostOfAgent(v.Log.Replicas[0].DaemonID))
+		}
+	}}}
+}

@@ -1,0 +1,22 @@
+// Package gate admits the clients of a published volume to its disk.
+//
+// # What it promises
+//
+// A request that waits in a dead connection never takes effect after a newer request. No clock is involved:
+//
+//  1. A client has one connection to the disk. Before a handshake completes, the client's other connection is closed, its unread
+//     requests are discarded, and those that have begun have taken effect or never will.
+//  2. A handshake completes only after the log's replicas have said that no newer gateway exists. The same holds for each read while another client
+//     may write, since that client may be using a newer gateway.
+//  3. A roster is confirmed only when the clients that it refuses are drained as in rule 1. Their connections stay, and get errors: a guest can then quit.
+//
+// A client that the roster lists reconnects without the control plane.
+//
+// # What it assumes
+//
+// The gateway has fenced its predecessor, and has read the first roster after that.
+//
+// # Concurrency
+//
+// All methods may be called from any goroutine.
+package gate

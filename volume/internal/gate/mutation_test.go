@@ -1,0 +1,48 @@
+package gate
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/gravenio/graven/internal/mutate"
+)
+
+func without(rule, file, old, weak string) mutate.Mutation {
+	return mutate.Mutation{Rule: rule, Patches: []mutate.Patch{{File: "volume/internal/gate/" + file, Old: old, New: weak}}}
+}
+
+// lateWrites lists the rules without which a shared disk is not linearizable.
+func lateWrites() []mutate.Mutation {
+	return []mutate.Mutation{
+		without("a client has one connection", "session.go", "former.visitor.Disconnect()", ""),
+		without("a handshake waits for begun writes", "session.go", "err := s.Settle(ctx); err != nil", "err := ctx.Err(); err != nil"),
+		without("a fenced gateway answers no read", "session.go", "s.alone.Store(!g.roster.Shared)", "s.alone.Store(true)"),
+		{Rule: "an evicted client is refused", Patches: slices.Concat(
+			without("", "session.go", "s.visitor.Refuse()", "").Patches, without("", "session.go", "s.writes.Store(false)", "").Patches)},
+		without("an eviction waits for begun writes", "gate.go", "return now, g.volume.Settle(ctx)", "return now, ctx.Err()"),
+	}
+}
+
+func oneClient() []mutate.Mutation {
+	return []mutate.Mutation{
+		without("a fenced gateway completes no handshake", "session.go", "err := s.Confirm(ctx)", "err := ctx.Err()"),
+		without("only a disconnect in order releases the disk", "session.go", "inOrder && ", ""),
+		without("a new connection outdates a leave", "session.go", "c.doubted == g.roster.Number", "false"),
+		without("a joining client's write is recorded first", "session.go", "!s.writes.Load(); {", "false; {"),
+	}
+}
+
+func TestMutationOfLateWrites(t *testing.T) {
+	mutate.Scenarios{Args: []string{"-test.run", "Linearizable", "-test.count", "5", "-test.failfast"}}.Notice(t, "../../..", lateWrites())
+}
+
+func TestMutationOfOneClient(t *testing.T) {
+	mutate.Scenarios{Args: []string{"-test.skip", "Mutation|Linearizable"}}.Notice(t, "../../..", oneClient())
+}
+
+func TestMutationsFit(t *testing.T) {
+	t.Parallel()
+	for _, m := range append(lateWrites(), oneClient()...) {
+		mutate.Fit(t, "../../..", m)
+	}
+}

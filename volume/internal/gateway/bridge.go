@@ -1,0 +1,141 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/nbdproxy"
+	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/volume/serving"
+)
+
+// ErrPublished means that a volume can't get a gateway on this host, because it is published.
+var ErrPublished = errors.New("the volume is published")
+
+const (
+	bridgePause     = 250 * time.Millisecond
+	bridgeAskTime   = 2 * time.Second
+	bridgePoll      = 5 * time.Second
+	bridgeLeaveTime = 10 * time.Second
+)
+
+// Bridge offers a published volume on a socket of this host, as a client of the agents' proxies.
+type Bridge struct {
+	Record openapi.Volume // as it was at the start
+
+	c        *Cluster
+	at       *boundSocket
+	attached bool
+
+	mu      sync.Mutex
+	proxies []openapi.Proxy
+	stopped bool // the last connection was ended by its client, which therefore waits for no other
+}
+
+// Bridge takes the socket of a published volume. The caller has to call [Bridge.Run].
+func (c *Cluster) Bridge(ctx context.Context, name string, o ServerOptions) (_ *Bridge, err error) {
+	b := &Bridge{c: c, attached: o.Attached}
+	v := &b.Record
+	if *v, err = c.findUsable(ctx, name); err != nil {
+		return nil, err
+	}
+	if err := b.learn(v); err != nil {
+		return nil, err
+	}
+	if b.at, err = bindSocket(ctx, o.Socket, v.Name); err != nil {
+		return nil, err
+	}
+	if err := b.prepare(ctx, &o); err != nil {
+		return nil, errors.Join(err, b.at.leave(false))
+	}
+	return b, nil
+}
+
+func (b *Bridge) prepare(ctx context.Context, o *ServerOptions) error {
+	v := &b.Record
+	if stale := b.at.lock.Last(v.VolumeID).ForAnotherVolume().Clients; len(stale) > 0 {
+		return InUsef("process %d has used %s before volume %s was published, and knows an older disk: stop it first", stale[0].PID, b.Socket(), v.Name)
+	}
+	err := b.at.lock.Update(v.VolumeID, func(r *socket.Record) {
+		if r.Claim.Epoch != 0 { // a kernel's disk from the time of a gateway is stale
+			r.Memory = serving.Memory{Departures: r.Departures + 1}
+		}
+		r.BlockSize, r.ServesOnly = v.BlockSizeBytes, true
+	})
+	if err == nil && o.Takeover {
+		_, err = b.c.ChangeClient(ctx, v.VolumeID, openapi.ClientTakeover, b.c.Hostname)
+	}
+	return cmp.Or(err, socket.Share(b.Socket(), o.SocketUser))
+}
+
+// Socket returns the path of the socket.
+func (b *Bridge) Socket() string { return b.at.lock.Path() }
+
+// Run serves clients until ctx ends, or the volume is unpublished. It then releases the volume if this host's client has stopped.
+func (b *Bridge) Run(ctx context.Context) (err error) {
+	stop := wait.Background(ctx, func(ctx context.Context) {
+		nbdproxy.Serve(ctx, b.at.listener, nbdproxy.Options{Volumes: b, Default: b.Record.Name, Logger: b.c.Logger})
+	})
+	for err == nil && wait.Sleep(ctx, bridgePoll) == nil {
+		err = cmp.Or(b.refresh(ctx), b.noteLoss(ctx, func(s roster.State) bool { return s != "" && !s.IsActive() }))
+	}
+	if stop(); b.stopped && err == nil { // Linux disconnects without a word to the gateway
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), bridgeLeaveTime)
+		defer cancel()
+		if _, err := b.c.ChangeClient(ctx, b.Record.VolumeID, openapi.ClientRelease, b.c.Hostname); err != nil {
+			b.c.Logger.Warn("this host may still be listed as the volume's client; `graven volume release` removes it", "err", err)
+		}
+	}
+	return errors.Join(err, b.at.leave(!b.attached))
+}
+
+// refresh keeps the known proxies while the control plane is unavailable.
+func (b *Bridge) refresh(ctx context.Context) error {
+	if v, err := b.c.Find(ctx, b.Record.VolumeID); err == nil && (v.Publication != nil || !v.Unreconciled) {
+		return b.learn(&v)
+	}
+	return nil
+}
+
+// noteLoss tells an attached disk that it is stale, if this host has lost the volume. The disk would otherwise repeat its
+// old writes once the host is admitted again.
+func (b *Bridge) noteLoss(ctx context.Context, isLost func(roster.State) bool) error {
+	if !b.hasState(ctx, isLost) {
+		return nil
+	}
+	return b.at.lock.Update(b.Record.VolumeID, func(r *socket.Record) { r.Departures++ })
+}
+
+// hasState returns false without the control plane, since an admitted client must be able to reconnect then.
+func (b *Bridge) hasState(ctx context.Context, wanted func(roster.State) bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, bridgeAskTime)
+	defer cancel()
+	rsp, err := apicall.Checked(apiclient.VolumeOps(b.c.API).GetVolumeClientsWithResponse(ctx, b.Record.VolumeID))
+	if err != nil || rsp.JSON200 == nil || rsp.JSON200.Restored {
+		return false
+	}
+	r, _ := apicall.RosterOf(rsp.JSON200)
+	return wanted(r.StateOf(b.c.Hostname))
+}
+
+func (b *Bridge) learn(v *openapi.Volume) error {
+	if v.Publication == nil {
+		return fault.WithHint(fmt.Errorf("volume %s is no longer published", v.Name), "start this command again")
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(v.Publication.Proxies) > 0 {
+		b.proxies = v.Publication.Proxies
+	}
+	return nil
+}

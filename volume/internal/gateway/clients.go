@@ -1,0 +1,38 @@
+package gateway
+
+import (
+	"context"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+)
+
+// ChangeClient changes a client of a published volume, and waits until the volume's gateway has confirmed that.
+func (c *Cluster) ChangeClient(ctx context.Context, volumeID string, action openapi.ClientAction, client string) (*openapi.VolumeClients, error) {
+	for {
+		rsp, err := apicall.Checked(apiclient.VolumeOps(c.API).ChangeVolumeClientWithResponse(Patient(ctx), volumeID, openapi.ClientChange{Action: action, Client: client}))
+		if err == nil {
+			all, err := apicall.Decoded[openapi.VolumeClients](rsp.Body)
+			return &all, err
+		}
+		if !c.WaitsForGateway(ctx, err) {
+			return nil, apicall.OlderServer(err)
+		}
+	}
+}
+
+// Patient returns the context for a request that a server holds while it waits for the gateway of a published volume.
+func Patient(ctx context.Context) context.Context {
+	return apiclient.WithTimeout(apiclient.Repeatable(ctx), ordersTime)
+}
+
+// WaitsForGateway reports whether such a request is to be repeated, and tells the user why.
+func (c *Cluster) WaitsForGateway(ctx context.Context, err error) bool {
+	if !openapi.IsProblem(err, openapi.ProblemGatewaySilent) {
+		return false
+	}
+	c.Feedback.Waiting(err.Error())
+	return wait.Sleep(ctx, bridgePause) == nil
+}

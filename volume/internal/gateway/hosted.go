@@ -1,0 +1,99 @@
+package gateway
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"sync/atomic"
+
+	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/rdmaio/tcp"
+	"github.com/gravenio/graven/volume/internal/gate"
+	"github.com/gravenio/graven/volume/nbd"
+	"github.com/gravenio/graven/volume/serving"
+)
+
+// Hosting is an agent's assignment to run the gateway of a published volume.
+type Hosting struct {
+	DaemonID, VolumeID, EntryID string
+	Proxies                     ports.Range // where the proxies of other agents connect
+	TLS                         bool
+}
+
+// Host serves a published volume until ctx ends, the volume is unpublished, or another agent has it.
+func (c *Cluster) Host(ctx context.Context, h Hosting, o ServerOptions) (err error) {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	r := &hostReporter{Cluster: c, Hosting: h, end: end}
+	err = c.host(ctx, r, o)
+	if why := context.Cause(ctx); errors.Is(why, errUnpublished) || errors.Is(why, errReassigned) || errors.Is(why, serving.ErrFenced) {
+		c.Logger.Info("the gateway exits", "why", why)
+		return nil
+	}
+	return err
+}
+
+func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (err error) {
+	if _, err := r.insist(ctx); err != nil {
+		return err
+	}
+	s := &Server{c: c, o: o}
+	if s.record, err = c.findUsable(ctx, r.VolumeID); err != nil {
+		return err
+	}
+	c.Logger = c.Logger.With("volume", s.Name())
+	if s.at, err = s.takeSocket(ctx); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.at.leave(true)) }()
+	var clients atomic.Pointer[gate.Gate]
+	stop := wait.Background(ctx, r.awaitEnd)
+	v, err := s.openServed(ctx, serving.Opening{Entry: r.EntryID, Takeover: true}, func() {
+		if g := clients.Load(); g != nil {
+			g.Reconnect()
+		}
+	})
+	if stop(); err != nil {
+		return err
+	}
+	// Unless the volume is unpublished, its clients wait for the next gateway.
+	defer func() { err = errors.Join(err, v.Err(), v.Close(errors.Is(context.Cause(ctx), errUnpublished))) }()
+	defer wait.Background(ctx, func(ctx context.Context) {
+		select {
+		case <-v.Done():
+			r.end(v.Err())
+		case <-ctx.Done():
+		}
+	})()
+	network, err := r.listen(v)
+	if err != nil {
+		return err
+	}
+	defer network.Listener.Close()
+	first, err := r.insist(ctx) // after the open, so it has each eviction that the former gateway may have confirmed
+	if err != nil {
+		return err
+	}
+	g := gate.New(v, first, r.propose)
+	clients.Store(g)
+	defer wait.Background(ctx, func(ctx context.Context) { r.follow(ctx, g) })()
+	return g.Serve(ctx, nbd.Options{Name: s.Name(), Code: NBDCode, Logger: c.Logger, Snapshots: v}, r.gateway.Secret, network, gate.Entrance{Listener: s.at.listener})
+}
+
+// listen opens the port for other agents' proxies, which the following reports announce.
+func (r *hostReporter) listen(v *servedVolume) (e gate.Entrance, err error) {
+	r.gateway = &openapi.HostedGateway{Epoch: int64(v.g.who.Epoch), Secret: rand.Text()}
+	if r.TLS {
+		key, err := tcp.NewKey()
+		if err != nil {
+			return e, err
+		}
+		e.Cert, r.gateway.Key = new(key.Certificate()), key.Digest()
+	}
+	if e.Listener, err = r.Proxies.ListenAs("--gateway-listen", v.daemonAddresses()); err == nil {
+		r.gateway.Address = e.Listener.Addr().String()
+	}
+	return e, err
+}

@@ -1,0 +1,50 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/ports"
+	"github.com/gravenio/graven/volume/internal/gateway"
+)
+
+// HostOptions configure [Manager.Host].
+type HostOptions struct {
+	// Agent names the agent, the places that it may use, and its ports for downloads.
+	Agent AgentOptions
+	// VolumeID and EntryID are from the agent's route.
+	VolumeID, EntryID string
+	// Socket is where the agent's own proxy connects, and Listen where other proxies do, as [ADDRESS]:PORT[-PORT].
+	Socket, Listen string
+	// TLS encrypts the connections of other proxies.
+	TLS bool
+}
+
+// Host runs the gateway of a published volume for an agent, until ctx ends, the volume is unpublished, or another agent has it.
+func (m *Manager) Host(ctx context.Context, o HostOptions) (err error) {
+	defer classify(ctx, &err)
+	stores, err := o.Agent.places()
+	if err != nil {
+		return err
+	}
+	h, transfers := gateway.Hosting{DaemonID: o.Agent.DaemonID, VolumeID: o.VolumeID, EntryID: o.EntryID, TLS: o.TLS}, ports.Default()
+	if err := errors.Join(h.Proxies.Set(o.Listen), transfers.Set(cmp.Or(o.Agent.TransferListen, transfers.String()))); err != nil {
+		return fault.Invalidf("the gateway's ports: %s", err)
+	}
+	hosted := *m
+	c := &hosted.cluster
+	c.API, c.Hostname = apicall.WithHeader(c.API, apicall.PublicationHeader, o.VolumeID+"."+o.EntryID), "agent "+h.DaemonID
+	c.Owner = &gateway.Owner{Serves: true, Shared: true, Reaches: stores.reach}
+	return hosted.begin().Host(ctx, h, gateway.ServerOptions{
+		Socket: o.Socket, Migration: transfers, TakeJobs: hosted.takeServedJobs, JobKinds: kindsWhere(func(k jobKind) bool { return k.served }),
+	})
+}
+
+// StoreURLs returns the agent's folders and buckets as the API names them. The options must be valid.
+func (o *AgentOptions) StoreURLs() []string {
+	all, _ := o.places()
+	return all.urls()
+}

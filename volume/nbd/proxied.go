@@ -1,0 +1,40 @@
+package nbd
+
+import (
+	"context"
+	"errors"
+	"net"
+)
+
+// proxied is an accepted connection of a client on another machine. Such a client has one connection to the disk, and a view of the disk of its own.
+type proxied interface {
+	// Transport returns the connection itself.
+	Transport() net.Conn
+	// Enter is called before the client is told that it has the disk, and settles its earlier connections. The client gets the text of
+	// an error, unless Options.Code hangs up. leave is called when the connection has ended; inOrder says that the client has sent DISC.
+	Enter(ctx context.Context, v Visitor) (disk Disk, leave func(inOrder bool), err error)
+}
+
+// flagsOf returns an export's flags for this client.
+func (c *conn) flagsOf(e *export) uint16 {
+	if c.proxied != nil && e.snapshot == nil {
+		return e.flags &^ flagCanMultiConn
+	}
+	return e.flags
+}
+
+// enter is find for a client that chooses the export.
+func (c *conn) enter(name []byte) (*export, error) {
+	e, err := c.find(name)
+	if err != nil || c.proxied == nil || e != c.live {
+		return e, err
+	}
+	var disk Disk
+	var leave func(bool)
+	c.whileConnected(func() { disk, leave, err = c.proxied.Enter(c.ctx, c.visitor(false)) })
+	if err != nil {
+		return nil, notAdmitted{err}
+	}
+	c.admitted = map[bool]func(bool){false: func(bool) { leave(errors.Is(c.reason(), errLeaves)) }}
+	return c.diskExport(disk), nil // with memory of its own, so a client that stalls in a write delays no other client
+}
