@@ -21,7 +21,7 @@ import (
 
 // parameters are what a StorageClass can set. They have the names and the values of the flags of
 // `graven volume create`.
-const parameters = "ack block-size capacity copies failure-domain label media min-copies replicas store transport"
+const parameters = "ack block-size capacity copies failure-domain label media min-copies replicas shared store transport"
 
 // classOf returns the parameters that apply to a request.
 func classOf(r *spec.CreateVolumeRequest) (map[string]string, error) {
@@ -32,6 +32,7 @@ func classOf(r *spec.CreateVolumeRequest) (map[string]string, error) {
 	for _, key := range slices.Sorted(maps.Keys(r.GetParameters())) {
 		switch {
 		case strings.HasPrefix(key, "csi.storage.k8s.io/"), (key == "store" || key == "block-size") && r.GetVolumeContentSource() != nil: // a clone has its origin's
+		case key == "shared": // see wantsSharing
 		case slices.Contains(strings.Fields(parameters), key):
 			class[key] = strings.TrimSpace(r.GetParameters()[key])
 		default:

@@ -234,7 +234,11 @@ func (c *Controller) DeleteVolume(ctx context.Context, r *spec.DeleteVolumeReque
 }
 
 func (c *Controller) delete(ctx context.Context, v *openapi.Volume) error {
-	if hosts := publishedOn(v.Hosts); len(hosts) > 0 {
+	if c.isShared(v) && v.Publication != nil {
+		if err := c.unshare(ctx, v); err != nil {
+			return err
+		}
+	} else if hosts := publishedOn(v.Hosts); len(hosts) > 0 {
 		return status.Errorf(codes.FailedPrecondition, "volume %s is published to %s", v.Name, strings.Join(hosts, " and "))
 	}
 	kept, err := c.snapshotsOf(ctx, v)

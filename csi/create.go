@@ -36,7 +36,8 @@ type source struct {
 // CreateVolume implements the CSI.
 func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeRequest) (*spec.CreateVolumeResponse, error) {
 	class, err := classOf(r)
-	if err := cmp.Or(need("name", r.GetName()), checkCapabilities(r.GetVolumeCapabilities()...), err, c.checkTopology(r.GetAccessibilityRequirements())); err != nil {
+	shared, wrongSharing := c.wantsSharing(r)
+	if err := cmp.Or(need("name", r.GetName()), checkCapabilities(r.GetVolumeCapabilities()...), err, wrongSharing, c.checkTopology(r.GetAccessibilityRequirements())); err != nil {
 		return nil, err
 	}
 	name := volumeName(r.GetName())
@@ -52,6 +53,9 @@ func (c *Controller) CreateVolume(ctx context.Context, r *spec.CreateVolumeReque
 	}
 	if err == nil {
 		err = c.complete(ctx, v, r)
+	}
+	if err == nil && shared {
+		_, err = c.Volumes.Publish(ctx, v.VolumeID, manage.PublishOptions{Shared: &shared})
 	}
 	if err != nil {
 		return nil, err

@@ -7,7 +7,8 @@
 //
 // A volume is published to a node when a command has pinned it to that host. Unpublishing fences that host, if enough replicas answer. Publishing takes
 // the volume from any host to which it is not published, and the gateway that opens it fences the old one in any case. A raw disk for several nodes is on two
-// during a live migration; the first write on the second fences the first.
+// during a live migration; the first write on the second fences the first. With the parameter shared, an agent runs its gateway instead, and
+// all its nodes write. Publishing then admits a node, and unpublishing evicts a node that has not disconnected.
 //
 // Snapshots outlast their volume: that gets another name, and is deleted with the last one.
 //

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/gravenio/graven/openapi"
 )
 
 const (
@@ -103,7 +105,7 @@ func (l *LostNodes) mark(ctx context.Context, n *kubeNode) error {
 		if !ours {
 			return nil
 		}
-		if v, err := l.Controller.find(ctx, name); err != nil || v != nil && v.Log.Writer != nil && nodePrefix+v.Log.Writer.Host == ids[Name] {
+		if v, err := l.Controller.find(ctx, name); err != nil || v != nil && isUsedBy(v, ids[Name]) {
 			return err
 		}
 	}
@@ -144,4 +146,10 @@ func (l *LostNodes) ask(ctx context.Context, method, path string, body []byte, a
 		return fmt.Errorf("%s %s: %s: %s", method, req.URL.Path, rsp.Status, text)
 	}
 	return json.NewDecoder(rsp.Body).Decode(answer)
+}
+
+// isUsedBy reports whether a node runs the volume's gateway, or is connected to that gateway.
+func isUsedBy(v *openapi.Volume, node string) bool {
+	return v.Log.Writer != nil && nodePrefix+v.Log.Writer.Host == node ||
+		v.Clients != nil && slices.ContainsFunc(v.Clients.Items, func(c openapi.VolumeClient) bool { return c.Connection != nil && nodePrefix+c.Name == node })
 }

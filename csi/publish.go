@@ -54,6 +54,9 @@ func (c *Controller) ControllerPublishVolume(ctx context.Context, r *spec.Contro
 	if v.Name != r.GetVolumeId() {
 		return nil, status.Errorf(codes.NotFound, "the volumeHandle is %s: must be the volume's name, %s", r.GetVolumeId(), v.Name)
 	}
+	if c.isShared(v) {
+		return &spec.ControllerPublishVolumeResponse{}, c.admit(ctx, v, host, r.GetVolumeCapability())
+	}
 	now, err := c.hostsOf(ctx, v)
 	if err != nil {
 		return nil, err
@@ -86,6 +89,9 @@ func (c *Controller) ControllerUnpublishVolume(ctx context.Context, r *spec.Cont
 
 // unpublish removes the hosts that leave. It fences the last gateway if that was on one of them, unless a host stays, whose gateway does that.
 func (c *Controller) unpublish(ctx context.Context, v *openapi.Volume, leaves func(host string) bool) error {
+	if c.isShared(v) && v.Publication != nil {
+		return c.evict(ctx, v, leaves)
+	}
 	now, err := c.hostsOf(ctx, v)
 	if err != nil {
 		return err
