@@ -83,3 +83,15 @@ func TestDashboard(t *testing.T) {
 	onBothScreens(ctx, t, "volume", open("volumes/db"), browser.Shows("#history", "Store lag"), browser.Holds(`/Written.*at most [\d.]+ [KM]iB/.test(document.querySelector('#history').textContent)`),
 		browser.Holds(`!document.querySelector('#state').textContent.includes('no gateway since')`))
 }
+
+func TestDashboardShowsClientsAndParts(t *testing.T) {
+	skipShort(t)
+	ctx := browser.Start(t)
+	c := startDev(t, t.TempDir(), "--pool-size", "512MiB", "--part-size", "8MiB")
+	must(t, "volume", "create", "db", "--size", "10GiB", "--capacity", "64MiB", "--shared", "--api", c.api)
+	must(t, "volume", "evict", "db", "<b>h2</b>", "--api", c.api)
+	uri := decoded[struct{ URI string }](t, must(t, "volume", "publish", "db", "-o", "json", "--api", c.api)).URI
+	startProgram(t, nil, disk.Tool(t, "qemu-io"), "-f", "raw", "-c", "write -P 1 0 100M", "-c", "sleep 600000", uri)
+	onBothScreens(ctx, t, "published", chromedp.Navigate(c.api+"/#/volumes/db"), browser.Shows("#detail", "shared, 1 client"),
+		browser.Shows("#detail", "<b>h2</b> evicted"), browser.Shows("#detail", uri), browser.Shows("#detail", "parts on"))
+}

@@ -79,10 +79,26 @@ const logs = {
 
 // ---- volumes ----
 
+function published(v) {
+  if (!v.publication) return "";
+  const active = v.clients.items.filter((c) => ["writer", "joining"].includes(c.state));
+  return dim(`${v.clients.shared ? "shared" : "published"}, ${count(active.length, "client")}`);
+}
+
+function proxies(v) {
+  return v.publication?.proxies.map((p) => el("div", {}, own(`${p.tls ? "nbds" : "nbd"}://${p.address}/${v.name}`))) ?? none();
+}
+
+function client({ name, state, connection: at }) {
+  return el("div", {}, ...spaced(own(name), tag(state), at?.contested && tag("contested")),
+    at ? dim("from ", own(at.address), ", since ", clock(at.since)) : dim("not connected"));
+}
+
 function volumeState(v) {
   const r = v.state === "served" ? v.report : null;
   if (v.lost_gateway) return [tag("gateway lost"), v.lost_gateway.since ? dim("since ", clock(v.lost_gateway.since)) : ""];
-  if (!r?.writes_fail && !r?.waits_for) return tag(v.state);
+  if (v.publication?.problem) return [tag("gateway lost"), dim(own(v.publication.problem))];
+  if (!r?.writes_fail && !r?.waits_for) return [tag(v.state), published(v)];
   return [tag(r.writes_fail ? "writes fail" : "writes wait"), dim("since ", clock(r.waiting_since))];
 }
 
@@ -136,6 +152,8 @@ const volumes = {
     Log: (v) => tag(v.log.state),
   },
   facts: {
+    "Published at": proxies,
+    Clients: (v) => (v.clients?.items.length ? v.clients.items.map(client) : none()),
     Origin: origin,
     "Log's replicas": (v) => [replicas(v.log), dim(`${size(v.log.capacity_bytes)}, acknowledged by ${quorum(v.log)}`)],
     "Last report": (v) => (v.report ? ago(v.report.at) : none()),
