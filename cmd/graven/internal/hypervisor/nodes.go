@@ -12,7 +12,7 @@ import (
 // exportPattern matches the ways in which QEMU names the export of an NBD disk.
 func exportPattern(volume string) *regexp.Regexp {
 	name := regexp.QuoteMeta(volume)
-	return regexp.MustCompile(`nbd\+unix:///` + name + `\?|nbd\+unix://\?socket=\S*/` + name + `\.sock\b|"export": ?"` + name + `"|:exportname=` + name + `("|$)`)
+	return regexp.MustCompile(`nbd\+unix:///` + name + `\?|nbd://[^/]+/` + name + `$|nbd\+unix://\?socket=\S*/` + name + `\.sock\b|"export": ?"` + name + `"|:exportname=` + name + `("|$)`)
 }
 
 // passingDrivers are QEMU's drivers that show all of the node below them as it is; read-only. zeroinit and alloc-track are Proxmox's.

@@ -18,6 +18,10 @@ func TestGuestDiskUnderFilters(t *testing.T) {
 	}{
 		{"plain", "raw", "nbd+unix:///v1?socket=/run/v1.sock", true},
 		{"another volume", "raw", "nbd+unix:///v11?socket=/run/v11.sock", false},
+		{"published", "nbd", "nbd://10.0.0.1:10809/v1", true},
+		{"published, by IPv6", "raw", "nbd://[::1]:10809/v1", true},
+		{"another published volume", "nbd", "nbd://10.0.0.1:10809/v11", false},
+		{"a published snapshot", "nbd", "nbd://10.0.0.1:10809/v1@s", false},
 		{"a format", "qcow2", "nbd+unix:///v1?socket=/run/v1.sock", false},
 		{"moved with -blockdev", "throttle", "json:" + node("throttle", "file", node("zeroinit", "file", raw)), true},
 		{"moved with -drive", "raw", "json:" + node("raw", "file", node("zeroinit", "next", nbd)), true},
