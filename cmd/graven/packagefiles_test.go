@@ -62,6 +62,20 @@ func checkSettings(t *testing.T, cmd *cobra.Command, text string, given map[stri
 	})
 }
 
+// By default, systemd stops a whole unit when the kernel kills one of its processes for its memory, and signals all of them at once.
+func TestAgentUnitOutlivesItsGateways(t *testing.T) {
+	t.Parallel()
+	unit, err := os.ReadFile("../../deploy/systemd/graven-agent.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, setting := range []string{"OOMPolicy=continue", "KillMode=mixed"} {
+		if !strings.Contains(string(unit), "\n"+setting+"\n") {
+			t.Errorf("the unit lacks %s", setting)
+		}
+	}
+}
+
 // The agent's unit hides no devices: RDMA cards are found without a setting. Each of these makes systemd deny all others,
 // ProtectClock= before version 253.
 func TestAgentUnitOpensDevices(t *testing.T) {
