@@ -6998,6 +6998,14 @@ components:
               type: integer
               description: Volumes in any state that have an alarm.
               minimum: 0
+            published:
+              type: integer
+              description: Volumes in any state that are published. Absent if there are none.
+              minimum: 0
+            connected_clients:
+              type: integer
+              description: Clients that are connected to published volumes, and are not refused. A machine counts once for each volume.
+              minimum: 0
             size_bytes: {type: integer, format: int64, minimum: 0}
             used_bytes: {type: integer, format: int64, minimum: 0}
         store_bytes:

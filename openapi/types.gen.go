@@ -4599,8 +4599,13 @@ type ViewStatus struct {
 
 // VolumeCounts defines model for Status.volumes.
 type VolumeCounts struct {
-	Deleting  int   `json:"deleting"`
-	Idle      int   `json:"idle"`
+	// ConnectedClients Clients that are connected to published volumes, and are not refused. A machine counts once for each volume.
+	ConnectedClients int `json:"connected_clients,omitempty,omitzero"`
+	Deleting         int `json:"deleting"`
+	Idle             int `json:"idle"`
+
+	// Published Volumes in any state that are published. Absent if there are none.
+	Published int   `json:"published,omitempty,omitzero"`
 	Served    int   `json:"served"`
 	SizeBytes int64 `json:"size_bytes"`
 

@@ -146,7 +146,7 @@ func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
 		if v.Publication != nil {
 			gauge(c.published, oneIf(v.Publication.Serving))
 			for state, n := range countClients(v.Clients) {
-				gauge(c.clients, n, state)
+				gauge(c.clients, float64(n), state)
 			}
 		}
 		if v.Report == nil {
@@ -165,8 +165,8 @@ func (c *volumeCollector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-func countClients(all *store.Clients) map[string]float64 {
-	counts := map[string]float64{"connected": 0, "disconnected": 0, "refused": 0}
+func countClients(all *store.Clients) map[string]int {
+	counts := map[string]int{"connected": 0, "disconnected": 0, "refused": 0}
 	for _, c := range all.Clients {
 		switch _, connected := all.Connections[c.Name]; {
 		case !c.State.IsActive():

@@ -118,10 +118,17 @@ func (s *survey) countVolumes() *openapi.VolumeCounts {
 		}
 	}
 	v := &s.volumes
-	return &openapi.VolumeCounts{
+	counts := &openapi.VolumeCounts{
 		Served: v.States[store.VolumeServed], Idle: v.States[store.VolumeIdle], Deleting: v.States[store.VolumeDeleting],
 		Troubled: len(troubled), SizeBytes: v.SizeBytes, UsedBytes: v.UsedBytes,
 	}
+	for i := range v.Notable {
+		if one := &v.Notable[i]; one.Publication != nil {
+			counts.Published++
+			counts.ConnectedClients += countClients(one.Clients)["connected"]
+		}
+	}
+	return counts
 }
 
 // summaryOf returns the state of a cluster in one sentence.

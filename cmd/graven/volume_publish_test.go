@@ -156,7 +156,7 @@ func TestPublishedVolumeOutlastsItsAgents(t *testing.T) {
 	h.withoutServers(func() { h.ok(h.connect(0).Put(0, 9)) })
 
 	h.served(0)
-	h.wantFailure("has clients", "volume", "unpublish", "v1")
+	h.wantFailure("evict them with --force (conflict)\nhint: `graven volume show v1`", "volume", "unpublish", "v1")
 	h.graven("volume", "takeover", "v1", "--hostname", clientName(1))
 	h.wantRefused(0, "was evicted")
 	h.connect(1).Disconnect()
@@ -174,6 +174,10 @@ func TestPublishedVolumeRaisesAlarms(t *testing.T) {
 	if metrics := h.fetch(h.URLs()[0] + "/metrics"); !strings.Contains(metrics, `graven_volume_clients{state="connected",volume="v1"} 1`) {
 		t.Error("the metrics lack the client")
 	}
+	h.until("the status has the volume and its client", func() bool {
+		counts := shown[openapi.Status](h.site, "status").Volumes
+		return counts.Published == 1 && counts.ConnectedClients == 1
+	})
 	for _, a := range h.Agents()[:3] { // no gateway can listen any more
 		h.ok(a.Stop())
 		a.AddArgs("--gateway-listen", h.proxy(3))
@@ -183,6 +187,19 @@ func TestPublishedVolumeRaisesAlarms(t *testing.T) {
 		return slices.Contains(h.alarms(), openapi.AlarmPublicationDown) && strings.Contains(h.volume().Publication.Problem, "--gateway-listen")
 	})
 	h.graven("volume", "unpublish", "v1", "--force")
+}
+
+func TestPublishedVolumeGrowsUnderQEMU(t *testing.T) {
+	disk.Tool(t, "qemu-system-x86_64")
+	h := newPublishedSite(t)
+	printed := h.graven("volume", "publish", "v1", "--shared")
+	bridge, _ := h.bridge("h1")
+	for _, options := range []string{qemuOptions(printed), qemuOptions(bridge.stdout())} {
+		g := startIdleGuest(t, strings.ReplaceAll(options, "\\\n", ""))
+		mib := int(h.volume().SizeBytes>>20) + 4
+		h.graven("volume", "resize", "v1", fmt.Sprint(mib, "MiB"), "--qmp", g.qmp)
+		g.sees(mib)
+	}
 }
 
 func TestPublicationOutlastsARestore(t *testing.T) {

@@ -39,7 +39,7 @@ func (m *Manager) Publish(ctx context.Context, name string, o PublishOptions) (_
 		return nil, err
 	}
 	if _, err := apicall.Checked(apiclient.VolumeOps(c.API).PublishVolumeWithResponse(gateway.Patient(ctx), v.VolumeID, openapi.PublishRequest{Shared: o.Shared})); err != nil {
-		return nil, apicall.OlderServer(err)
+		return nil, gateway.HintAtPublication(err, v.Name)
 	}
 	for begun, said := time.Now(), ""; ; {
 		now, err := c.Find(ctx, v.VolumeID)
@@ -83,7 +83,7 @@ func (m *Manager) Unpublish(ctx context.Context, name string, o UnpublishOptions
 			return new(resultOf(c, &v)), nil
 		}
 		if !c.WaitsForGateway(ctx, err) {
-			return nil, apicall.OlderServer(err)
+			return nil, gateway.HintAtPublication(err, v.Name)
 		}
 	}
 }

@@ -61,7 +61,7 @@ export function tiles(s) {
       `daemons: ${listed({ up: d.up, down: d.down, draining: d.draining }) || "none"}`),
     tile("Volumes", "#/volumes", critical ? "bad" : v.troubled ? "warn" : "",
       `${number(v.troubled || v.served)} of ${number(v.served + v.idle + v.deleting)} ${v.troubled ? "with alarms" : "served"}`,
-      listed({ served: v.troubled && v.served, idle: v.idle, "being deleted": v.deleting }), v.size_bytes ? `${size(v.used_bytes)} of ${size(v.size_bytes)} used` : ""),
+      listed({ served: v.troubled && v.served, idle: v.idle, "being deleted": v.deleting, published: v.published }), v.size_bytes ? `${size(v.used_bytes)} of ${size(v.size_bytes)} used` : ""),
     tile("Logs", "#/logs", l.unavailable ? "bad" : l.degraded ? "warn" : "", `${number(l.open + l.closed)} of ${number(logs)} healthy`,
       listed({ unavailable: l.unavailable, degraded: l.degraded, recovering: l.recovering, open: l.open, closed: l.closed })),
     tile("Space", store ? "#/space" : "#/daemons", "", `${size((store ?? b).free)} free`,

@@ -5118,6 +5118,10 @@ export interface components {
                 deleting: number;
                 /** @description Volumes in any state that have an alarm. */
                 troubled: number;
+                /** @description Volumes in any state that are published. Absent if there are none. */
+                published?: number;
+                /** @description Clients that are connected to published volumes, and are not refused. A machine counts once for each volume. */
+                connected_clients?: number;
                 /** Format: int64 */
                 size_bytes: number;
                 /** Format: int64 */

@@ -5,6 +5,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
@@ -18,9 +19,17 @@ func (c *Cluster) ChangeClient(ctx context.Context, volumeID string, action open
 			return &all, err
 		}
 		if !c.WaitsForGateway(ctx, err) {
-			return nil, apicall.OlderServer(err)
+			return nil, HintAtPublication(err, volumeID)
 		}
 	}
+}
+
+// HintAtPublication gives a hint to the refusal of a request about a publication. Its conflicts last, so the usual advice to repeat the request would be wrong.
+func HintAtPublication(err error, volume string) error {
+	if openapi.IsProblem(err, openapi.ProblemConflict) {
+		return fault.WithHint(err, "`graven volume show %s` shows whether the volume is published, and its clients", volume)
+	}
+	return apicall.OlderServer(err)
 }
 
 // Patient returns the context for a request that a server holds while it waits for the gateway of a published volume.

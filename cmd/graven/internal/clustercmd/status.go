@@ -100,6 +100,9 @@ func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	}
 	if v := s.Volumes; v != nil {
 		t.Row("volumes", fmt.Sprintf("%d served, %d idle, %d being deleted; %d with alarms", v.Served, v.Idle, v.Deleting, v.Troubled))
+		if v.Published > 0 {
+			t.Row("published", words.Count(uint64(v.Published), "volume")+", with "+words.Count(uint64(v.ConnectedClients), "connected client"))
+		}
 	}
 	t.Row("logs", fmt.Sprintf("%d closed, %d open, %d degraded, %d recovering, %d unavailable",
 		s.Logs.Closed, s.Logs.Open, s.Logs.Degraded, s.Logs.Recovering, s.Logs.Unavailable))
