@@ -50,6 +50,8 @@ func TestOneClientAtATime(t *testing.T) {
 	w := newWorld(t, false)
 	a := w.connect("a")
 	w.ok(errors.Join(a.Put(0, 1), a.Close()))
+	w.awaitNoConnections()
+	w.wantRefused("b", "client a has it")
 	w.startGateway()
 	w.wantRefused("b", "client a has it")
 	w.connect("a").Disconnect()

@@ -20,6 +20,9 @@ func lateWrites() []mutate.Mutation {
 		{Rule: "an evicted client is refused", Patches: slices.Concat(
 			without("", "session.go", "s.visitor.Refuse()", "").Patches, without("", "session.go", "s.writes.Store(false)", "").Patches)},
 		without("an eviction waits for begun writes", "gate.go", "return now, g.volume.Settle(ctx)", "return now, ctx.Err()"),
+		// The log and the cluster software follow these rules, so the test's substitutes for them are weakened.
+		without("a new gateway fences the former one", "world_test.go", "g != g.gateways[len(g.gateways)-1] {", "false {"),
+		without("a node is fenced by its eviction", "gate_test.go", "return w.change(roster.Evict, fmt.Sprint(client))", "return nil"),
 	}
 }
 

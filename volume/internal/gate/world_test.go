@@ -156,6 +156,17 @@ func (w *world) await(done func() bool) {
 	}
 }
 
+func (w *world) awaitNoConnections() {
+	w.t.Helper()
+	for {
+		now, err := w.newest().gate.Drained(w.t.Context())
+		if w.ok(err); len(now.Connections) == 0 {
+			return
+		}
+		<-now.Changed
+	}
+}
+
 func (g *gateway) inLog(ctx context.Context, f func()) (err error) {
 	g.locked(func() {
 		if err = ctx.Err(); g != g.gateways[len(g.gateways)-1] {
