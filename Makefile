@@ -318,7 +318,7 @@ guesttest-unless-passed: prereqs $(LINUX) $(PASSED) # the shortest guesttest
 	@mkdir -p $(TEST_RESULTS); state=$$($(PASSED) state); PASSED_STATE=$$state $(MAKE) --no-print-directory guesttest \
 		POWERCUTS=1 MIGRATIONS=6 GUESTSEEDS= GUESTFLAGS='-skip S3' GUESTEXEC='-exec "$(PASSED) binary guesttest"'
 
-DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs tune2fs mkfs.xfs xfs_repair xfs_growfs blkid)
+DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs tune2fs mkfs.xfs xfs_repair xfs_growfs blkid nbd-client)
 
 .PHONY: disktest
 disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure; OTHER is a release's program to upgrade from
