@@ -142,6 +142,7 @@ func (s *Store) awaitHosts(ctx context.Context, volumeID string, wait <-chan str
 //
 // Errors: ErrNotFound; ErrForeignLog; ErrLogInUse or ErrOtherHost if the volume is in use; ErrOlderServers; ErrConflict; ErrUnavailable.
 func (s *Store) Publish(ctx context.Context, idOrName string, shared *bool, wait <-chan struct{}) (*Publication, error) {
+	s.awaitFirstProxy(wait)
 	h, err := s.changePublication(ctx, idOrName, func(ctx context.Context, h *hostEntries, c *publicationChange) (err error) {
 		if err := cmp.Or(h.log.mayOwn(ctx), h.checkPublicationSettled()); err != nil {
 			return err

@@ -51,10 +51,7 @@ func (t *tables) hasRecentRegistrations(logID string, absent *daemonRow) bool {
 	if absent == nil || absent.live != nil || absent.downAt.IsZero() {
 		return true
 	}
-	return slices.ContainsFunc(t.logs[logID].rec.Replicas, func(r schema.ReplicaRecord) bool {
-		d := t.daemons[r.DaemonID]
-		return d != nil && d.live != nil && time.Since(d.upAt) < gatewayPatience
-	})
+	return slices.ContainsFunc(t.logs[logID].rec.Replicas, func(r schema.ReplicaRecord) bool { return t.daemons[r.DaemonID].isNew() })
 }
 
 // gatewayHost returns the best agent for a volume's gateway, or "". It prefers agents with a copy and a replica, then those with few gateways.

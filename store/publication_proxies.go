@@ -71,3 +71,33 @@ func (s *Store) recordProxy(ctx context.Context, daemonID string, p Proxy) (leas
 	}
 	return lease, err
 }
+
+// awaitFirstProxy returns at once if the cluster has a proxy, or no agent has just registered. Such an agent may be about to announce its proxy.
+func (s *Store) awaitFirstProxy(wait <-chan struct{}) {
+	if s.view.Proxies() > 0 || !s.view.hasNewDaemons() {
+		return
+	}
+	for s.view.Proxies() == 0 {
+		select {
+		case <-time.After(tendPublicationsEvery):
+		case <-wait:
+			return
+		}
+	}
+}
+
+func (v *View) hasNewDaemons() bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for _, d := range v.t.daemons {
+		if d.isNew() {
+			return true
+		}
+	}
+	return false
+}
+
+// isNew reports whether a daemon has got its lease only a moment ago.
+func (d *daemonRow) isNew() bool {
+	return d != nil && d.live != nil && time.Since(d.upAt) < gatewayPatience
+}

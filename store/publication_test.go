@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/roster"
 	"github.com/gravenio/graven/store/internal/schema"
@@ -74,6 +75,28 @@ func TestPublishedVolumeIsLeftToItsAgent(t *testing.T) {
 	}
 }
 
+// An agent announces its proxy a moment after it has registered.
+func TestPublicationWaitsForAgentsThatHaveJustStarted(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	v, published := makeVolume(t, s), make(chan error, 1)
+	wait, stop := context.WithCancel(t.Context())
+	defer stop()
+	go func() {
+		_, err := s.Publish(t.Context(), v.VolumeID, nil, wait.Done())
+		published <- err
+	}()
+	select {
+	case err := <-published:
+		t.Fatalf("before the first proxy: %v", err)
+	case <-time.After(3 * tendPublicationsEvery):
+	}
+	offerProxy(t, s, v)
+	eventually(t, "the volume is published", func() bool { return s.view.route(v.VolumeID).EntryID != "" })
+	stop()
+	check(t, <-published)
+}
+
 func TestEvictionNeedsThePresentWriter(t *testing.T) {
 	t.Parallel()
 	_, s := jobPair(t)
@@ -93,6 +116,26 @@ func TestEvictionNeedsThePresentWriter(t *testing.T) {
 	_, err = s.ListHost(ctx, v.Name, hostReq(HostTakeover, "h1"))
 	rec, _ := recordIn[schema.HostsRecord](t, s, schema.PrefixHosts+v.VolumeID)
 	check(t, errors.Join(answered(err, ErrOtherHost), equal("schema", rec.V, schema.Version), hasHosts(t, s, v, "")))
+}
+
+func tellingsOfPublications() []telling {
+	type acts = func(context.Context) error
+	return []telling{
+		{kind: JournalVolumePublication, stage: func(t *testing.T, s *Store) (acts, string) {
+			v := makeVolume(t, s)
+			offerProxy(t, s, v)
+			return func(ctx context.Context) error { return publish(ctx, s, v) }, v.Name
+		}},
+		{kind: JournalVolumeClient, stage: func(t *testing.T, s *Store) (acts, string) {
+			v := makeVolume(t, s)
+			offerProxy(t, s, v)
+			check(t, publish(t.Context(), s, v))
+			return func(ctx context.Context) error {
+				_, err := s.ChangeClient(ctx, v.Name, ClientChange{roster.Evict, "h1"}, noWait())
+				return answered(err, ErrGatewaySilent)
+			}, v.Name
+		}},
+	}
 }
 
 func publicationRaces() []race {
