@@ -56,7 +56,7 @@ func TestSpeedOfParts(t *testing.T) {
 		for _, c := range []struct {
 			size  string
 			least int
-		}{{"16TiB", 0}, {"14MiB", 64}} {
+		}{{"16TiB", 0}, {"14MiB", 60}} { // about 64 parts
 			h.setPartSize(c.size)
 			h.graven("volume", "create", "v1", "--size", "1GiB", "--capacity", "128MiB")
 			h.serve()

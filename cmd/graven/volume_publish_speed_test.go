@@ -42,9 +42,21 @@ func TestSpeedOfProxies(t *testing.T) {
 					slices.Sort(runs[at])
 				}
 				t.Logf("%v: IOPS local, by the gateway's agent, by another agent, shared: %.0f", l, runs)
+				if l.depth == 1 {
+					t.Logf("bare round trips a second: %s", bareRoundTrips(t))
+				}
 			}
 		})
 	}
+}
+
+// bareRoundTrips returns the rate at which two programs in C exchange 4 KiB and a short answer over TCP.
+func bareRoundTrips(t *testing.T) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "exchange")
+	runOf(t, disk.Tool(t, "cc"), "-O2", "-o", program, "../../tools/bench/exchange.c")
+	port := startProgram(t, nil, program, "serve", "4096").await(t, `(\d+)\n`)[1]
+	return strings.Fields(runOf(t, program, "run", "4096", "1", "2000", port))[0]
 }
 
 // waysToVolumes returns the URIs of filled volumes.
