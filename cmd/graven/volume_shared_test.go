@@ -81,7 +81,9 @@ func (h *publishedSite) bridge(host string) (_ *process, socket string) {
 
 func (h *publishedSite) fence(input string, want int) string {
 	h.t.Helper()
-	p := startProgram(h.t, strings.NewReader("agent=fence_graven\n"+input), "env", "GRAVEN_API="+h.api, "../../deploy/pacemaker/fence_graven")
+	settings := filepath.Join(h.t.TempDir(), "volume.env")
+	writeFile(h.t, settings, "GRAVEN_API="+strings.Join(h.URLs(), ", ")+"\nGRAVEN_REPLACE_AFTER=1h\n")
+	p := startProgram(h.t, strings.NewReader("agent=fence_graven\n"+input), "env", "GRAVEN_CONFIG="+settings, "../../deploy/pacemaker/fence_graven")
 	if status := p.exit(h.t); status != want {
 		h.t.Fatalf("%q: exit status %d, want %d\n%s", input, status, want, p.stderr())
 	}
