@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/fleet"
 	"github.com/gravenio/graven/internal/latewrites"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
@@ -162,6 +163,30 @@ func TestPublishedVolumeOutlastsItsAgents(t *testing.T) {
 	h.connect(1).Disconnect()
 	h.graven("volume", "unpublish", "v1")
 	h.graven("volume", "rm", "v1", "--yes")
+}
+
+// An agent that stops hands the gateway on, so the last agent has it when the cluster is down.
+func TestPublicationOutlastsItsCluster(t *testing.T) {
+	h := newPublishedSite(t)
+	h.graven("volume", "publish", "v1")
+	h.graven("volume", "evict", "v1", clientName(2))
+	for n, end := range []func(*fleet.Process) error{(*fleet.Process).Stop, (*fleet.Process).Kill} {
+		h.ok(h.connect(0).Put(0, uint64(n+1)))
+		for _, a := range h.Agents() {
+			h.ok(end(a.Process))
+		}
+		h.withoutServers(func() {
+			for _, a := range h.Agents() {
+				h.ok(a.Start())
+			}
+		})
+		h.served(0)
+		h.wantRefused(1, "client "+clientName(0)+" has it")
+		h.wantRefused(2, "was evicted")
+		if got, err := h.connect(0).Get(0); got != uint64(n+1) {
+			t.Fatalf("%d, want %d: %v", got, n+1, err)
+		}
+	}
 }
 
 func TestPublishedVolumeRaisesAlarms(t *testing.T) {
