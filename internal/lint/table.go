@@ -180,7 +180,7 @@ func Table() []Package {
 		{Path: "openapi"},
 		{Path: "web"},
 		{Path: "internal/disktest", Harness: true},
-		{Path: "internal/vmtest", Harness: true},
+		{Path: "internal/vmtest", Tests: []string{"openapi", "volume/nbd"}, Harness: true},
 		{Path: "internal/fleet", Imports: []string{"internal/subprocess"}, Harness: true},
 		{Path: "internal/miniotest", Imports: []string{"internal/subprocess", "internal/testport"}, Harness: true},
 		{Path: "internal/subprocess"},
