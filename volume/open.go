@@ -26,6 +26,7 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 		return nil, err
 	}
 	v.store.measureBy(v.state.neededObjects)
+	v.sweeper.start()
 	v.packer.start(v.limits.puts)
 	v.life.running.Go(v.heads.run)
 	v.life.running.Go(v.reclaim.run)
@@ -39,7 +40,6 @@ func Open(ctx context.Context, o Options) (*Volume, error) {
 	})
 	v.life.running.Go(v.deleter.run)
 	v.life.running.Go(v.reader.prober.run)
-	v.sweeper.start()
 	v.checkpoints.startIfDue()
 	v.packer.notify()
 	return v, nil

@@ -78,3 +78,40 @@ func TestStats(t *testing.T) {
 		}
 	})
 }
+
+// slowListing is a store that begins to list when it is told to.
+type slowListing struct {
+	*memory
+	begin chan struct{}
+}
+
+func (s slowListing) List(ctx context.Context, prefix string, visit func(string, int64) error) error {
+	<-s.begin
+	return s.memory.List(ctx, prefix, visit)
+}
+
+// A gateway counts the store while it writes. An object that it has stored meanwhile counts once.
+func TestStoredBytesWhenWritesOvertakeTheListing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		begin := make(chan struct{})
+		d, store := newSpace(t, 64<<20, func(*Options) {})
+		kill(d.open()) // a new volume waits for a listing
+		first := d.edit
+		d.edit = func(o *Options) {
+			first(o)
+			o.Store = slowListing{store, begin}
+		}
+		for round := range uint64(2) { // the second gateway finds objects, too
+			v := d.open()
+			d.write(v, 1, round*20<<20, 20<<20)
+			time.Sleep(5 * time.Minute)
+			begin <- struct{}{}
+			time.Sleep(5 * time.Minute)
+			if got, want := int(v.Stats().Stored), store.size(); got != want {
+				t.Errorf("gateway %d reports %d stored bytes, and the store holds %d", round, got, want)
+			}
+			kill(v)
+		}
+	})
+}

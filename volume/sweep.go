@@ -33,10 +33,14 @@ func newSweeper(life lifetime, st *state, store *storeClient, upload *uploader, 
 	}
 }
 
-// start runs the first sweep in the background, and afterwards the requested sweeps.
+// start runs the first sweep in the background, and afterwards the requested sweeps. It must be
+// called before the first upload.
 func (sw *sweeper) start() {
+	sw.state.mu.Lock()
+	recovered := sw.state.layout.Named() // a recovery has stored objects in this term
+	sw.state.mu.Unlock()
 	sw.deleter.produce(func() {
-		sw.upload.storedBytes.Add(sw.sweep(false))
+		sw.sweep(false, func(n format.Name) bool { return n.Term != sw.term || recovered(n) })
 		sw.life.running.Go(sw.run)
 	})
 }
@@ -56,7 +60,7 @@ func (sw *sweeper) run() {
 	for {
 		select {
 		case <-sw.requested:
-			sw.sweep(true)
+			sw.sweep(true, func(format.Name) bool { return false })
 			sw.deleter.addProducers(-1)
 		case <-sw.life.ctx.Done():
 			return
@@ -66,9 +70,9 @@ func (sw *sweeper) run() {
 
 // sweep enqueues the unreferenced objects of earlier epochs for deletion. Late requests of fenced
 // gateways may store more, which the next gateway finds. With again, sweep includes this gateway's
-// own objects, for a copy that has missed deletions. It returns the total size of the volume's
-// objects.
-func (sw *sweeper) sweep(again bool) (sum int64) {
+// own objects, for a copy that has missed deletions. It adds the objects that the uploader
+// does not count, for which isUncounted is true, to the stored bytes.
+func (sw *sweeper) sweep(again bool, isUncounted func(format.Name) bool) {
 	isOld := func(n format.Name, ok bool) bool {
 		return ok && n.Volume == sw.id && n.Epoch < sw.term.Epoch
 	}
@@ -79,12 +83,13 @@ func (sw *sweeper) sweep(again bool) (sum int64) {
 	known := sw.deleter.pendingNames()
 	copies := map[format.Number]int{} // of checkpoints
 	var left []layout.Dropped
+	var sum int64
 	err := sw.store.retry(sw.life.ctx, "list the store", func(ctx context.Context) (bool, error) {
 		sum, left = 0, nil
 		clear(copies)
 		return false, sw.store.backend.List(ctx, sw.id.String()+"/", func(name string, size int64) error {
 			n, ok := format.ParseName(name)
-			if ok {
+			if ok && isUncounted(n) {
 				sum += size
 			}
 			if isOwn := again && ok && n.Volume == sw.id && n.Term == sw.term; (isOld(n, ok) || isOwn) && !keeps(n) && !known[n] {
@@ -97,6 +102,7 @@ func (sw *sweeper) sweep(again bool) (sum int64) {
 		})
 	})
 	if err == nil {
+		sw.upload.storedBytes.Add(sum)
 		if sw.checkpointDamaged || copies[checkpoint] < len(checkpointKinds) {
 			sw.repairCheckpoint(checkpoint)
 		}
@@ -118,7 +124,6 @@ func (sw *sweeper) sweep(again bool) (sum int64) {
 	if err != nil && sw.life.ctx.Err() == nil {
 		sw.store.logger.Warn("what crashes have left in the store is not all removed; the next gateway tries again", "err", err)
 	}
-	return sum
 }
 
 // repairCheckpoint restores a damaged or missing copy of a checkpoint from the other copy.
