@@ -18,6 +18,10 @@ const lap = 1 << 20 / blockSize
 // for the next writer: nothing can be trimmed below them.
 const roomy = "8"
 
+// rest is how many records fit into the ring after a trimming writer has ended abruptly. It keeps
+// a quarter free, but the replicas may lack its last trim, of an eighth, and records have headers.
+const rest = lap / 16
+
 // create makes a log on the first three daemons.
 func (c *cluster) create(t *testing.T, log string) {
 	t.Helper()
@@ -44,7 +48,7 @@ func (c *cluster) replaced(t *testing.T, via string) {
 	a.more(t, lap+lap/2)
 	c.graven(t, "log", "replace", log, "--from", "d0", "--to", "d3")
 	a.more(t, lap)
-	b := c.append(t, log, 'b', lap/8, "--takeover", "--via", via)
+	b := c.append(t, log, 'b', rest, "--takeover", "--via", via)
 	a.fenced(t)
 	b.close(t)
 	c.check(t, log, a, b)
@@ -63,7 +67,7 @@ func (c *cluster) fenced(t *testing.T) {
 		t.Fatal("a writer at work can't be seen to write")
 	}
 	a.signal(t, syscall.SIGSTOP)
-	b := c.append(t, "fenced", 'b', lap/8, "--takeover", "--via", "verbs")
+	b := c.append(t, "fenced", 'b', rest, "--takeover", "--via", "verbs")
 	b.close(t)
 	before = m.atRest(t)
 	a.signal(t, syscall.SIGCONT)
@@ -92,7 +96,7 @@ func (c *cluster) agentsFail(t *testing.T) {
 	must(t, d[2].Start())
 	a.finish()
 	a.close(t)
-	b := c.append(t, "agents", 'b', lap/8, "--via", "verbs")
+	b := c.append(t, "agents", 'b', rest, "--via", "verbs")
 	b.close(t)
 	c.check(t, "agents", a, b)
 }
@@ -109,7 +113,7 @@ func (c *cluster) linkFails(t *testing.T) {
 	a.finish()
 	a.close(t)
 	byTCP(t, a, "because a lane failed")
-	b := c.append(t, "link", 'b', lap/8, "--via", "verbs")
+	b := c.append(t, "link", 'b', rest, "--via", "verbs")
 	b.close(t)
 	c.check(t, "link", a, b)
 }
@@ -148,7 +152,7 @@ func (c *cluster) withoutLibrary(t *testing.T) {
 	a.close(t)
 	byTCP(t, a, missing)
 	restore()
-	b := c.append(t, "library", 'b', lap/8, "--via", "verbs")
+	b := c.append(t, "library", 'b', rest, "--via", "verbs")
 	b.close(t)
 	c.check(t, "library", a, b)
 }
