@@ -148,3 +148,18 @@ func TestVolumeLife(t *testing.T) {
 	runTypeScript(t, "volumes.test.js", "GRAVEN_API="+s.api, "GRAVEN_STORE="+s.folder) // it skips the rest if the client is not built
 	s.wantLife(s.startExample("../../openapi/typescript/examples/volume-life.js", "node", 2, disk.Tool(t, "node")), "node")
 }
+
+// The script waits for an agent without which no log can be placed.
+func TestVolumeLifeWaitsForAnAgent(t *testing.T) {
+	skipShort(t)
+	s := newJobSite(t)
+	away := s.Agents()[0]
+	s.ok(away.Kill())
+	s.until("the daemon is down", func() bool {
+		return shown[openapi.Daemon](s.site, "daemon", "show", away.ID).State == openapi.DaemonDown
+	})
+	script := s.startExample(lifeScript, "patient", 1)
+	eventually(t, script.stderr, func() bool { return hasEnded(script) || strings.Contains(script.stderr(), "again after no-placement") })
+	s.ok(away.Start())
+	s.wantLife(script, "patient")
+}

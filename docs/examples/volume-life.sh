@@ -78,12 +78,23 @@ follow() {
 busy='job-conflict jobs-unavailable log-in-use other-host'
 
 # job KIND VOLUME [MEMBERS] runs a job. MEMBERS are more members of the request, as JSON without braces.
+# While agents are down, a job may find no place for a log or a copy. A new job then tries again.
+job() {
+  echo "$1 $2"
+  renew
+  limit=$deadline
+  until submit "$@" && follow; do
+    deadline=$limit
+    again no-placement
+  done
+}
+
+# submit KIND VOLUME [MEMBERS] creates a job.
 #
 # The server answers a repeated Idempotency-Key with the first job, so a repeated request does
 # nothing twice. A job that destroys data also names the volume's ETag, because a restore of etcd
 # forgets the keys. After a lost answer, the ETag must stay the same.
-job() {
-  echo "$1 $2"
+submit() {
   key=$(od -An -N16 -tx1 /dev/urandom | tr -d ' ') lost='' etag=''
   request="{\"kind\": \"$1\", \"volume\": \"$2\"${3:+, $3}}"
   case $1 in rollback | shrink | delete) destroys=yes ;; *) destroys='' ;; esac
@@ -93,15 +104,15 @@ job() {
       until send "volumes/$2" --etag-save "$work/etag"; do again; done
       etag=$(cat "$work/etag")
     fi
-    send jobs -H 'Content-Type: application/json' -H "Idempotency-Key: $key" -H "If-Match:$etag" -d "$request" && break
+    send jobs -H 'Content-Type: application/json' -H "Idempotency-Key: $key" -H "If-Match:$etag" -d "$request" && return
     case $problem in
     no-answer) lost=yes ;;
+    no-placement) return 1 ;;
     precondition-failed) [ ! "$lost" ] || fail "volume $2 has changed, and the $1 may have happened: look at the volume" ;;
     log-in-use | other-host) lost='' ;; # the ETag was right, and no job has the key
     esac
     again "$busy precondition-failed"
   done
-  follow || fail "$problem: $detail"
 }
 
 # upload VOLUME FILE replaces the disk's content. An upload can't be continued, so it starts again after a failure.
