@@ -50,8 +50,8 @@ func TestDisks(t *testing.T) {
 	for _, driver := range drivers {
 		t.Run(driver, func(t *testing.T) { survives(t, driver) })
 	}
-	t.Run("bad input", badInput)
 	t.Run("published", published)
+	t.Run("bad input", badInput) // it removes the module of ublk
 	t.Run("csi", csiNode)
 }
 
