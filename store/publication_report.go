@@ -52,6 +52,10 @@ func errNotHosted(volume string) error {
 	return &messageError{ErrOtherHost, fmt.Sprintf("volume %s has another gateway, or is no longer published", volume)}
 }
 
+func errUnconfirmed(volume string) error {
+	return fmt.Errorf("etcd was restored, and the gateway of volume %s is not confirmed yet: %w", volume, ErrConflict)
+}
+
 // ReportPublication records a report. Unless wait is nil, it then waits for new orders until wait is closed.
 //
 // Errors: ErrInvalid; ErrNotFound; ErrForeignDaemon; ErrOtherHost if the gateway has to exit; ErrConflict; ErrUnavailable.
@@ -89,6 +93,8 @@ const maxFailed = 8
 
 func (c *publicationChange) takeReport(h *hostEntries, r *PublicationReport) error {
 	switch {
+	case !r.isOf(c.Publication) && r.Gateway.Epoch > h.log.rec.Epoch: // no daemon has shown the restore yet
+		return errUnconfirmed(h.rec.Name)
 	case !r.isOf(c.Publication):
 		return errNotHosted(h.rec.Name)
 	case r.Exited && c.Stopping:
@@ -133,7 +139,7 @@ func (s *Store) reinstate(h *hostEntries, c *publicationChange, r *PublicationRe
 	case r.Gateway.Epoch == 0, r.Gateway.Epoch < max(p.epoch, h.log.rec.Epoch):
 		return errNotHosted(h.rec.Name)
 	case r.Clients == nil, r.Clients.Number < r.Known, p.epoch != r.Gateway.Epoch, len(p.silent) >= h.log.rec.OpenQuorum():
-		return fmt.Errorf("etcd was restored, and the gateway of volume %s is not confirmed yet: %w", h.rec.Name, ErrConflict)
+		return errUnconfirmed(h.rec.Name)
 	}
 	c.Publication = &schema.Publication{Since: time.Now().UTC(), DaemonID: r.DaemonID, EntryID: r.EntryID, Gateway: r.Gateway, Connections: stamped(r.Clients.Connections, nil)}
 	if r.Clients.Number >= c.roster.Number {

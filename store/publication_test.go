@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/gravenio/graven/internal/roster"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -95,6 +97,18 @@ func TestPublicationWaitsForAgentsThatHaveJustStarted(t *testing.T) {
 	eventually(t, "the volume is published", func() bool { return s.view.route(v.VolumeID).EntryID != "" })
 	stop()
 	check(t, <-published)
+}
+
+// A gateway may reach a restored etcd before a daemon has shown that it was restored. The gateway must not exit then.
+func TestGatewayOfAnEpochThatEtcdHasForgottenWaits(t *testing.T) {
+	t.Parallel()
+	_, s := jobPair(t)
+	v := makeVolume(t, s)
+	r := hostGateway(t, s, v)
+	r.EntryID = uuid.NewString()
+	check(t, answered(reportHosted(t.Context(), s, v, r), ErrOtherHost))
+	r.Gateway.Epoch++
+	check(t, answered(reportHosted(t.Context(), s, v, r), ErrConflict))
 }
 
 func TestEvictionNeedsThePresentWriter(t *testing.T) {
