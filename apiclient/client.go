@@ -59,11 +59,7 @@ func (c *Client) generate() error {
 // Apart returns a client that shares the connections, but chooses its server separately: a
 // failure of one client's server does not affect the other client.
 func (c *Client) Apart() *Client {
-	urls := make([]*url.URL, len(c.servers.list))
-	for i := range urls {
-		urls[i] = c.servers.url(i)
-	}
-	apart := &Client{o: c.o, http: c.http, servers: newServers(urls)}
+	apart := &Client{o: c.o, http: c.http, servers: newServers(c.servers.urls())}
 	_ = apart.generate() // it succeeded with the same URLs before
 	return apart
 }
@@ -102,6 +98,7 @@ func (c *Client) Do(r *http.Request) (*http.Response, error) {
 		}
 		if a.err == nil && !a.failover {
 			c.servers.answered(n)
+			c.servers.learn(n, a.response.Header.Get("Graven-Servers"))
 			return a.response, nil
 		}
 		c.servers.failed(n, time.Now())

@@ -7,6 +7,9 @@
 // failed last until a backoff is over. The backoff grows with each failure and is
 // random, so that clients do not all return at once.
 //
+// A server with TLS may name the cluster's other servers in its answers. The client adds these to
+// its list, so it survives the loss of all servers that it was started with.
+//
 // # Which requests are repeated
 //
 // The client sends a request to another server after

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,8 +20,9 @@ const (
 // servers keeps track of which servers work.
 type servers struct {
 	mu      sync.Mutex
-	list    []server
-	current int // the server that answered last
+	list    []server // only grows
+	current int      // the server that answered last
+	named   string   // the header from which learn has added servers last
 }
 
 type server struct {
@@ -32,11 +34,42 @@ type server struct {
 func newServers(urls []*url.URL) *servers {
 	s := &servers{}
 	for _, u := range urls {
-		b := &backoff.ExponentialBackOff{InitialInterval: minServerBackoff, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: maxServerBackoff}
-		b.Reset()
-		s.list = append(s.list, server{url: u, backoff: b})
+		s.add(u)
 	}
 	return s
+}
+
+func (s *servers) add(u *url.URL) {
+	b := &backoff.ExponentialBackOff{InitialInterval: minServerBackoff, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: maxServerBackoff}
+	b.Reset()
+	s.list = append(s.list, server{url: u, backoff: b})
+}
+
+// learn adds the servers that an answer names in its header Graven-Servers, up to MaxServers. It
+// takes only servers with TLS, and only from a server with TLS.
+func (s *servers) learn(from int, named string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if named == s.named || s.list[from].url.Scheme != "https" {
+		return
+	}
+	s.named = named
+	for text := range strings.SplitSeq(named, ",") {
+		u, err := ParseURL(strings.TrimSpace(text))
+		if err == nil && u.Scheme == "https" && len(s.list) < MaxServers && !slices.ContainsFunc(s.list, func(o server) bool { return *o.url == *u }) {
+			s.add(u)
+		}
+	}
+}
+
+// urls returns the addresses of all servers.
+func (s *servers) urls() (all []*url.URL) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, o := range s.list {
+		all = append(all, o.url)
+	}
+	return all
 }
 
 // order returns the order in which to try the servers. It begins with the one that answered
@@ -54,7 +87,11 @@ func (s *servers) order(now time.Time) []int {
 	return out
 }
 
-func (s *servers) url(i int) *url.URL { return s.list[i].url }
+func (s *servers) url(i int) *url.URL {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.list[i].url
+}
 
 // answered makes the server the one that is tried first.
 func (s *servers) answered(i int) {

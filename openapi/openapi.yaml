@@ -22,6 +22,9 @@ info:
     **Content.** A snapshot can be downloaded, and a disk can be uploaded. The server streams such data from or to an agent or
     the volume's gateway, and keeps none.
 
+    **Servers.** With `--follow-members`, a server's answers have the header `Graven-Servers`: the URLs of all servers, separated by
+    commas. A client that runs for long can add these to its list.
+
     **Methods.** Every path that takes `GET` takes `HEAD`. `OPTIONS` lists a path's methods in `Allow` and needs no
     authentication. On `/readyz` it answers 503 whenever `GET` would, because some load balancers check with `OPTIONS`.
 
@@ -7017,6 +7020,57 @@ components:
           properties:
             size: {type: integer, format: int64, minimum: 0}
             free: {type: integer, format: int64, minimum: 0}
+        etcd:
+          type: object
+          x-go-type-name: EtcdStatus
+          x-go-type-skip-optional-pointer: false
+          description: Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0.
+          required: [members, tolerates]
+          properties:
+            members:
+              type: array
+              items:
+                type: object
+                x-go-type-name: EtcdMember
+                required: [name, state]
+                properties:
+                  name: {type: string}
+                  state:
+                    type: string
+                    description: '`up`, `down`, `learner` (it has no vote yet), or `unknown` if no endpoint of the server names the member.'
+            tolerates:
+              type: integer
+              description: How many more members can fail before the control plane stops. Members of unknown state count as up.
+              minimum: 0
+        versions:
+          type: array
+          description: The versions of the agents, with the hosts that run each; at most 16 versions, the most common first.
+          maxItems: 16
+          items:
+            type: object
+            x-go-type-name: VersionCount
+            required: [version, hosts, count]
+            properties:
+              version: {type: string}
+              hosts:
+                type: array
+                description: The first 100 hosts.
+                maxItems: 100
+                items: {type: string}
+              count: {type: integer, minimum: 1}
+        maintenance:
+          type: object
+          x-go-type-name: Maintenance
+          x-go-type-skip-optional-pointer: false
+          description: Whether one host may be restarted or upgraded now. Logs that need all of their replicas for a write are not considered.
+          required: [safe]
+          properties:
+            safe:
+              type: boolean
+              description: etcd can lose a member, all daemons are up, and all logs and volumes have their replicas and copies.
+            reason:
+              type: string
+              description: Why it is not safe.
         summary:
           type: string
           description: The cluster's state in one sentence; the text of the first incident, unless that is only information.
@@ -7148,8 +7202,8 @@ components:
           minimum: 0
     AlarmKind:
       type: string
-      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested]
-      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested]
+      enum: [not-ready, etcd-no-space, etcd-corrupt, etcd-nearly-full, daemon-down, daemon-unreachable, daemon-unhealthy, log-degraded, log-unavailable, replica-missing, replica-suspect, volume-damaged, volume-unavailable, volume-copies, volume-store, store-disk, quarantine, replacement, operators-paused, operators-braked, certificate, volatile-media, daemon-flapping, gateway-lost, volume-unstored, volume-writes-wait, volume-writes-fail, volume-unreconciled, record-outdated, publication-down, client-contested, etcd-member-down]
+      x-enum-varnames: [AlarmNotReady, AlarmEtcdNoSpace, AlarmEtcdCorrupt, AlarmEtcdNearlyFull, AlarmDaemonDown, AlarmDaemonUnreachable, AlarmDaemonUnhealthy, AlarmLogDegraded, AlarmLogUnavailable, AlarmReplicaMissing, AlarmReplicaSuspect, AlarmVolumeDamaged, AlarmVolumeUnavailable, AlarmVolumeCopies, AlarmVolumeStore, AlarmStoreDisk, AlarmQuarantine, AlarmReplacement, AlarmOperatorsPaused, AlarmOperatorsBraked, AlarmCertificate, AlarmVolatileMedia, AlarmDaemonFlapping, AlarmGatewayLost, AlarmVolumeUnstored, AlarmVolumeWritesWait, AlarmVolumeWritesFail, AlarmVolumeUnreconciled, AlarmRecordOutdated, AlarmPublicationDown, AlarmClientContested, AlarmEtcdMemberDown]
     Event:
       type: object
       description: A change of an object, with the object's present state unless it was deleted; or a new journal entry.

@@ -16,6 +16,7 @@ const (
 	AlarmDaemonUnhealthy    AlarmKind = "daemon-unhealthy"
 	AlarmDaemonUnreachable  AlarmKind = "daemon-unreachable"
 	AlarmEtcdCorrupt        AlarmKind = "etcd-corrupt"
+	AlarmEtcdMemberDown     AlarmKind = "etcd-member-down"
 	AlarmEtcdNearlyFull     AlarmKind = "etcd-nearly-full"
 	AlarmEtcdNoSpace        AlarmKind = "etcd-no-space"
 	AlarmGatewayLost        AlarmKind = "gateway-lost"
@@ -58,6 +59,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmDaemonUnreachable:
 		return true
 	case AlarmEtcdCorrupt:
+		return true
+	case AlarmEtcdMemberDown:
 		return true
 	case AlarmEtcdNearlyFull:
 		return true
@@ -4494,6 +4497,9 @@ type Status struct {
 	ClusterID string       `json:"cluster_id"`
 	Daemons   DaemonCounts `json:"daemons"`
 
+	// Etcd Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0.
+	Etcd *EtcdStatus `json:"etcd,omitempty"`
+
 	// Hosts A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
 	Hosts *HostCounts `json:"hosts,omitempty"`
 
@@ -4503,6 +4509,9 @@ type Status struct {
 	// Incidents The alarms grouped by their cause, the most serious first; at most 32.
 	Incidents []Incident `json:"incidents,omitempty,omitzero"`
 	Logs      LogCounts  `json:"logs"`
+
+	// Maintenance Whether one host may be restarted or upgraded now. Logs that need all of their replicas for a write are not considered.
+	Maintenance *Maintenance `json:"maintenance,omitempty"`
 
 	// OlderServers API servers that run an older release than this one, as after half an upgrade. Upgrade them soon: a server of 0.1.0 lets log commands
 	// destroy volumes, and a server older than 0.4.0 prevents clones.
@@ -4520,6 +4529,9 @@ type Status struct {
 
 	// Version Version of the server's program.
 	Version string `json:"version"`
+
+	// Versions The versions of the agents, with the hosts that run each; at most 16 versions, the most common first.
+	Versions []VersionCount `json:"versions,omitempty,omitzero"`
 
 	// View The server's copy of etcd's data, from which it answers reads.
 	View    ViewStatus    `json:"view"`
@@ -4553,6 +4565,22 @@ type DaemonCounts struct {
 	Up       int `json:"up"`
 }
 
+// EtcdMember defines model for Status.etcd.members.
+type EtcdMember struct {
+	Name string `json:"name"`
+
+	// State `up`, `down`, `learner` (it has no vote yet), or `unknown` if no endpoint of the server names the member.
+	State string `json:"state"`
+}
+
+// EtcdStatus Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0.
+type EtcdStatus struct {
+	Members []EtcdMember `json:"members"`
+
+	// Tolerates How many more members can fail before the control plane stops. Members of unknown state count as up.
+	Tolerates int `json:"tolerates"`
+}
+
 // HostCounts A daemon's host is its label `host`, or else its ID. This and the next five fields are absent from servers of older releases.
 type HostCounts struct {
 	// Down Hosts whose daemons are all down.
@@ -4567,6 +4595,15 @@ type LogCounts struct {
 	Open        int `json:"open"`
 	Recovering  int `json:"recovering"`
 	Unavailable int `json:"unavailable"`
+}
+
+// Maintenance Whether one host may be restarted or upgraded now. Logs that need all of their replicas for a write are not considered.
+type Maintenance struct {
+	// Reason Why it is not safe.
+	Reason string `json:"reason,omitempty,omitzero"`
+
+	// Safe etcd can lose a member, all daemons are up, and all logs and volumes have their replicas and copies.
+	Safe bool `json:"safe"`
 }
 
 // OperatorCounts defines model for Status.operators.
@@ -4588,6 +4625,15 @@ type OperatorCounts struct {
 type StoreByteCounts struct {
 	Free int64 `json:"free"`
 	Size int64 `json:"size"`
+}
+
+// VersionCount defines model for Status.versions.
+type VersionCount struct {
+	Count int `json:"count"`
+
+	// Hosts The first 100 hosts.
+	Hosts   []string `json:"hosts"`
+	Version string   `json:"version"`
 }
 
 // ViewStatus The server's copy of etcd's data, from which it answers reads.

@@ -143,6 +143,10 @@ var alarmKinds = []alarmRules{
 		kind: openapi.AlarmOperatorsBraked, severity: warning,
 		steps: steps{do("graven operator limits", "shows --max-down: raise it if these daemons are permanently lost")},
 	},
+	{
+		kind: openapi.AlarmEtcdMemberDown, severity: warning, many: "{n} members of etcd are down",
+		steps: steps{do("journalctl -u graven-etcd -u etcd", "on the member's host: shows why")},
+	},
 	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{do("etcdctl endpoint status -w table", "then compact and defragment")}},
 	{
 		kind: openapi.AlarmCertificate, severity: warning, many: "{n} certificates expire soon or have expired",

@@ -14,7 +14,7 @@ import (
 func (s *Server) newRouter() *chi.Mux {
 	api, volumeAPI := s.operations(), s.volumeOps()
 	r := chi.NewRouter()
-	r.Use(s.identify, linger, s.observe, s.recoverPanic, s.shareWithOrigins, s.guardOrigin, s.route, answerEarly, s.applyPreference, s.admit, s.requireView, s.validate)
+	r.Use(s.identify, linger, s.observe, s.recoverPanic, s.shareWithOrigins, s.guardOrigin, s.route, answerEarly, s.applyPreference, s.admit, s.nameServers, s.requireView, s.validate)
 	notFound := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.fail(w, r, errNoPath) })
 	page := web.Handler(notFound)
 	r.NotFound(notFound)

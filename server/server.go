@@ -49,6 +49,9 @@ type Options struct {
 	// alarm before its certificate for etcd, or the certificate of a member, expires.
 	EtcdTLS       *identity.TLS
 	EtcdEndpoints []string
+	// MembersPort says that the host of each voting member of etcd runs an API server with TLS on this port.
+	// The server then names these servers to its clients.
+	MembersPort string
 	// Hosts are the names and IP addresses under which browsers reach the server, without
 	// ports. The server refuses requests with another Host, except loopback names. If
 	// empty, it accepts every Host.

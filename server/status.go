@@ -45,6 +45,8 @@ func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject
 		Hosts: &all.hosts, Volumes: all.countVolumes(),
 		Alarms: make([]openapi.Alarm, min(len(all.found), maxAlarms)), AlarmCount: len(all.found),
 	}
+	body.Etcd, body.Versions = etcdStatus(all.etcd), agentVersions(all.members)
+	body.Maintenance = maintenanceOf(all.found, body.Etcd)
 	disks := view.CountDisks()
 	body.StoreBytes = &openapi.StoreByteCounts{Size: disks.SizeBytes, Free: disks.FreeBytes}
 	for i := range body.Alarms {
@@ -82,19 +84,20 @@ type survey struct {
 	snapshot
 	ready   bool
 	volumes store.VolumeSummary
+	etcd    []store.EtcdMember
 	found   []alarm
 }
 
 func (s *Server) survey(now time.Time) *survey {
 	view, ready := s.store.View(), s.store.Ready()
-	all := &survey{snapshot: s.snapshots.of(view), ready: ready == nil, volumes: view.SumVolumes()}
+	all := &survey{snapshot: s.snapshots.of(view), ready: ready == nil, volumes: view.SumVolumes(), etcd: s.store.EtcdMembers()}
 	unavailable, weak := copyAlarms(view)
 	var flapping []alarm
 	for _, d := range all.returned {
 		flapping = append(flapping, flappingAlarm(d, now)...)
 	}
 	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificates.alarms(), all.alarms,
-		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, flapping, taskAlarms(view))
+		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, flapping, memberAlarms(all.etcd), taskAlarms(view))
 	for i := range all.found {
 		if a := &all.found[i]; a.Kind == openapi.AlarmLogUnavailable {
 			a.since = view.UnavailableSince(a.LogID)

@@ -32,6 +32,20 @@ type Embedded = etcd.Embedded
 // EtcdHealth is the state of the databases of etcd's members.
 type EtcdHealth = etcd.Health
 
+// EtcdMember is a member of etcd.
+type EtcdMember = etcd.Member
+
+// EtcdMemberState says whether a member counts for etcd's majority.
+type EtcdMemberState = etcd.MemberState
+
+// The states of a member.
+const (
+	EtcdMemberUp      = etcd.MemberUp
+	EtcdMemberDown    = etcd.MemberDown
+	EtcdMemberLearner = etcd.MemberLearner
+	EtcdMemberUnknown = etcd.MemberUnknown
+)
+
 // StartEmbedded starts etcd in the folder, which it creates if necessary, and returns when etcd
 // serves. Without TLS, any local process that can connect to its loopback ports can read and write
 // all data.

@@ -11,10 +11,27 @@ import (
 // Health returns etcd's health, at most a few seconds old; zero before the first check.
 func (s *Store) Health() EtcdHealth { return s.health.get() }
 
+// EtcdMembers returns etcd's members, at most a few seconds old. The result is read-only, and empty
+// before the first check and for an embedded etcd.
+func (s *Store) EtcdMembers() []EtcdMember {
+	s.health.mu.Lock()
+	defer s.health.mu.Unlock()
+	return s.health.members
+}
+
 // healthBox holds the newest state.
 type healthBox struct {
-	mu sync.Mutex
-	h  EtcdHealth
+	mu      sync.Mutex
+	h       EtcdHealth
+	members []EtcdMember
+}
+
+func (b *healthBox) setMembers(members []EtcdMember) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if members != nil {
+		b.members = members
+	}
 }
 
 func (b *healthBox) get() EtcdHealth {
@@ -39,7 +56,10 @@ func (s *Store) watchHealth(ctx context.Context) error {
 	defer t.Stop()
 	older := ""
 	for {
+		var members sync.WaitGroup // both checks wait for a member that is down
+		members.Go(func() { s.health.setMembers(s.etcd.Members(ctx)) })
 		s.checkEtcdHealth(ctx)
+		members.Wait()
 		older = s.warnOfOlderServers(older)
 		select {
 		case <-ctx.Done():

@@ -186,6 +186,13 @@ groups:
           summary: Store disks have failed, are slow or are nearly full
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#store-disk
+      - alert: GravenEtcdMemberDown
+        expr: max by (job, kind, severity) (graven_alarms{kind="etcd-member-down"}) > 0
+        for: 10m
+        annotations:
+          summary: A member of etcd is down
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#etcd-member-down
       - alert: GravenEtcdNearlyFull
         expr: max by (job, kind, severity) (graven_alarms{kind="etcd-nearly-full"}) > 0
         for: 10m

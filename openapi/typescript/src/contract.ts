@@ -5134,6 +5134,30 @@ export interface components {
                 /** Format: int64 */
                 free: number;
             };
+            /** @description Absent if etcd runs inside the server, as in `graven dev`. This and the next two fields are absent from servers before 0.9.0. */
+            etcd?: {
+                members: {
+                    name: string;
+                    /** @description `up`, `down`, `learner` (it has no vote yet), or `unknown` if no endpoint of the server names the member. */
+                    state: string;
+                }[];
+                /** @description How many more members can fail before the control plane stops. Members of unknown state count as up. */
+                tolerates: number;
+            };
+            /** @description The versions of the agents, with the hosts that run each; at most 16 versions, the most common first. */
+            versions?: {
+                version: string;
+                /** @description The first 100 hosts. */
+                hosts: string[];
+                count: number;
+            }[];
+            /** @description Whether one host may be restarted or upgraded now. Logs that need all of their replicas for a write are not considered. */
+            maintenance?: {
+                /** @description etcd can lose a member, all daemons are up, and all logs and volumes have their replicas and copies. */
+                safe: boolean;
+                /** @description Why it is not safe. */
+                reason?: string;
+            };
             /** @description The cluster's state in one sentence; the text of the first incident, unless that is only information. */
             summary?: string;
             /** @description The alarms grouped by their cause, the most serious first; at most 32. */
@@ -5231,7 +5255,7 @@ export interface components {
             store_lag_seconds?: number;
         };
         /** @enum {string} */
-        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested";
+        AlarmKind: "not-ready" | "etcd-no-space" | "etcd-corrupt" | "etcd-nearly-full" | "daemon-down" | "daemon-unreachable" | "daemon-unhealthy" | "log-degraded" | "log-unavailable" | "replica-missing" | "replica-suspect" | "volume-damaged" | "volume-unavailable" | "volume-copies" | "volume-store" | "store-disk" | "quarantine" | "replacement" | "operators-paused" | "operators-braked" | "certificate" | "volatile-media" | "daemon-flapping" | "gateway-lost" | "volume-unstored" | "volume-writes-wait" | "volume-writes-fail" | "volume-unreconciled" | "record-outdated" | "publication-down" | "client-contested" | "etcd-member-down";
         /** @description A change of an object, with the object's present state unless it was deleted; or a new journal entry. */
         Event: {
             /** Format: int64 */

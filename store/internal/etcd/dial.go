@@ -27,6 +27,8 @@ type DialOptions struct {
 	TLS func(host string) *tls.Config
 	// Logger receives the log of etcd's client, as for Embedded; slog.Default() if nil.
 	Logger *slog.Logger
+	// FollowEvery is how often the client replaces its endpoints by those of etcd's voting members; never if zero.
+	FollowEvery time.Duration
 }
 
 // External is a connection to an etcd that this program does not run.
@@ -64,7 +66,9 @@ func Dial(ctx context.Context, endpoints []string, probeKey string, o DialOption
 		config.TLS = &tls.Config{MinVersion: tls.VersionTLS13} // only enables TLS; the credentials have the configuration
 		config.DialOptions = []grpc.DialOption{grpc.WithTransportCredentials(reloadingCredentials{credentials.NewTLS(config.TLS), o.TLS})}
 	}
-	client, err := clientv3.New(config)
+	following := config // the connection for leases stays with its member
+	following.AutoSyncInterval = o.FollowEvery
+	client, err := clientv3.New(following)
 	if err != nil {
 		return nil, fmt.Errorf("store: etcd endpoints %v: %w: %w", endpoints, ErrUnavailable, err)
 	}
@@ -136,7 +140,7 @@ type LeaderLease struct {
 // LeaseKeepAlive implements pb.LeaseClient.
 func (l *LeaderLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOption) (pb.Lease_LeaseKeepAliveClient, error) {
 	endpoint := l.find(ctx)
-	if endpoint == "" || len(l.config.Endpoints) == 1 {
+	if endpoint == "" || len(l.main.Endpoints()) == 1 {
 		return l.LeaseClient.LeaseKeepAlive(ctx, opts...)
 	}
 	conn, err := l.connect(endpoint)
@@ -148,7 +152,7 @@ func (l *LeaderLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOptio
 
 // Moved implements leaderTracker.
 func (l *LeaderLease) Moved(ctx context.Context) bool {
-	if len(l.config.Endpoints) == 1 {
+	if len(l.main.Endpoints()) == 1 {
 		return false
 	}
 	at, endpoint := l.Endpoint(), l.find(ctx)
@@ -158,8 +162,9 @@ func (l *LeaderLease) Moved(ctx context.Context) bool {
 // find asks all endpoints concurrently and returns the leader's. If the leader can't be reached, it
 // returns a follower that answers, preferably the present one, or "".
 func (l *LeaderLease) find(ctx context.Context) string {
-	if len(l.config.Endpoints) == 1 {
-		return l.config.Endpoints[0]
+	endpoints := l.main.Endpoints()
+	if len(endpoints) == 1 {
+		return endpoints[0]
 	}
 	ctx, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), l.config.DialTimeout/5)
 	defer cancel()
@@ -167,7 +172,7 @@ func (l *LeaderLease) find(ctx context.Context) string {
 	var leader string
 	var followers []string
 	var wg sync.WaitGroup
-	for _, endpoint := range l.config.Endpoints {
+	for _, endpoint := range endpoints {
 		wg.Go(func() {
 			status, err := l.main.Status(ctx, endpoint)
 			if err != nil {

@@ -87,6 +87,7 @@ func StatusRows(t *ui.Table, s *openapi.Status, now time.Time, each bool) {
 	if h := s.Hosts; h != nil {
 		t.Row("hosts", fmt.Sprintf("%d up, %d down", h.Total-h.Down, h.Down))
 	}
+	upkeepRows(t, s)
 	t.Row("daemons", fmt.Sprintf("%d up, %d down, %d draining", s.Daemons.Up, s.Daemons.Down, s.Daemons.Draining))
 	t.Row("space", fmt.Sprintf("%s free of %s, %s reserved", words.Size(s.Bytes.Free), words.Size(s.Bytes.Capacity), words.Size(s.Bytes.Reserved)))
 	if s.Bytes.Condemned > 0 {

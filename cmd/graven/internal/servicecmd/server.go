@@ -23,12 +23,15 @@ import (
 	"github.com/gravenio/graven/volume/objects"
 )
 
+// followEvery is how often a server with --follow-members looks for new members of etcd.
+const followEvery = 2 * time.Second
+
 // ServerFlags are the flags of `graven server`.
 type ServerFlags struct {
 	Endpoints                     []string
 	Listen, level, Audit, volumes string
 	ttl                           time.Duration
-	downgrade                     bool
+	downgrade, follow             bool
 	full                          percent
 	part                          partSize
 	copies                        ui.CopyCount
@@ -38,6 +41,7 @@ type ServerFlags struct {
 // Register adds the flags. All are settings.
 func (fl *ServerFlags) Register(f *pflag.FlagSet) {
 	f.StringSliceVar(&fl.Endpoints, "etcd-endpoints", nil, "`URLS` of etcd, separated by commas")
+	f.BoolVar(&fl.follow, "follow-members", false, "each member of etcd has an API server on its host, on the port of --listen: use new members, and name their servers to clients")
 	f.StringVar(&fl.Listen, "listen", ui.DefaultAPI, "`HOST:PORT` to serve the API on")
 	ui.DurationVar(f, &fl.ttl, "ttl", 10*time.Second, "default lease of daemons and writers")
 	fl.Identity.flags(f)
@@ -127,6 +131,13 @@ func (fl *ServerFlags) Options(a *ui.App, log *slog.Logger) (o server.Options, d
 		return o, dial, err
 	}
 	o.EtcdTLS, o.EtcdEndpoints = fl.Identity.etcdLoaded, fl.Endpoints
+	if fl.follow {
+		if o.TLS == nil {
+			return o, dial, fault.Invalidf("--follow-members needs TLS: set --tls-ca, --tls-cert and --tls-key")
+		}
+		_, o.MembersPort, _ = net.SplitHostPort(fl.Listen) // checkExposed has checked it
+		dial.FollowEvery = followEvery
+	}
 	o.VolumeStore, err = volumeStore(fl.volumes)
 	return o, dial, err
 }

@@ -1,0 +1,55 @@
+package apiclient
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+// naming is a server that answers with its name, and names other servers.
+func naming(name, others string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Graven-Servers", others)
+		fmt.Fprint(w, name)
+	})
+}
+
+func TestClientOutlivesTheServerThatItWasGiven(t *testing.T) {
+	t.Parallel()
+	later := httptest.NewTLSServer(naming("later", ""))
+	defer later.Close()
+	first := httptest.NewTLSServer(naming("first", "::, http://127.0.0.1:1, "+later.URL+","+later.URL))
+	defer first.Close()
+	c := client(t, Options{Transport: first.Client().Transport}, first.URL)
+	if _, body := ask(c, t.Context(), http.MethodGet, ""); body != "first" {
+		t.Fatalf("the first answer is %q", body)
+	}
+	if got := fmt.Sprint(c.servers.urls()); got != fmt.Sprint([]string{first.URL, later.URL}) {
+		t.Errorf("the client knows %s", got)
+	}
+	first.Close()
+	for _, c := range []*Client{c.Apart(), c} {
+		if _, body := ask(c, t.Context(), http.MethodGet, ""); body != "later" {
+			t.Errorf("without the first server, the answer is %q", body)
+		}
+	}
+}
+
+func TestNamedServersAreBounded(t *testing.T) {
+	t.Parallel()
+	var many []string
+	for port := range 2 * MaxServers {
+		many = append(many, fmt.Sprint("https://127.0.0.1:", port+1))
+	}
+	handler := naming("", strings.Join(many, ","))
+	for server, want := range map[*httptest.Server]int{httptest.NewServer(handler): 1, httptest.NewTLSServer(handler): MaxServers} {
+		c := client(t, Options{Transport: server.Client().Transport}, server.URL)
+		ask(c, t.Context(), http.MethodGet, "")
+		if got := len(c.servers.urls()); got != want {
+			t.Errorf("after an answer of %s, the client knows %d servers, want %d", server.URL, got, want)
+		}
+		server.Close()
+	}
+}

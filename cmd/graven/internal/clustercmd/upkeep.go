@@ -1,0 +1,54 @@
+package clustercmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// upkeepRows shows what an upgrade or a restart of hosts depends on.
+func upkeepRows(t *ui.Table, s *openapi.Status) {
+	if s.Etcd != nil || len(s.Versions) > 1 {
+		for _, v := range s.Versions {
+			t.Row("version", ui.Printable(versionText(v)))
+		}
+	}
+	if s.Etcd == nil { // all runs in one process, or the server is older
+		return
+	}
+	t.Row("etcd", ui.Printable(etcdText(s.Etcd)))
+	if m := s.Maintenance; m != nil && m.Safe {
+		t.Row("maintenance", "one host may go down")
+	} else if m != nil {
+		t.Row("maintenance", "wait: "+ui.Printable(m.Reason))
+	}
+}
+
+func versionText(v openapi.VersionCount) string {
+	const most = 8
+	names := v.Hosts[:min(len(v.Hosts), most)]
+	if more := v.Count - len(names); more > 0 {
+		return fmt.Sprintf("%s on %s and %d more", release.Number(v.Version), strings.Join(names, ", "), more)
+	}
+	return release.Number(v.Version) + " on " + words.List(names)
+}
+
+// etcdText lists etcd's members, and says what the failure of a member costs.
+func etcdText(e *openapi.EtcdStatus) string {
+	var names []string
+	for _, m := range e.Members {
+		if m.State == "down" || m.State == "learner" {
+			m.Name += " (" + m.State + ")"
+		}
+		names = append(names, m.Name)
+	}
+	text := words.List(names)
+	if e.Tolerates > 0 {
+		return text + "; " + words.Count(uint64(e.Tolerates), "member") + " may fail"
+	}
+	return text + "; if a member fails, served volumes go on, but none can be created, opened or changed"
+}
