@@ -44,12 +44,12 @@ func NewAuthority(name string, validity time.Duration) (*Authority, PEM, error) 
 		MaxPathLenZero:        true, // it can't sign other authorities
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, keyFile, err := NewKey()
 	if err != nil {
-		return nil, PEM{}, fmt.Errorf("identity: generate a key: %w", err)
+		return nil, PEM{}, err
 	}
-	files, err := sign(template, template, key, key, validity)
-	if err != nil {
+	files := PEM{Key: keyFile}
+	if files.Cert, err = sign(template, template, key.Public(), key, validity); err != nil {
 		return nil, PEM{}, err
 	}
 	a, err := ParseAuthority(files)
@@ -107,14 +107,28 @@ func (r Request) check() error {
 
 // Issue issues a certificate with a new key. It is valid for servers and clients.
 func (a *Authority) Issue(r Request) (PEM, error) {
-	if err := r.check(); err != nil {
+	key, keyFile, err := NewKey()
+	if err != nil {
 		return PEM{}, err
+	}
+	cert, err := a.Certify(r, key.Public())
+	if err != nil {
+		return PEM{}, err
+	}
+	return PEM{Cert: cert, Key: keyFile}, nil
+}
+
+// Certify is like Issue, for a key whose private half stays with its owner. It returns the
+// contents of the certificate's file.
+func (a *Authority) Certify(r Request, key crypto.PublicKey) ([]byte, error) {
+	if err := r.check(); err != nil {
+		return nil, err
 	}
 	if r.Validity == 0 {
 		r.Validity = DefaultCertificateValidity
 	}
 	if left := time.Until(a.cert.NotAfter); left <= 0 {
-		return PEM{}, fmt.Errorf("identity: the certificate authority %q expired on %s: create a new one", a.cert.Subject.CommonName, a.cert.NotAfter.UTC().Format(time.RFC3339))
+		return nil, fmt.Errorf("identity: the certificate authority %q expired on %s: create a new one", a.cert.Subject.CommonName, a.cert.NotAfter.UTC().Format(time.RFC3339))
 	} else if r.Validity > left {
 		r.Validity = left
 	}
@@ -131,31 +145,33 @@ func (a *Authority) Issue(r Request) (PEM, error) {
 			template.DNSNames = append(template.DNSNames, h)
 		}
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return PEM{}, fmt.Errorf("identity: generate a key: %w", err)
-	}
 	return sign(template, a.cert, key, a.key, r.Validity)
 }
 
-func sign(template, parent *x509.Certificate, key *ecdsa.PrivateKey, by crypto.Signer, validity time.Duration) (PEM, error) {
+// NewKey returns a new private key, and the contents of its file.
+func NewKey() (crypto.Signer, []byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, fmt.Errorf("identity: generate a key: %w", err)
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, nil, fmt.Errorf("identity: encode the private key: %w", err)
+	}
+	return key, pem.EncodeToMemory(&pem.Block{Type: keyBlock, Bytes: der}), nil
+}
+
+func sign(template, parent *x509.Certificate, key crypto.PublicKey, by crypto.Signer, validity time.Duration) ([]byte, error) {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
-		return PEM{}, fmt.Errorf("identity: generate a serial number: %w", err)
+		return nil, fmt.Errorf("identity: generate a serial number: %w", err)
 	}
 	now := time.Now()
 	template.SerialNumber = serial
 	template.NotBefore, template.NotAfter = now.Add(-backdated), now.Add(validity)
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), by)
+	der, err := x509.CreateCertificate(rand.Reader, template, parent, key, by)
 	if err != nil {
-		return PEM{}, fmt.Errorf("identity: create a certificate: %w", err)
+		return nil, fmt.Errorf("identity: create a certificate: %w", err)
 	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return PEM{}, fmt.Errorf("identity: encode the private key: %w", err)
-	}
-	return PEM{
-		Cert: pem.EncodeToMemory(&pem.Block{Type: certBlock, Bytes: der}),
-		Key:  pem.EncodeToMemory(&pem.Block{Type: keyBlock, Bytes: keyDER}),
-	}, nil
+	return pem.EncodeToMemory(&pem.Block{Type: certBlock, Bytes: der}), nil
 }
