@@ -74,8 +74,8 @@ func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	if err := a2.ApplySettings(cmd, nil); err != nil || cmd.Flags().Lookup("hostname").Value.String() != "h2" {
 		t.Errorf("YAML: %v", err)
 	}
-	if page, err := os.ReadFile("../../docs/operate/deployment.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {
-		t.Errorf("deployment.md has a shell read such a file: %v", err)
+	if page, err := os.ReadFile("../../docs/operate/manual.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {
+		t.Errorf("manual.md has a shell read such a file: %v", err)
 	}
 }
 

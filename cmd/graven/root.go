@@ -7,6 +7,8 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
 	"github.com/gravenio/graven/cmd/graven/internal/doctorcmd"
+	"github.com/gravenio/graven/cmd/graven/internal/hostcmd"
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/cmd/graven/internal/jobcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
@@ -47,7 +49,8 @@ of JSON on standard error, as in RFC 9457 (problem+json).`,
 	addGroup(root, "Volumes", volumecmd.New(a), jobcmd.New(a))
 	addGroup(root, "Logs", logcmd.New(a), logcmd.NewPlace(a))
 	addGroup(root, "Look at a cluster", clustercmd.NewStatus(a), clustercmd.NewDF(a), clustercmd.NewEvents(a), clustercmd.NewWatch(a), doctorcmd.New(a), doctorcmd.NewSupport(a))
-	addGroup(root, "Run a cluster", servicecmd.NewDev(a), servicecmd.NewServer(a), servicecmd.NewAgent(a), servicecmd.NewCSI(a), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
+	addGroup(root, "Run a cluster", servicecmd.NewDev(a), hostcmd.New(a, machine.This), servicecmd.NewServer(a), servicecmd.NewAgent(a), hostcmd.NewManager(a, machine.This), hostcmd.NewEtcd(),
+		servicecmd.NewCSI(a), clustercmd.NewDaemon(a), clustercmd.NewOperator(a), poolcmd.New(a), poolcmd.NewStore(a), authcmd.NewCA(a), authcmd.NewToken(a), authcmd.NewKey(a))
 	root.AddCommand(benchcmd.New(a), newVersion(a), newPackageFiles(a), hypervisor.NewLibvirtHook(a), servicecmd.NewHostedGateway(a), volumecmd.NewFence(a))
 	ui.ReadDecimal(root)
 	complete(a, root)

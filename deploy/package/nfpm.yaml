@@ -19,12 +19,16 @@ contents:
   - {src: "${FILES}/graven", dst: /usr/bin/graven, file_info: {mode: 0755}, expand: true}
   - {src: deploy/systemd/graven-server.service, dst: /usr/lib/systemd/system/graven-server.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-agent.service, dst: /usr/lib/systemd/system/graven-agent.service, file_info: {mode: 0644}}
+  - {src: deploy/systemd/graven-etcd.service, dst: /usr/lib/systemd/system/graven-etcd.service, file_info: {mode: 0644}}
+  - {src: deploy/systemd/graven-manager.service, dst: /usr/lib/systemd/system/graven-manager.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-volume@.service, dst: /usr/lib/systemd/system/graven-volume@.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/graven-disk@.service, dst: /usr/lib/systemd/system/graven-disk@.service, file_info: {mode: 0644}}
   - {src: deploy/pacemaker/fence_graven, dst: /usr/sbin/fence_graven, file_info: {mode: 0755}}
   - {src: deploy/libvirt/hook, dst: /etc/libvirt/hooks/qemu.d/graven, file_info: {mode: 0755}}
-  - {src: "${FILES}/etc/server.yaml", dst: /etc/graven/server.yaml, type: config|noreplace, file_info: {mode: 0640, group: graven}, expand: true}
-  - {src: "${FILES}/etc/agent.yaml", dst: /etc/graven/agent.yaml, type: config|noreplace, file_info: {mode: 0640, group: graven}, expand: true}
+  # dpkg would ask about each edited settings file at an upgrade, so postinstall copies these.
+  - {src: "${FILES}/etc/*.yaml", dst: /usr/share/graven/, file_info: {mode: 0644}, expand: true}
+  - {src: "${FILES}/etc/server.yaml", dst: /etc/graven/server.yaml, type: config|noreplace, packager: rpm, file_info: {mode: 0640, group: graven}, expand: true}
+  - {src: "${FILES}/etc/agent.yaml", dst: /etc/graven/agent.yaml, type: config|noreplace, packager: rpm, file_info: {mode: 0640, group: graven}, expand: true}
   - {src: "${FILES}/man/*.1.gz", dst: /usr/share/man/man1/, expand: true}
   - {src: "${FILES}/completion/graven.bash", dst: /usr/share/bash-completion/completions/graven, expand: true}
   - {src: "${FILES}/completion/_graven", dst: /usr/share/zsh/vendor-completions/_graven, expand: true}

@@ -36,6 +36,18 @@ func Table() []Package {
 			"pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
 		{Path: "cmd/graven/internal/servicecmd", Imports: []string{"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity", "internal/fault", "internal/hostname", "internal/labels", "internal/logopen", "internal/ports", "internal/publisher", "internal/subprocess", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format", "volume/kernel", "volume/manage", "volume/objects"}},
+		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
+			"cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager",
+			"cmd/graven/internal/hosts/seats", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
+			"internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi",
+		}, Tests: []string{"cmd/graven/internal/servicecmd"}},
+		{Path: "cmd/graven/internal/hosts/hosttest", Imports: []string{"cmd/graven/internal/hosts/machine", "internal/wait"}, Harness: true},
+		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
+			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/wait", "internal/words",
+		}},
+		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{"cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/wait", "internal/words", "volume/copies"}},
+		{Path: "cmd/graven/internal/hosts/seats", Pure: true},
+		{Path: "cmd/graven/internal/hosts/jointoken", Imports: []string{"internal/fault"}},
 		{Path: "cmd/graven/internal/volumecmd", Imports: []string{"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/hostname", "internal/limits", "internal/ports", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects"}},
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "volume/manage",

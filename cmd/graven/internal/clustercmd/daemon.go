@@ -182,8 +182,8 @@ func transportText(d *openapi.Daemon) string {
 // auditTime is how long `daemon rm --lost` waits for other daemons to check their copies.
 const auditTime = 10 * time.Minute
 
-// removeDaemon deletes a daemon. It repeats the request while other daemons check their copies.
-func removeDaemon(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, id string, p *openapi.DeleteDaemonParams) error {
+// RemoveDaemon deletes a daemon. It repeats the request while other daemons check their copies.
+func RemoveDaemon(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, id string, p *openapi.DeleteDaemonParams) error {
 	for begun, told := time.Now(), false; ; told = true {
 		err := ui.Remove(ctx, func(ctx context.Context) (*openapi.DeleteDaemonResponse, error) {
 			return api.DeleteDaemonWithResponse(ctx, id, p)
@@ -226,7 +226,7 @@ host returns, its agent stops and leaves its pool unchanged.`,
 		if err != nil {
 			return err
 		}
-		err = removeDaemon(cmd.Context(), a, api, args[0], &openapi.DeleteDaemonParams{Lost: ui.Optional(lost), AcceptDataLoss: ui.Optional(acceptLoss)})
+		err = RemoveDaemon(cmd.Context(), a, api, args[0], &openapi.DeleteDaemonParams{Lost: ui.Optional(lost), AcceptDataLoss: ui.Optional(acceptLoss)})
 		switch {
 		case openapi.IsProblem(err, openapi.ProblemDaemonInUse) && !lost && isDown(cmd.Context(), api, args[0]):
 			return fault.WithHint(err, "the daemon is down: restart its agent, and empty it with `graven daemon drain %[1]s --wait`; if its host is permanently lost, use `graven daemon rm %[1]s --lost`", args[0])

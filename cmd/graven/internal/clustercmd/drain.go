@@ -91,7 +91,24 @@ type drainWait struct {
 
 // run shows the daemon when no space is reserved on it, and no volume has a copy there.
 func (w *drainWait) run(ctx context.Context, a *ui.App) error {
-	body, err := a.AwaitDrain(ctx, w.api, ui.Drain{
+	body, err := w.await(ctx, a)
+	if err != nil {
+		return err
+	}
+	return showDaemon(a, body)
+}
+
+// Drain empties a daemon, and shows the progress.
+func Drain(ctx context.Context, a *ui.App, api *openapi.ClientWithResponses, id string) error {
+	_, err := apicall.Checked(api.DrainDaemonWithResponse(ctx, id, nil))
+	if err == nil {
+		_, err = (&drainWait{api: api, daemon: id}).await(ctx, a)
+	}
+	return err
+}
+
+func (w *drainWait) await(ctx context.Context, a *ui.App) ([]byte, error) {
+	return a.AwaitDrain(ctx, w.api, ui.Drain{
 		DaemonID: w.daemon, Name: "daemon " + w.daemon,
 		Hint: fmt.Sprintf("follow it with `graven operator ls --daemon %s`, stop it with `graven daemon undrain %[1]s`", w.daemon),
 		State: func(d *openapi.Daemon) ui.DrainState {
@@ -102,10 +119,6 @@ func (w *drainWait) run(ctx context.Context, a *ui.App) error {
 			return now
 		},
 	})
-	if err != nil {
-		return err
-	}
-	return showDaemon(a, body)
 }
 
 // volumesOn returns how many volumes have a copy on the daemon's disk.

@@ -39,6 +39,8 @@ type App struct {
 	log       *logQueue                 // in front of Err, for server, agent and dev
 	Build     Build
 
+	adminFileDenied bool // AdminFile would apply if this user could read it
+
 	mu      sync.Mutex
 	clients []*apiclient.Client // closed by Execute
 }
@@ -97,7 +99,7 @@ func (a *App) Execute(ctx context.Context, root *cobra.Command, args []string) i
 		if a.Output == OutputJSON || wantsJSON(args) {
 			tell = reportJSON
 		}
-		tell(a.LogTo(), cmd.CommandPath(), a.Origin(err), err)
+		tell(a.LogTo(), cmd.CommandPath(), a.Origin(err), a.hintAtRoot(err))
 	}
 	a.endLog()
 	return ExitStatus(err)

@@ -49,6 +49,7 @@ func (a *App) ApplySettings(cmd *cobra.Command, environ []string) error {
 	AsSettings(root.PersistentFlags())
 	known := SettingNames(root)
 	from := settings.Locate(environ, a.Config)
+	from, a.adminFileDenied = withAdminFile(from, cmd, AdminFile)
 	exportVariables(from.Environ)
 	for _, text := range from.DropUnknown(known, RunsForLong(cmd) || cmd.HasParent() && cmd.Parent().Name() == "doctor") {
 		Note(a.Err, "warning: %s", text)
@@ -119,11 +120,11 @@ func boolText(text string) string {
 	return text
 }
 
-// RunsForLong reports whether the command is a server: server, agent, dev, a volume's gateway or
-// the CSI driver.
+// RunsForLong reports whether the command is a server: server, agent, dev, etcd, manager, a volume's
+// gateway or the CSI driver.
 func RunsForLong(cmd *cobra.Command) bool {
 	return cmd.Name() == "serve" || cmd.HasParent() && cmd.Parent().Name() == "csi" ||
-		cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev", HostedGateway}, cmd.Name())
+		cmd.Parent() == cmd.Root() && slices.Contains([]string{"server", "agent", "dev", "etcd", "manager", HostedGateway}, cmd.Name())
 }
 
 // SettingNames are the flags of any command that are settings.

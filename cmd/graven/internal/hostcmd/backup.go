@@ -1,0 +1,81 @@
+package hostcmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+)
+
+func (a app) newBackup() *cobra.Command {
+	return &cobra.Command{
+		Use:   "backup",
+		Short: "Save etcd on this host now",
+		Long: `Save etcd on this host now, beside the automatic backups in
+` + machine.BackupDir + `. A backup has the cluster's records and the keys
+that sign grants, but no data of volumes.`,
+		Example: `  graven cluster backup`,
+		Args:    ui.Exactly(),
+		RunE: a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
+			b, err := h.SaveBackup(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return a.ShowValue(b, func(t *ui.Table) { t.Row(b.File) })
+		}),
+	}
+}
+
+func (a app) newRestore() *cobra.Command {
+	var r manager.Restore
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "restore [FILE]",
+		Short: "Restore etcd after it has lost its majority",
+		Long: `Restore etcd after most of its members are permanently lost. Run the command on
+one host that was a member. Without FILE it takes the newest state that it finds:
+the data of this host's member, or a backup on any host that is up. The other
+hosts become members again by themselves, and guests keep running.
+
+The cluster forgets all changes after that state. Switch off the hosts that this
+host can't reach. Repeat the command if it was interrupted.`,
+		Example: `  graven cluster restore
+  graven cluster restore --from-backup --yes`,
+		Args: ui.Exactly("[FILE]"),
+	}
+	cmd.Flags().BoolVar(&r.FromBackup, "from-backup", false, "take the newest backup, even if this host's member has newer data or etcd works")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "don't ask for a confirmation")
+	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
+		if len(args) > 0 {
+			r.File = args[0]
+		}
+		r.Warn = func(err error) { ui.Note(a.Err, "warning: %s", err) }
+		r.Confirm = func(s manager.Source) error { return a.confirmRestore(cmd.Context(), s, yes) }
+		if err := a.setUp(cmd.Context(), h, func() error { return h.Restore(cmd.Context(), r) }); err != nil {
+			return err
+		}
+		ui.Note(a.Err, "note: `graven status` lists what etcd has forgotten; see \"After a restore\" in docs/operate/etcd.md")
+		return nil
+	})
+	return cmd
+}
+
+func (a app) confirmRestore(ctx context.Context, s manager.Source, yes bool) error {
+	if s.Member {
+		ui.Note(a.Err, "This restores etcd from the data of this host's member. The cluster forgets the changes that this member has missed.")
+	} else {
+		ui.Note(a.Err, "This restores etcd from the backup of %s on %s. The cluster forgets all later changes.", words.TimeIn(s.Time, a.Zone()), s.Host)
+	}
+	switch {
+	case yes:
+		return nil
+	case !ui.IsTerminal(a.In):
+		return fault.Invalidf("a restore needs a confirmation: run the command at a terminal, or with --yes")
+	}
+	return a.ConfirmTo(ctx, "go on", "restored", "word restore", "restore")
+}

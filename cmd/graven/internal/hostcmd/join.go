@@ -1,0 +1,207 @@
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/jointoken"
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/seats"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/openapi"
+)
+
+// daemonTimeout is how long a command waits for a daemon to come up or go down.
+const daemonTimeout = 2 * time.Minute
+
+func (a app) newInit() *cobra.Command {
+	var host setupFlags
+	var cluster policyFlags
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Create a cluster on this host",
+		Long: `Create a cluster on this host: certificate authorities, etcd, an API server
+and an agent. Afterwards root's commands on this host use the cluster.
+
+Repeat the command if it was interrupted.`,
+		Example: `  graven cluster init
+  graven cluster init --address 10.0.0.1 --store-dir /srv/disk1`,
+		Args: ui.Exactly(),
+	}
+	host.register(cmd.Flags())
+	cluster.register(cmd.Flags())
+	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
+		s, err := host.setup(cmd.Context(), a.App)
+		if err != nil {
+			return err
+		}
+		p, err := cluster.policy(cmd.Flags())
+		if err != nil {
+			return err
+		}
+		return a.setUp(cmd.Context(), h, func() error { return h.Init(cmd.Context(), s, p) })
+	})
+	return cmd
+}
+
+func (a app) newAdd() *cobra.Command {
+	return &cobra.Command{
+		Use:   "add HOST",
+		Short: "Print a token with which a host can join",
+		Long: `Print a token with which the host of that name can join, once and within an
+hour. The token is a secret: its holder becomes an admin of the cluster.
+
+A new token replaces an earlier one for the same name, and ` + "`graven cluster remove`" + `
+withdraws it.`,
+		Example: `  graven cluster add h2
+  ssh h2 graven cluster join $(graven cluster add h2)`,
+		Args: ui.Exactly("HOST"),
+		RunE: a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
+			name, err := manager.CleanName(args[0])
+			if err != nil {
+				return err
+			}
+			i, err := h.Invite(cmd.Context(), name)
+			if err != nil {
+				return err
+			}
+			if ui.IsTerminal(a.Out) && a.Output != ui.OutputJSON {
+				ui.Note(a.Out, "Run this on %s within an hour:\n\ngraven cluster join %s", name, i.Token)
+				return nil
+			}
+			return a.ShowValue(i, func(t *ui.Table) { t.Row(i.Token) })
+		}),
+	}
+}
+
+func (a app) newJoin() *cobra.Command {
+	var host setupFlags
+	cmd := &cobra.Command{
+		Use:   "join TOKEN",
+		Short: "Make this host a part of a cluster",
+		Long: `Make this host a part of the cluster that has printed the token. With - as TOKEN,
+the command reads the token from its input, where other users can't see it.
+
+The command first checks the token, the disks, the clock, and the ports in both
+directions. A host that is refused stays unchanged. Repeat the command if it was
+interrupted.`,
+		Example: `  graven cluster join TOKEN
+  graven cluster join TOKEN --store-dir /srv/disk1 --label rack=r2`,
+		Args: ui.Exactly("TOKEN"),
+	}
+	host.register(cmd.Flags())
+	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
+		text := args[0]
+		if text == "-" {
+			b, err := wait.Unless(cmd.Context(), func() ([]byte, error) { return io.ReadAll(io.LimitReader(a.In, 4<<10)) })
+			if err != nil {
+				return err
+			}
+			text = string(b)
+		}
+		t, err := jointoken.Parse(text)
+		if err != nil {
+			return err
+		}
+		s, err := host.setup(cmd.Context(), a.App)
+		if err != nil {
+			return err
+		}
+		return a.setUp(cmd.Context(), h, func() error { return h.Join(cmd.Context(), t, s) })
+	})
+	return cmd
+}
+
+// setUp runs init or join, waits until the host serves, and lists the cluster.
+func (a app) setUp(ctx context.Context, h *manager.Host, do func() error) error {
+	if err := do(); err != nil {
+		return err
+	}
+	if err := a.awaitServing(ctx, h); err != nil {
+		return err
+	}
+	c, err := h.List(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.show(c); err != nil {
+		return err
+	}
+	if count(c, func(l manager.Listed) bool { return l.Address.IsValid() }) < 3 {
+		ui.Note(a.Err, "note: volumes survive the loss of a host from the third host on; `graven cluster add HOST` prints a token for the next host")
+	} else if count(c, func(l manager.Listed) bool { return l.Seat == seats.Voter }) < 3 {
+		ui.Note(a.Err, "note: etcd does not have its three members yet; `graven cluster ls` shows the progress")
+	}
+	return nil
+}
+
+func count(c manager.Cluster, is func(manager.Listed) bool) (n int) {
+	for _, l := range c.Hosts {
+		if is(l) {
+			n++
+		}
+	}
+	return n
+}
+
+// awaitServing waits until the host's daemon is up, and has reported its disks.
+func (a app) awaitServing(ctx context.Context, h *manager.Host) error {
+	_, id, err := h.Name()
+	if err != nil {
+		return err
+	}
+	disks, err := h.Machine.StoreDisks()
+	if err != nil {
+		return err
+	}
+	api, err := a.api(h)
+	if err != nil {
+		return err
+	}
+	err = awaitDaemon(ctx, api, id, func(d *openapi.Daemon) error {
+		var failed []string
+		for _, disk := range apicall.DisksOf(d) {
+			if disk.Error != "" {
+				failed = append(failed, disk.Error)
+			}
+		}
+		switch {
+		case d.State == openapi.DaemonDown:
+			return errors.New("it is down")
+		case len(apicall.DisksOf(d)) < disks:
+			return errors.New("it has not reported its disks")
+		case len(failed) > 0:
+			return errors.New(strings.Join(failed, "; "))
+		}
+		return nil
+	})
+	if err != nil {
+		return fault.WithHint(fmt.Errorf("this host is a part of the cluster, but its daemon %s does not serve: %w", id, err), "`journalctl -u graven-agent -u graven-server` shows why; correct /etc/graven/agent.yaml, and repeat the command")
+	}
+	return nil
+}
+
+// awaitDaemon waits until check accepts a daemon, and else returns the last reason.
+func awaitDaemon(ctx context.Context, api *openapi.ClientWithResponses, id string, check func(*openapi.Daemon) error) error {
+	for begun := time.Now(); ; {
+		rsp, err := apicall.Checked(api.GetDaemonWithResponse(ctx, id))
+		if err == nil {
+			var d openapi.Daemon
+			if d, err = apicall.Decoded[openapi.Daemon](rsp.Body); err == nil {
+				err = check(&d)
+			}
+		}
+		if err == nil || time.Since(begun) > daemonTimeout || wait.Sleep(ctx, wait.PollPause(begun)) != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package hostcmd
+
+import (
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/release"
+)
+
+func (a app) newLs() *cobra.Command {
+	return &cobra.Command{
+		Use:   "ls",
+		Short: "List the hosts, with their versions and backups",
+		Long: `List the hosts, and the names that have a valid token. A host is down if its
+manager does not answer. ETCD marks the hosts that run etcd and an API server.
+What a host's manager fails to do follows the table.`,
+		Example: `  graven cluster ls`,
+		Args:    ui.Exactly(),
+		RunE: a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
+			c, err := h.List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return a.show(c)
+		}),
+	}
+}
+
+func (a app) show(c manager.Cluster) error {
+	c.Hosts = slices.DeleteFunc(slices.Clone(c.Hosts), func(l manager.Listed) bool { return l.State == manager.StateRemoved })
+	return a.ShowValue(c, func(t *ui.Table) {
+		stamp := func(at time.Time) string {
+			if at.IsZero() {
+				return ""
+			}
+			return t.Stamp(at)
+		}
+		t.Row("HOST", "STATE", "ADDRESS", "ETCD", "VERSION", "LAST BACKUP")
+		for _, l := range c.Hosts {
+			address := ""
+			if l.Address.IsValid() {
+				address = l.Address.String()
+			}
+			if l.Leaving {
+				l.State += ", leaving"
+			}
+			t.Row(l.Name, l.State, address, l.Seat, ui.Printable(release.Number(l.Version)), stamp(l.LastBackup))
+		}
+		for _, l := range c.Hosts {
+			if l.Problem != "" {
+				t.Row(l.Name + ": " + ui.Printable(l.Problem))
+			}
+		}
+	})
+}
+
+func (a app) newSet() *cobra.Command {
+	var fl policyFlags
+	cmd := &cobra.Command{
+		Use:   "set",
+		Short: "Show or change the number of members, and the times of renewals and backups",
+		Long: `Change the settings whose flags are given, and show all of them. The hosts
+follow within seconds.`,
+		Example: `  graven cluster set --members 5
+  graven cluster set --backup-every 1h`,
+		Args: ui.Exactly(),
+	}
+	fl.register(cmd.Flags())
+	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, _ []string) error {
+		p, err := fl.policy(cmd.Flags())
+		if err != nil {
+			return err
+		}
+		if p, err = h.SetPolicy(cmd.Context(), p); err != nil {
+			return err
+		}
+		return a.ShowValue(p, func(t *ui.Table) {
+			t.Row("members", p.Members)
+			t.Row("certificate validity", p.Validity())
+			t.Row("backup every", p.BackupEvery())
+		})
+	})
+	return cmd
+}

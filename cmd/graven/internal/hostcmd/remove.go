@@ -1,0 +1,167 @@
+package hostcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/manager"
+	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/openapi"
+)
+
+// removal is the work of `graven cluster remove`.
+type removal struct {
+	app
+	lost, acceptLoss bool
+
+	host   *manager.Host // on which the command runs
+	client *openapi.ClientWithResponses
+	target manager.Listed
+}
+
+func (a app) newRemove() *cobra.Command {
+	r := removal{app: a}
+	cmd := &cobra.Command{
+		Use:     "remove HOST",
+		Aliases: []string{"rm"},
+		Short:   "Remove a host, or withdraw its token",
+		Long: `Remove another host. The command drains the host, lets another host take its
+seat in etcd, and stops its services. The host's disks keep their data. A drain
+needs other hosts with room: in a cluster of three hosts, first add a fourth.
+
+--lost gives up a host that is permanently lost, and starts to rebuild its
+replicas and copies. That is refused if it could lose data.
+
+Repeat the command if it was interrupted.`,
+		Example: `  graven cluster remove h2
+  graven cluster remove h3 --lost`,
+		Args: ui.Exactly("HOST"),
+	}
+	cmd.Flags().BoolVar(&r.lost, "lost", false, "the host is permanently lost: give up its replicas, copies and seat")
+	cmd.Flags().BoolVar(&r.acceptLoss, "accept-data-loss", false, "with --lost: give up a copy although the remaining copy has damaged or missing objects")
+	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
+		name, err := manager.CleanName(args[0])
+		if err != nil {
+			return err
+		}
+		if r.acceptLoss && !r.lost {
+			return fault.Invalidf("--accept-data-loss needs --lost")
+		}
+		r.host = h
+		if err := r.run(cmd.Context(), name); err != nil {
+			return err
+		}
+		return a.ShowRemoved("host", name)
+	})
+	return cmd
+}
+
+func (r *removal) run(ctx context.Context, name string) error {
+	c, err := r.host.List(ctx)
+	if err != nil {
+		return err
+	}
+	own, _, err := r.host.Name()
+	if err != nil {
+		return err
+	}
+	if r.client, err = r.api(r.host); err != nil {
+		return err
+	}
+	var found bool
+	switch r.target, found = c.Find(name); {
+	case !found:
+		return fault.WithHint(fmt.Errorf("the cluster has no host %s", name), "`graven cluster ls` lists the hosts")
+	case name == own:
+		return fault.WithHint(fmt.Errorf("%s can't remove itself", name), "run the command on another host")
+	case r.target.State == manager.StateInvited:
+		return r.dismiss(ctx)
+	case r.lost && r.target.State == manager.StateUp:
+		return fault.WithHint(fmt.Errorf("%s is not lost: it answers", name), "remove it without --lost, or first switch it off")
+	case r.lost:
+		if err := r.removeDaemon(ctx); err != nil {
+			return err
+		}
+		return r.dismiss(ctx)
+	case r.target.State == manager.StateDown:
+		return fault.WithHint(fmt.Errorf("%s does not answer", name), "start the host and its service graven-manager; if the host is permanently lost, use --lost")
+	}
+	return r.retire(ctx)
+}
+
+// retire removes a host that works.
+func (r *removal) retire(ctx context.Context) error {
+	id := r.target.Daemon
+	if r.target.State != manager.StateRemoved {
+		if err := r.checkNoGateway(ctx); err != nil {
+			return err
+		}
+		if err := clustercmd.Drain(ctx, r.App, r.client, id); err != nil && !openapi.IsProblem(err, openapi.ProblemNotFound) {
+			return err
+		}
+		if err := r.dismiss(ctx); err != nil {
+			return err
+		}
+	}
+	return r.removeDaemon(ctx)
+}
+
+// checkNoGateway refuses a host that serves volumes, because it is about to lose its credentials. A drain moves published volumes.
+func (r *removal) checkNoGateway(ctx context.Context) error {
+	list, err := ui.AllItems[openapi.VolumeList](func(from *string, limit *int32) (openapi.Response, error) {
+		return r.client.ListVolumesWithResponse(ctx, &openapi.ListVolumesParams{Continue: from, Limit: limit})
+	})
+	if err != nil {
+		return err
+	}
+	var served []string
+	for _, v := range list.Items {
+		if w := v.Log.Writer; w != nil && v.Publication == nil && strings.HasPrefix(strings.ToLower(w.Host)+".", r.target.Name+".") {
+			served = append(served, v.Name)
+		}
+	}
+	if len(served) == 0 {
+		return nil
+	}
+	return fault.WithHint(fmt.Errorf("%s serves %s: %s", r.target.Name, words.Count(uint64(len(served)), "volume"), words.List(served[:min(len(served), 10)])),
+		"migrate or stop their guests, and stop their gateways")
+}
+
+func (r *removal) dismiss(ctx context.Context) error {
+	line := ui.WaitLine{App: r.App}
+	err := line.Ended(r.host.Dismiss(ctx, r.target.Name, r.lost, func() {
+		line.Progress("waiting until the other members of etcd are up, and can do without " + r.target.Name)
+	}))
+	if err != nil {
+		return fault.DefaultHint(err, "repeat the command to go on")
+	}
+	return nil
+}
+
+// removeDaemon waits until the daemon's lease has ended, and removes the daemon if it exists.
+func (r *removal) removeDaemon(ctx context.Context) error {
+	id := r.target.Daemon
+	if _, err := apicall.Checked(r.client.GetDaemonWithResponse(ctx, id)); openapi.IsProblem(err, openapi.ProblemNotFound) {
+		return nil
+	}
+	line := ui.WaitLine{App: r.App}
+	err := line.Ended(awaitDaemon(ctx, r.client, id, func(d *openapi.Daemon) error {
+		if d.State == openapi.DaemonDown {
+			return nil
+		}
+		line.Progress("waiting until daemon " + id + " is down")
+		return errors.New("daemon " + id + " is still up")
+	}))
+	if err != nil {
+		return fault.DefaultHint(err, "stop the service graven-agent on "+r.target.Name+", and repeat the command")
+	}
+	return clustercmd.RemoveDaemon(ctx, r.App, r.client, id, &openapi.DeleteDaemonParams{Lost: ui.Optional(r.lost), AcceptDataLoss: ui.Optional(r.acceptLoss)})
+}

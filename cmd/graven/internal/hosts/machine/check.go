@@ -1,0 +1,114 @@
+package machine
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+)
+
+// CheckUnused returns an error if the machine has the credentials or the data of a cluster, or if
+// an agent could not use the disks. It changes nothing.
+func (m *Machine) CheckUnused(a Agent) error {
+	if m.Has(CAFile) {
+		return fault.WithHint(fmt.Errorf("%s exists, so this host was set up by hand", m.Path(CAFile)), "go on as in docs/operate/manual.md; to begin anew, stop the services, and move %s away", m.Path(SettingsDir))
+	}
+	if m.HasEtcdData() {
+		return fault.WithHint(fmt.Errorf("%s has the data of etcd", m.Path(EtcdData)), "move the folder away if its cluster no longer exists")
+	}
+	if found := dataIn(m.Path(AgentDir), append([]string{a.Pool}, a.StoreDirs...)); found != "" {
+		return fault.WithHint(fmt.Errorf("%s has data: %s", m.Path(AgentDir), found), "it may be the last copy of a volume or a log: move it away, or delete it if you are sure")
+	}
+	for i, dir := range a.StoreDirs {
+		if err := m.checkStoreDir(dir, a.StoreDirs[:i]); err != nil {
+			return err
+		}
+	}
+	if a.Pool != "" {
+		if err := m.checkPath("--pool", a.Pool); err != nil {
+			return err
+		}
+	}
+	return checkLabels(a.Labels)
+}
+
+// dataIn returns the name of an entry of a folder, or "". It ignores the entries that lead to certain paths.
+func dataIn(dir string, except []string) string {
+	entries, _ := os.ReadDir(dir) // a missing folder is empty
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		if e.Name() != "lost+found" && !slices.ContainsFunc(except, func(other string) bool { return isWithin(other, path) }) {
+			return e.Name()
+		}
+	}
+	return ""
+}
+
+func isWithin(path, dir string) bool { return strings.HasPrefix(path+"/", dir+"/") }
+
+func (m *Machine) checkStoreDir(dir string, earlier []string) error {
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fault.WithHint(fault.Invalidf("--store-dir %s does not exist", dir), "create the folder, and mount the disk there through /etc/fstab")
+	case err != nil:
+		return fmt.Errorf("--store-dir: %w", err)
+	case !info.IsDir():
+		return fault.WithHint(fault.Invalidf("--store-dir %s is not a folder", dir), "make a file system on the disk, mount it through /etc/fstab, and name that folder")
+	case dir == m.Path(AgentDir):
+		return fault.WithHint(fault.Invalidf("--store-dir %s is the folder of the pool", dir), "omit --store-dir: the copies are then kept in that folder, too")
+	}
+	for _, other := range earlier {
+		if same, err := os.Stat(other); err == nil && os.SameFile(info, same) {
+			return fault.Invalidf("--store-dir names %s twice", dir)
+		}
+	}
+	if found := dataIn(dir, nil); found != "" {
+		return fault.WithHint(fmt.Errorf("--store-dir %s has data: %s", dir, found), "name an empty folder; add the disk of a lost host afterwards, as in docs/operate/disks.md")
+	}
+	return m.checkPath("--store-dir", dir)
+}
+
+// checkPath refuses the paths that the agent's service can't reach.
+func (m *Machine) checkPath(flag, path string) error {
+	if strings.ContainsAny(path, `"\%$,`) || strings.ContainsFunc(path, unicode.IsControl) {
+		return fault.Invalidf("%s is %q: must have no quotes, commas, backslashes, %% or $", flag, path)
+	}
+	if _, err := os.Stat(path); err != nil {
+		return fault.Invalidf("%s: %s", flag, err)
+	}
+	for _, hidden := range []string{"/home", "/root", "/tmp", "/var/tmp"} {
+		if isWithin(path, m.Path(hidden)) {
+			return fault.WithHint(fault.Invalidf("%s %s is in %s, which the agent's service does not see", flag, path, hidden), "mount the disk below /srv or /mnt")
+		}
+	}
+	for dir := filepath.Dir(path); len(dir) > len(m.Path("/")); dir = filepath.Dir(dir) {
+		if info, err := os.Stat(dir); err == nil && info.Mode()&0o001 == 0 && dir != m.Path(AgentDir) {
+			return fault.WithHint(fmt.Errorf("%s %s: the user graven may not enter %s", flag, path, dir), "allow that: chmod o+x %s", words.Shell(dir))
+		}
+	}
+	return nil
+}
+
+// The rules of the API for labels; read-only.
+var (
+	labelKey   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]{0,62}$`)
+	labelValue = regexp.MustCompile(`^[A-Za-z0-9._-]{0,63}$`)
+)
+
+func checkLabels(labels map[string]string) error {
+	for key, value := range labels {
+		if !labelKey.MatchString(key) || !labelValue.MatchString(value) {
+			return fault.Invalidf("--label is %.200q: key and value must have up to 63 letters, digits, '.', '_' and '-'", key+"="+value)
+		}
+	}
+	return nil
+}

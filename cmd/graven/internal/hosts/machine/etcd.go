@@ -1,0 +1,83 @@
+package machine
+
+import (
+	"errors"
+	"maps"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+)
+
+// maxLearners lets a cluster of one member grow to five at once.
+const maxLearners = "4"
+
+// EtcdSettings say how a member starts without data.
+type EtcdSettings struct {
+	Name    string
+	Members map[string]netip.Addr // with this member
+	// Token creates a new cluster. Without it, the member joins the others, and never starts a cluster of its own.
+	Token string
+}
+
+// PeerURL returns where other members reach the member on a host.
+func (m *Machine) PeerURL(host netip.Addr) string { return URLs([]netip.Addr{host}, m.Ports.EtcdPeer) }
+
+// ClientURL returns where clients reach the member on a host.
+func (m *Machine) ClientURL(host netip.Addr) string { return URLs([]netip.Addr{host}, m.Ports.Etcd) }
+
+// WriteEtcd writes etcd's own configuration file.
+func (m *Machine) WriteEtcd(s EtcdSettings) error {
+	var members []string
+	for _, name := range slices.Sorted(maps.Keys(s.Members)) {
+		members = append(members, name+"="+m.PeerURL(s.Members[name]))
+	}
+	peer, client := scalar(m.PeerURL(s.Members[s.Name])), scalar(m.ClientURL(s.Members[s.Name]))
+	tls := "{cert-file: " + m.Path(MemberPair+".crt") + ", key-file: " + m.Path(MemberPair+".key") + ", trusted-ca-file: " + m.Path(EtcdDir+"/ca.crt") + ", client-cert-auth: true"
+	lines := []setting{
+		{"name", `"` + s.Name + `"`}, // it may look like a number
+		{"data-dir", m.Path(EtcdData)},
+		{"initial-cluster", scalar(strings.Join(members, ","))},
+		{"initial-cluster-state", "existing"},
+		{"listen-peer-urls", peer},
+		{"initial-advertise-peer-urls", peer},
+		{"listen-client-urls", client},
+		{"advertise-client-urls", client},
+		{"peer-transport-security", tls + ", skip-client-san-verification: true}"}, // a host with several addresses may send from another one
+		{"client-transport-security", tls + "}"},
+		{"tls-min-version", "TLS1.3"},
+		{"enable-grpc-gateway", "false"},
+		{"auto-compaction-mode", "periodic"},
+		{"auto-compaction-retention", "1h"},
+		{"max-learners", maxLearners},
+	}
+	if s.Token != "" {
+		lines = append(lines, setting{"initial-cluster-state", "new"}, setting{"initial-cluster-token", `"` + s.Token + `"`})
+	}
+	return m.setYAML(EtcdFile, EtcdUser, lines...)
+}
+
+// HasEtcdData reports whether etcd has started with the present folder.
+func (m *Machine) HasEtcdData() bool { return m.Has(EtcdData + "/member/wal") }
+
+// SetEtcdDataAside moves the data of a stopped etcd to EtcdFormer, in place of the data that was there.
+func (m *Machine) SetEtcdDataAside() error {
+	if !m.HasEtcdData() {
+		return m.Remove(EtcdData)
+	}
+	if err := m.Remove(EtcdFormer); err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(m.Path(EtcdData), m.Path(EtcdFormer)), syncDir(m.Path(EtcdHome)))
+}
+
+// FillEtcdData replaces the data of a stopped etcd by the folder that fill creates.
+func (m *Machine) FillEtcdData(fill func(dir string) error) error {
+	if err := errors.Join(m.MakeDir(EtcdHome, OnlyRoot), m.Remove(EtcdData)); err != nil {
+		return err
+	}
+	if err := fill(m.Path(EtcdData)); err != nil {
+		return err
+	}
+	return give(m.Path(EtcdHome), m.Etcd)
+}

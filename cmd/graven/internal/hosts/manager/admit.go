@@ -1,0 +1,208 @@
+package manager
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/subtle"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/jointoken"
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/words"
+)
+
+const (
+	tokenLife = time.Hour
+	// maxHosts bounds the hosts of a cluster, together with the tokens that are valid.
+	maxHosts = 500
+	// forgetTokenAfter is how long a member can tell an expired token from an unknown one.
+	forgetTokenAfter = 24 * time.Hour
+)
+
+// hostName leaves room for the number in a daemon's ID; read-only.
+var hostName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,57}$`)
+
+// CleanName returns a host's name as the cluster writes it.
+func CleanName(text string) (string, error) {
+	name := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(text), "."))
+	if _, err := netip.ParseAddr(name); err == nil || !hostName.MatchString(name) || name == "localhost" {
+		return "", fault.WithHint(fault.Invalidf("the host's name is %.80q: must be a name of its own, with up to 58 letters, digits, '.', '_' and '-'", text), "`hostname` prints a host's name, and `hostnamectl set-hostname NAME` changes it")
+	}
+	return name, nil
+}
+
+// Invitation is a token for a new host.
+type Invitation struct {
+	Host    string    `json:"host"`
+	Token   string    `json:"token"`
+	Expires time.Time `json:"expires_at"`
+}
+
+// Invite returns a token with which one host can join. It replaces an earlier token for that name.
+func (h *Host) Invite(ctx context.Context, name string) (Invitation, error) {
+	return ask[Invitation](ctx, h, pathInvite, nameRequest{Name: name})
+}
+
+func (s *service) invite(ctx context.Context, etcd *registry, r nameRequest) (Invitation, error) {
+	if !hostName.MatchString(r.Name) {
+		return Invitation{}, refuse("", "%.80q is not the name of a host", r.Name)
+	}
+	ca, err := s.readCertificate(machine.CAFile)
+	if err != nil {
+		return Invitation{}, err
+	}
+	st, err := s.load()
+	if err != nil {
+		return Invitation{}, err
+	}
+	t, now := jointoken.Token{Name: r.Name, Authority: sha256.Sum256(ca.Raw)}, s.now()
+	_, _ = rand.Read(t.Secret[:]) // it never fails
+	hash := sha256.Sum256(t.Secret[:])
+	issued := token{Hash: hash[:], Expires: now.Add(tokenLife).UTC().Truncate(time.Second), Generation: st.Generation}
+	all, err := etcd.update(ctx, func(all *records) (change, error) { return all.invite(r.Name, issued, now) })
+	if err != nil {
+		return Invitation{}, err
+	}
+	members, err := etcd.members(ctx, all)
+	for _, address := range votersOf(members) {
+		t.Members = append(t.Members, netip.AddrPortFrom(address, s.Machine.Ports.Manager))
+	}
+	s.Logger.Info("issued a token", "host", r.Name, "expires", issued.Expires)
+	return Invitation{Host: r.Name, Token: t.Encode(), Expires: issued.Expires}, err
+}
+
+// invite records a token, and forgets some names whose tokens were never used.
+func (r *records) invite(name string, t token, now time.Time) (c change, _ error) {
+	const mostDeleted = 100 // etcd allows 128 operations in a transaction
+	one, count := r.byName[name], 0
+	if one.isHost() {
+		return c, refuse(fmt.Sprintf("give the new host another name, or first run `graven cluster remove %s`", name), "the cluster already has a host %s, at %s", name, one.Self.Address)
+	}
+	for _, other := range r.byName {
+		switch {
+		case other.Self.Name == name:
+		case other.isHost() || !other.Token.Used && now.Before(other.Token.Expires):
+			count++
+		case other.Status == "" && now.Sub(other.Token.Expires) > forgetTokenAfter && len(c.deleted) < mostDeleted:
+			c.deleted = append(c.deleted, other.Self.Name)
+		}
+	}
+	if count >= maxHosts {
+		return c, refuse("set up further agents by hand: see docs/operate/manual.md", "the cluster has %d hosts and valid tokens, which is the limit", count)
+	}
+	one.Self.Name, one.Token = name, t
+	c.put = []record{one}
+	return c, nil
+}
+
+// admit returns the record of a host that joins. A host that repeats its request keeps its record.
+func (r *records) admit(j joinRequest, members []member, now time.Time, generation int64) (record, error) {
+	one, hash := r.byName[j.Self.Name], sha256.Sum256(j.Secret)
+	again := fmt.Sprintf("get a new token with `graven cluster add %s` on a host of the cluster", j.Self.Name)
+	other, taken := r.at(j.Self.Address)
+	_, seated := memberAt(members, j.Self.Address)
+	switch {
+	case subtle.ConstantTimeCompare(one.Token.Hash, hash[:]) != 1:
+		return one, refuse(again, "the cluster does not know this token: a newer token has replaced it, or it has expired")
+	case one.Token.Used && one.isHost() && bytes.Equal(one.Key, j.Key) && one.Self.Address == j.Self.Address:
+		return one, nil
+	case one.Token.Used:
+		return one, refuse("each host needs a name and a token of its own: see `graven cluster add --help`", "the token was used on %s, by the host at %s", words.Time(one.Self.Joined), one.Self.Address)
+	case now.After(one.Token.Expires):
+		return one, refuse(again, "the token expired on %s", words.Time(one.Token.Expires))
+	case one.Token.Generation != generation:
+		return one, refuse(again, "the token is from before the restore of etcd")
+	case taken && other.isHost():
+		return one, refuse(fmt.Sprintf("choose another --address, or first run `graven cluster remove %s`", other.Self.Name), "%s is the address of the host %s", j.Self.Address, other.Self.Name)
+	case seated:
+		return one, refuse("repeat the command in a few seconds", "etcd still has a member at %s", j.Self.Address)
+	}
+	one.Self, one.Key, one.Status, one.Token.Used = j.Self, j.Key, present, true
+	one.Joins++
+	one.Self.Joined, one.Self.Daemon = now.UTC(), r.daemonID(j.Self.Name, one.Joins)
+	return one, nil
+}
+
+// daemonID returns an ID that no host has had: the name, and for a later host of that name also a number.
+func (r *records) daemonID(name string, joins int) string {
+	for ; ; joins++ {
+		id, taken := name, false
+		if joins > 1 {
+			id = fmt.Sprintf("%s-%d", name, joins)
+		}
+		for _, other := range r.byName {
+			taken = taken || other.Self.Daemon == id
+		}
+		if !taken {
+			return id
+		}
+	}
+}
+
+// checkSource refuses a host that sends from another address than it names, so that a member connects only to its caller.
+func checkSource(r *http.Request, address netip.Addr) error {
+	if from, _ := netip.ParseAddrPort(r.RemoteAddr); from.Addr().Unmap() != address {
+		return refuse("hosts must reach each other without NAT: choose another --address", "the request for %s arrives from %s", address, from.Addr())
+	}
+	return nil
+}
+
+// check says whether a host could join, and changes nothing.
+func (s *service) check(r *http.Request, j joinRequest) (checked, error) {
+	etcd, st, err := s.registry()
+	if err != nil {
+		return checked{}, err
+	}
+	v, err := etcd.view(r.Context())
+	if err != nil {
+		return checked{}, err
+	}
+	if _, err := v.admit(j, v.members, s.now(), st.Generation); err != nil {
+		return checked{}, err
+	}
+	if err := checkSource(r, j.Self.Address); err != nil {
+		return checked{}, err
+	}
+	return s.tryPorts(r.Context(), st.Self.Address, j.Self.Address, votersOf(v.members)), nil
+}
+
+func (s *service) admit(r *http.Request, j joinRequest) (joined, error) {
+	etcd, st, err := s.registry()
+	if err != nil {
+		return joined{}, err
+	}
+	if err := checkSource(r, j.Self.Address); err != nil {
+		return joined{}, err
+	}
+	var answer joined
+	_, err = etcd.update(r.Context(), func(all *records) (c change, _ error) {
+		members, err := etcd.members(r.Context(), all)
+		if err != nil {
+			return c, err
+		}
+		one, err := all.admit(j, members, s.now(), st.Generation)
+		if err != nil {
+			return c, err
+		}
+		issued, err := s.certify([]certificate{adminCertificate}, map[string][]byte{adminCertificate.kind: j.Key}, one.Self, all.policy)
+		if answer = (joined{Self: one.Self, Certificate: issued[adminCertificate.kind], Policy: all.policy, Generation: st.Generation}); err == nil && answer.Certificate == nil {
+			err = refuse("", "the request has no key")
+		}
+		return change{put: []record{one}}, err
+	})
+	if err != nil {
+		s.Logger.Warn("a host was not admitted", "host", j.Self.Name[:min(len(j.Self.Name), 80)], "address", j.Self.Address, "err", err)
+		return joined{}, err
+	}
+	s.Logger.Info("admitted a host", "host", answer.Self.Name, "address", answer.Self.Address)
+	answer.Authority, err = s.Machine.Read(machine.CAFile)
+	return answer, err
+}

@@ -1,0 +1,41 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/embed"
+)
+
+// readyAnyway is when a member without a majority counts as started, so that it holds up neither a boot nor an upgrade.
+const readyAnyway = 10 * time.Second
+
+// RunEtcd runs a member of etcd with etcd's own configuration file, until ctx ends.
+func RunEtcd(ctx context.Context, file string, ready func()) error {
+	config, err := embed.ConfigFromFile(file)
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	etcd, err := embed.StartEtcd(config)
+	if err != nil {
+		return fmt.Errorf("start etcd: %w", err)
+	}
+	defer etcd.Close()
+	started, late := etcd.Server.ReadyNotify(), time.After(readyAnyway)
+	for {
+		select {
+		case <-started:
+		case <-late:
+		case err := <-etcd.Err():
+			return fmt.Errorf("etcd has failed: %w", err)
+		case <-etcd.Server.StopNotify():
+			return errors.New("etcd has stopped: the member was removed from its cluster")
+		case <-ctx.Done():
+			return nil
+		}
+		ready()
+		started, late = nil, nil
+	}
+}

@@ -1,0 +1,101 @@
+package manager
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"reflect"
+	"time"
+
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
+)
+
+const (
+	// startTimeout is how long a command waits for the host's services.
+	startTimeout = 2 * time.Minute
+	// settleTimeout is how long a command also waits for seats that other hosts have to take.
+	settleTimeout = 30 * time.Second
+)
+
+// Setup is what an operator chooses for a new host.
+type Setup struct {
+	// Address is zero if the operator has named none. Then ChooseAddress is called, unless the command is repeated.
+	Address       netip.Addr
+	ChooseAddress func() (netip.Addr, error)
+	Agent         machine.Agent
+}
+
+// newState checks a host that has no state yet. It changes nothing.
+func (h *Host) newState(p phase, name string, s Setup) (*state, error) {
+	if err := h.Machine.CheckUnused(s.Agent); err != nil {
+		return nil, err
+	}
+	if !s.Address.IsValid() {
+		var err error
+		if s.Address, err = s.ChooseAddress(); err != nil {
+			return nil, err
+		}
+	}
+	return &state{Phase: p, Agent: s.Agent, Self: self{Name: name, Address: s.Address, Zone: s.Agent.Labels["zone"], Rack: s.Agent.Labels["rack"]}}, nil
+}
+
+// checkRepeated refuses a repeated command whose flags differ from those of the first command.
+func checkRepeated(st *state, s Setup) error {
+	if s.Address.IsValid() && s.Address != st.Self.Address {
+		return fault.WithHint(fault.Invalidf("--address is %s, but this host was set up with %s", s.Address, st.Self.Address), "to change a host's address, remove the host and add it again")
+	}
+	if !reflect.ValueOf(s.Agent).IsZero() && !reflect.DeepEqual(s.Agent, st.Agent) {
+		return fault.WithHint(fault.Invalidf("this host was set up with other disks or labels"), "repeat the command without these flags, and then change %s", machine.AgentFile)
+	}
+	return nil
+}
+
+// locked runs f while no other process changes the machine.
+func (h *Host) locked(ctx context.Context, f func() error) error {
+	unlock, err := h.Machine.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return f()
+}
+
+// complete starts the manager, and runs rounds beside it until the host's services are started.
+func (h *Host) complete(ctx context.Context) error {
+	st, err := h.loadJoined()
+	if err != nil {
+		return err
+	}
+	if err := h.Machine.Services.Start(ctx, machine.ManagerUnit); err != nil {
+		return err
+	}
+	c := h.newClient(h.ownTrust(), st.Self.Address, false)
+	defer c.close()
+	for begun := time.Now(); ; {
+		p, err := h.round(ctx, c, func() {})
+		switch {
+		case errors.Is(err, ErrNoCluster):
+			return fault.WithHint(errors.New("the cluster has removed this host"), "to add it anew, move its data away, and repeat the command with a new token")
+		case isRefusal(err), err == nil && (p.Settled || time.Since(begun) > h.paced(settleTimeout)):
+			return err
+		case time.Since(begun) > startTimeout:
+			return fault.AddHint(fmt.Errorf("this host's services have not started: %w", err), "the service graven-manager goes on trying; repeat the command to wait for it")
+		}
+		if stopped := wait.Sleep(ctx, h.paced(busyPause/2)); stopped != nil {
+			return fault.WithHint(cmp.Or(stopped, err), "repeat the command to go on")
+		}
+	}
+}
+
+// Name returns the names of this host and of its daemon.
+func (h *Host) Name() (host, daemon string, _ error) {
+	st, err := h.loadJoined()
+	if err != nil {
+		return "", "", err
+	}
+	return st.Self.Name, st.Self.Daemon, nil
+}

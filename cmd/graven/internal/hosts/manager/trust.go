@@ -1,0 +1,119 @@
+package manager
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/identity"
+)
+
+// peer is a host that has presented its own certificate.
+type peer struct {
+	name    string
+	leaf    *x509.Certificate
+	expired bool
+}
+
+func (p peer) key() []byte { return p.leaf.RawSubjectPublicKeyInfo }
+
+// hostOf verifies that an authority has issued a certificate to a host. The time of day plays no part.
+func hostOf(chain []*x509.Certificate, ca *x509.Certificate) (peer, error) {
+	if len(chain) == 0 {
+		return peer{}, errors.New("it has sent no certificate")
+	}
+	leaf, roots := chain[0], x509.NewCertPool()
+	roots.AddCert(ca)
+	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: leaf.NotAfter.Add(-time.Second)}); err != nil {
+		return peer{}, errOtherCluster
+	}
+	p, err := identity.OfCertificate(leaf)
+	name, isHost := strings.CutPrefix(p.Name, adminPrefix)
+	if err != nil || !isHost || !slices.Contains(p.Roles, identity.RoleAdmin) || len(leaf.IPAddresses) == 0 {
+		return peer{}, errors.New("its certificate is not that of a host")
+	}
+	return peer{name: name, leaf: leaf, expired: time.Now().After(leaf.NotAfter)}, nil
+}
+
+var errOtherCluster = errors.New("it belongs to another cluster")
+
+// trust says which managers a client talks to.
+type trust struct {
+	// authority returns the authority's certificate, given the chain that a manager has sent.
+	authority func(chain []*x509.Certificate) (*x509.Certificate, error)
+	// own returns the client's certificate; nil for a host that has none yet.
+	own func() (*tls.Certificate, error)
+}
+
+// ownTrust is that of a host that is part of a cluster.
+func (h *Host) ownTrust() trust {
+	return trust{
+		authority: func([]*x509.Certificate) (*x509.Certificate, error) { return h.readCertificate(machine.CAFile) },
+		own:       func() (*tls.Certificate, error) { return h.loadPair(machine.AdminPair) },
+	}
+}
+
+// pinnedTrust is that of a host that has only a token.
+func pinnedTrust(hash [sha256.Size]byte) trust {
+	return trust{authority: func(chain []*x509.Certificate) (*x509.Certificate, error) {
+		for _, c := range chain {
+			if sha256.Sum256(c.Raw) == hash {
+				return c, nil
+			}
+		}
+		return nil, errOtherCluster
+	}}
+}
+
+// config returns the configuration for the manager at an address. anyTime also accepts an expired
+// certificate, for a request that tells no secret and whose answer changes nothing.
+func (t trust) config(address netip.Addr, anyTime bool) *tls.Config {
+	c := &tls.Config{
+		MinVersion:         tls.VersionTLS13,
+		InsecureSkipVerify: true, // VerifyConnection does it
+		VerifyConnection: func(s tls.ConnectionState) error {
+			ca, err := t.authority(s.PeerCertificates)
+			if err != nil {
+				return err
+			}
+			p, err := hostOf(s.PeerCertificates, ca)
+			switch {
+			case err != nil:
+				return err
+			case p.expired && !anyTime:
+				return fmt.Errorf("its certificate expired on %s: compare the clocks", p.leaf.NotAfter.UTC().Format(time.RFC3339))
+			}
+			return p.leaf.VerifyHostname(address.String())
+		},
+	}
+	if t.own != nil {
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return t.own() }
+	}
+	return c
+}
+
+// serverConfig sends the authority's certificate, too, because a new host has only its hash.
+func (h *Host) serverConfig() *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, ClientAuth: tls.RequestClientCert, SessionTicketsDisabled: true,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			pair, err := h.loadPair(machine.AdminPair)
+			if err != nil {
+				return nil, err
+			}
+			ca, err := h.readCertificate(machine.CAFile)
+			if err != nil {
+				return nil, err
+			}
+			pair.Certificate = append(pair.Certificate, ca.Raw)
+			return pair, nil
+		},
+	}
+}

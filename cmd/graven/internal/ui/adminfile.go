@@ -1,0 +1,43 @@
+package ui
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/settings"
+)
+
+// AdminFile has the settings of root's commands on a host that `graven cluster` has set up.
+const AdminFile = "/etc/graven/admin.yaml"
+
+// withAdminFile returns the sources with the admin's file, unless the user has named a config file,
+// a server or credentials, or the command runs a service that has settings of its own.
+func withAdminFile(from settings.Sources, cmd *cobra.Command, file string) (_ settings.Sources, denied bool) {
+	isGiven := func(name string) bool {
+		_, set := from.Variables[name]
+		return set || cmd.Flags().Changed(name)
+	}
+	if slices.ContainsFunc([]string{"config", "api", "tls-ca", "tls-cert", "token", "token-file"}, isGiven) || RunsForLong(cmd) && cmd.Name() != "serve" {
+		return from, false
+	}
+	f, err := os.Open(file)
+	if err == nil {
+		from.File = file
+		_ = f.Close() // nothing was written
+	}
+	return from, errors.Is(err, fs.ErrPermission)
+}
+
+// hintAtRoot explains why no server answers a user who may not read the admin's file.
+func (a *App) hintAtRoot(err error) error {
+	if !a.adminFileDenied || !IsType[*apiclient.NoAnswerError](err) {
+		return err
+	}
+	return fault.WithHint(err, "only root may read this cluster's settings in %s: repeat the command with sudo, or name your own settings with --config", AdminFile)
+}
