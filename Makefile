@@ -70,7 +70,7 @@ packages-test: packages ## install, upgrade and remove the deb, in a namespace
 	@$(REQUIRE) NFPM=$(NFPM) deploy/package/test $(BIN)
 
 .PHONY: hosts-test
-hosts-test: packages ## run docs/operate/deployment.md with the deb, on hosts in network namespaces
+hosts-test: packages ## run docs/operate/deployment.md and manual.md with the deb, on hosts in network namespaces
 	@$(REQUIRE) deploy/package/hosts-test $(BIN)
 
 .PHONY: installations
