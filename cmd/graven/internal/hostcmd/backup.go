@@ -38,7 +38,7 @@ func (a app) newRestore() *cobra.Command {
 		Use:   "restore [FILE]",
 		Short: "Restore etcd after it has lost its majority",
 		Long: `Restore etcd after most of its members are permanently lost. Run the command on
-one host that was a member. Without FILE it takes the newest state that it finds:
+one host that was a member. Without FILE it takes the newest state it finds:
 the data of this host's member, or a backup on any host that is up. The other
 hosts become members again by themselves, and guests keep running.
 

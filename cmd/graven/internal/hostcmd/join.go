@@ -60,8 +60,8 @@ func (a app) newAdd() *cobra.Command {
 		Long: `Print a token with which the host of that name can join, once and within an
 hour. The token is a secret: its holder becomes an admin of the cluster.
 
-A new token replaces an earlier one for the same name, and ` + "`graven cluster remove`" + `
-withdraws it.`,
+A new token replaces an earlier one for the same name.
+` + "`graven cluster remove`" + ` withdraws a token.`,
 		Example: `  graven cluster add h2
   ssh h2 graven cluster join $(graven cluster add h2)`,
 		Args: ui.Exactly("HOST"),
@@ -88,8 +88,8 @@ func (a app) newJoin() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join TOKEN",
 		Short: "Make this host a part of a cluster",
-		Long: `Make this host a part of the cluster that has printed the token. With - as TOKEN,
-the command reads the token from its input, where other users can't see it.
+		Long: `Make this host a part of the cluster that has printed the token. With - as
+TOKEN, the command reads it from its input, where other users can't see it.
 
 The command first checks the token, the disks, the clock, and the ports in both
 directions. A host that is refused stays unchanged. Repeat the command if it was

@@ -62,7 +62,7 @@ func (a app) newSet() *cobra.Command {
 	var fl policyFlags
 	cmd := &cobra.Command{
 		Use:   "set",
-		Short: "Show or change the number of members, and the times of renewals and backups",
+		Short: "Show or change the settings for members, renewals and backups",
 		Long: `Change the settings whose flags are given, and show all of them. The hosts
 follow within seconds.`,
 		Example: `  graven cluster set --members 5

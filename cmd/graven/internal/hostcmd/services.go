@@ -13,7 +13,7 @@ func NewManager(a *ui.App, find func() (*machine.Machine, error)) *cobra.Command
 	var level string
 	cmd := &cobra.Command{
 		Use:   "manager",
-		Short: "Run the service that keeps a host of `graven cluster` up to date",
+		Short: "Run the manager of a host that `graven cluster` has set up",
 		Long: `Run the manager of a host that ` + "`graven cluster`" + ` has set up. The manager renews
 the host's certificates, admits new hosts, moves the seats in etcd, and saves
 and defragments etcd. It runs as root, in the service graven-manager. Volumes

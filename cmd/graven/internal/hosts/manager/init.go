@@ -106,8 +106,7 @@ func (h *Host) startAlone(ctx context.Context, st *state, token string, decide f
 	if err != nil {
 		return fault.WithHint(fmt.Errorf("etcd has not started: %w", err), "`journalctl -u graven-etcd` shows why; repeat the command afterwards")
 	}
-	settings.Token = "" // a member that loses its data must not create a second cluster
-	if err := m.WriteEtcd(settings); err != nil {
+	if err := h.requireData(st); err != nil {
 		return err
 	}
 	st.Seat = seat{ID: id, Started: true}

@@ -34,7 +34,12 @@ func (h *Host) takeSeat(ctx context.Context, st *state, p plan) error {
 	if !own.Started {
 		return h.startLearner(ctx, st, own, p.Members)
 	}
-	st.Seat.Started = true
+	if !st.Seat.Started {
+		if err := h.requireData(st); err != nil {
+			return err
+		}
+		st.Seat.Started = true
+	}
 	if !own.Learner && !st.Seat.Serving {
 		if err := h.startServer(ctx, st); err != nil {
 			return err
@@ -60,6 +65,12 @@ func (h *Host) startLearner(ctx context.Context, st *state, own member, members 
 		return err
 	}
 	return h.Machine.Services.Start(ctx, machine.EtcdUnit)
+}
+
+// requireData keeps the host's etcd from starting without its data: it would vote although it has
+// forgotten its writes. etcd refuses to join a cluster of which it knows no other member.
+func (h *Host) requireData(st *state) error {
+	return h.Machine.WriteEtcd(machine.EtcdSettings{Name: st.Self.Name, Members: map[string]netip.Addr{st.Self.Name: st.Self.Address}})
 }
 
 func (h *Host) startServer(ctx context.Context, st *state) error {

@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"context"
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
@@ -84,5 +85,21 @@ func TestMemberThatHasLostItsDataIsRebuilt(t *testing.T) {
 	h[1].awaitVoters(h...)
 	if got := h[0].get("k"); got != "v" {
 		t.Errorf("the rebuilt member has %q", got)
+	}
+}
+
+// Such a member has forgotten its votes and writes. With it, a member that is behind could win an election.
+func TestMemberDoesNotStartWithoutItsData(t *testing.T) {
+	h := newSite(t).cluster(3, Policy{})
+	for _, wiped := range h[:2] {
+		wiped.PowerOff()
+		must(t, wiped.Machine.Remove(machine.EtcdHome))
+	}
+	for _, wiped := range h[:2] {
+		ctx, cancel := context.WithCancel(t.Context())
+		if err := RunEtcd(ctx, wiped.Machine.Path(machine.EtcdFile), cancel); err == nil {
+			t.Errorf("the member on %s has started", wiped.name)
+		}
+		cancel()
 	}
 }
