@@ -85,9 +85,9 @@ func (h *Host) isDue(c certificate, validity time.Duration) bool {
 	if err != nil {
 		return true
 	}
-	now := h.now()
-	left := pair.Leaf.NotAfter.Sub(now)
-	return left < validity/2 && !h.endsWithAuthority(c, pair.Leaf) || left > validity+maxClockSkew || now.Before(pair.Leaf.NotBefore)
+	const backdated = 26 * time.Hour // an authority backdates by a little less
+	now, leaf := h.now(), pair.Leaf
+	return leaf.NotAfter.Sub(now) < validity/2 && !h.endsWithAuthority(c, leaf) || leaf.NotAfter.Sub(leaf.NotBefore) > validity+backdated || now.Before(leaf.NotBefore)
 }
 
 // endsWithAuthority reports whether a renewal could not extend a certificate.

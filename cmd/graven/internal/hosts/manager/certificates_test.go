@@ -55,6 +55,11 @@ func TestCertificatesRenewThemselves(t *testing.T) {
 		one.shorten(h[0], validity/2-time.Hour)
 		one.awaitValidFor(validity)
 	}
+	h[1].ahead.Store(int64(-24 * time.Hour))
+	if due, err := h[1].dueKeys(hostCertificates, DefaultPolicy()); err != nil || len(due) > 0 {
+		t.Errorf("with a clock that is a day behind, %d new certificates are due again: %v", len(due), err)
+	}
+	h[1].ahead.Store(0)
 	_, err := h[1].SetPolicy(t.Context(), Policy{ValiditySeconds: 24 * 60 * 60})
 	must(t, err)
 	for _, one := range h {
