@@ -93,6 +93,7 @@ func TestRecoverGrown(t *testing.T) {
 		if err := v.pack(ctx); err != nil {
 			t.Fatal(err)
 		}
+		synctest.Wait() // for the checkpoint that the segment makes due
 		newest := v.state.layout.Head().Checkpoint
 		kill(v)
 		for _, kind := range checkpointKinds {
