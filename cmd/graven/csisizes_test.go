@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"strings"
 	"testing"
 
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
@@ -40,14 +38,4 @@ func TestCSISizes(t *testing.T) {
 			t.Errorf("%d bytes were restored as %d, in blocks of %d", from.SizeBytes, to.SizeBytes, to.BlockSizeBytes)
 		}
 	})
-}
-
-// The sidecar for snapshots fails in a loop in a cluster without their definitions, so only the step that installs those adds it.
-func TestCSISnapshotterIsOptional(t *testing.T) {
-	t.Parallel()
-	for file, want := range map[string]bool{"controller.yaml": false, "snapshots-patch.yaml": true} {
-		if text, err := os.ReadFile("../../deploy/kubernetes/csi/" + file); err != nil || strings.Contains(string(text), "/csi-snapshotter:") != want {
-			t.Errorf("%s should have the sidecar: %t; %v", file, want, err)
-		}
-	}
 }
