@@ -46,12 +46,15 @@ func TestFstabLineKeepsTheOrder(t *testing.T) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	if _, err := os.Stat(dir + "/remote-fs.target.requires/srv.automount"); err != nil {
-		t.Errorf("a service can write below the mount point: %v", err)
+	if started, _ := filepath.Glob(dir + "/remote-fs.target.*/srv.automount"); len(started) == 0 {
+		t.Error("a service can write below the mount point")
 	}
 	mount := dir + "/srv.mount"
-	if !unitHas(t, mount, "After", "graven-disk@v1.service") || !unitHas(t, mount, "Before", "remote-fs.target") {
-		t.Error("the mount is not between its disk and remote-fs.target")
+	if !unitHas(t, mount, "After", "graven-disk@v1.service") {
+		t.Error("the mount does not wait for its disk")
+	}
+	if unitHas(t, mount, "Before", "remote-fs.target") {
+		t.Error("logins wait for the volume, so nobody can repair the network at the console")
 	}
 	if unitHas(t, mount, "Requires", "graven-disk@v1.service") {
 		t.Error("a restart of the keeper unmounts the file system")
