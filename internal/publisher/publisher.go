@@ -108,7 +108,7 @@ func (o *Options) follow(ctx context.Context, changed func([]openapi.ProxyRoute)
 		}
 		if err != nil && pause == longestPause {
 			warnings.Do(func() {
-				o.Logger.Warn("the published volumes are not known; API servers need 0.9.0 for them; retrying", "err", err)
+				o.Logger.Warn("can't get the published volumes from the API; retrying", "err", err)
 			})
 		}
 		_ = wait.Sleep(ctx, pause-time.Since(begun)) // a server that stops answers at once
