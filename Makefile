@@ -25,6 +25,9 @@ NFPM := $(TOOLS)/nfpm-$(NFPM_VERSION)-$(GO_VERSION)
 ACTIONLINT := $(TOOLS)/actionlint-$(call required,github.com/rhysd/actionlint,tools/workflows)-$(GO_VERSION)
 LINUX_VERSION := 6.12
 LINUX := $(TOOLS)/linux-$(LINUX_VERSION)
+DEBIAN := $(TOOLS)/debian-12
+KUBERNETES := $(TOOLS)/kubernetes
+SIDECARS := $(TOOLS)/sidecars
 REDOCLY := tools/npm/node_modules/.bin/redocly
 OXLINT := tools/npm/node_modules/.bin/oxlint
 CLIENT := openapi/typescript
@@ -168,11 +171,11 @@ stress: ## repeat the tests changed SINCE a commit, or those in RUN and PKG, wit
 
 .PHONY: test-all
 test-all: ## the checks and all tests, unless the same inputs have passed on this machine; as root on Debian
-	@tools/stages prereqs tools $(CHECKS) unit long $(addsuffix -unless-passed,installations vmtest guesttest disktest)
+	@tools/stages prereqs tools $(CHECKS) unit long $(addsuffix -unless-passed,installations vmtest guesttest disktest realtest)
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
-	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 FAILOVERS=50 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) unit-full installations fuzz sim vmtest guesttest disktest soak
+	@FUZZTIME=30s SIMTIME=5m POWERCUTS=50 MIGRATIONS=100 FAILOVERS=50 DISKFLAGS='-kills=25 -whole' tools/stages prereqs tools $(CHECKS) unit-full installations fuzz sim vmtest guesttest disktest realtest kubelettest soak
 
 .PHONY: check-prereqs
 check-prereqs: ## find (as root: install) what .ci/run needs
@@ -331,6 +334,22 @@ disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI no
 disktest-unless-passed: prereqs $(LINUX) $(PASSED)
 	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/disktest)
 
+# $(call labtest,NAME,FLAGS) runs tests of real hosts, one after the other: an emulated guest needs a core.
+labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$(addprefix ./internal/test/e2e/,systemd kubernetes),-count=1 -p 1 $(2))
+
+.PHONY: realtest
+realtest kubelettest: TEST_FORMAT := standard-verbose
+realtest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) $(GOTESTSUM) ## the deb under systemd in a virtual machine; the chart and the CSI controller under Kubernetes' programs
+	@$(call labtest,realtest,-skip '^TestKubelet$$')
+
+.PHONY: realtest-unless-passed
+realtest-unless-passed: $(PASSED)
+	@$(call unless-passed,realtest)
+
+.PHONY: kubelettest
+kubelettest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) $(GOTESTSUM) ## pods on volumes under kubelet and containerd, in a virtual machine
+	@$(call labtest,kubelettest,-run '^TestKubelet$$')
+
 ##### Tools
 
 .PHONY: tools
@@ -365,6 +384,22 @@ $(LINUX): tools/vm/kernel
 	@mkdir -p $(TOOLS)
 	@echo "fetching Linux $(LINUX_VERSION) for the tests' virtual machine, once"
 	@tools/vm/kernel $(LINUX_VERSION) $@
+	@touch $@
+
+$(DEBIAN): $(addprefix tools/vm/,debian boot shell initramfs) $(LINUX) | prereqs
+	@echo "installing Debian for the tests' virtual machine, once"
+	@tools/vm/debian $(LINUX) $@
+	@touch $@
+
+$(KUBERNETES): tools/kubernetes.yaml
+	@command -v micromamba >/dev/null || { echo "the tests take Kubernetes and Helm from conda-forge: install micromamba" >&2; exit 1; }
+	micromamba create --quiet --yes --prefix $@ --override-channels --channel conda-forge --file $< >/dev/null
+	@touch $@
+
+$(SIDECARS): tools/sidecars/go.mod
+	@echo "building Kubernetes' sidecars, once: this takes minutes"
+	cd tools/sidecars && $(HASTY) CGO_ENABLED=0 go build -ldflags '-s -w' -o $@/ tool
+	install -D -m 644 -t $@/definitions "$$(go list -C tools/sidecars -m -f '{{.Dir}}' github.com/kubernetes-csi/external-snapshotter/client/v8)"/config/crd/*
 	@touch $@
 
 $(TSC): $(CLIENT)/package-lock.json

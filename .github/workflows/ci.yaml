@@ -62,7 +62,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [checks, unit, long, installations, vmtest, guesttest-unless-passed, disktest]
+        stage: [checks, unit, long, installations, vmtest, guesttest-unless-passed, disktest, realtest]
     steps:
       - uses: actions/checkout@v4
         with:

@@ -1,0 +1,98 @@
+package kubernetes
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/lab"
+)
+
+const (
+	chart    = ` "$repository/deploy/kubernetes/csi"`
+	required = " --set image=graven:1,sidecars.prefix=localhost"
+	upgrade  = "helm upgrade graven" + chart + " --namespace graven --reset-then-reuse-values"
+)
+
+func TestChartValues(t *testing.T) {
+	l := lab.New(t)
+	l.Want(release.Version(), "helm show chart"+chart+" | sed -n 's/^version: //p'")
+	for option, sidecars := range map[string]string{
+		"capacity.enabled":      "",
+		"snapshots.enabled":     "snapshotter",
+		"snapshots.groups":      "snapshotter",
+		"changedBlocks.enabled": "snapshotter snapshot-metadata",
+	} {
+		values := chart + required + " --set " + option + "=true"
+		l.Run("helm lint --strict" + values)
+		l.Want("node-driver-registrar provisioner attacher resizer ?"+sidecars, "helm template"+values+` | sed -n 's|.*"localhost/csi-\(.*\):.*|\1|p' | xargs`)
+	}
+	l.Want("0", "helm template"+chart+required+" --set storageClasses.graven=null | { grep -c 'kind: StorageClass' || true; }")
+	l.Want(`"capacity": "268435456"`, "echo 'storageClasses: {big: {parameters: {capacity: 268435456}}}' | helm template"+chart+required+` -f - | grep '"capacity"'`)
+	for values, place := range map[string]string{
+		"image=":                       "--set image=",
+		"sidecars.prefix=":             "--set sidecars.prefix=",
+		"snapshot.enabled=true":        "'snapshot'",
+		"controller.lostAfter=60":      "/controller/lostAfter",
+		"node.drivers={iscsi}":         "/node/drivers",
+		"storageClasses.a.replicas=3":  "/storageClasses/a",
+		"node.kubeletDir=var/kubelet/": "/node/kubeletDir",
+	} {
+		if out, err := l.Try("helm template" + chart + required + " --set '" + values + "'"); err == nil || !strings.Contains(out, place) {
+			t.Errorf("%s is not refused with %s: %.300s", values, place, out)
+		}
+	}
+}
+
+// The tests run the sidecars that the chart names.
+func TestSidecarVersions(t *testing.T) {
+	l := lab.New(t)
+	for _, name := range []string{"provisioner", "attacher", "resizer", "snapshotter"} {
+		tested := l.Run(`go version -m "$(command -v csi-` + name + `)" | awk '$1 == "mod" { print $3 }'`)
+		l.Want(name+": csi-"+name+":"+tested, "helm show values"+chart+" | grep ' "+name+":'")
+	}
+}
+
+// Helm takes over what the manifests of 0.8.0 have installed, and turns on changed blocks.
+func TestChartReplacesManifests(t *testing.T) {
+	c := startCluster(t)
+	c.installSnapshots()
+	// The definition and the sidecar are in no Go module, so any object of this kind is accepted.
+	c.apply(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
+  metadata: {name: snapshotmetadataservices.cbt.storage.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}},
+  spec: {group: cbt.storage.k8s.io, scope: Cluster, names: {kind: SnapshotMetadataService, plural: snapshotmetadataservices},
+    versions: [{name: v1beta1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`)
+	c.Run(`kubectl create namespace graven
+		released() { git -C "$repository" show "bafbe11:deploy/kubernetes/csi/$1.yaml" | sed "s|GRAVEN_IMAGE|old|; s|SIDECARS|old|"; }
+		for part in driver controller node snapshots; do released $part | kubectl apply -f -; done
+		kubectl -n graven patch deployment graven-csi-controller --patch "$(released snapshots-patch)"`)
+	const objects = "kubectl -n graven get csidrivers,storageclasses,volumesnapshotclasses,deployments,daemonsets -o json"
+	before := c.Run(objects + " | jq .items[].metadata.uid")
+	c.follow("Upgrade")
+	c.Want(before, objects+" | jq .items[].metadata.uid")
+	c.Want(`(localhost/\S+\n?){7}`, objects+" | jq -r '.items[].spec.template.spec.containers[]?.image'")
+
+	c.follow("Back up only changed blocks")
+	files := c.secret("graven-changed-blocks")
+	c.Run(upgrade)
+	var service struct {
+		Spec struct {
+			Address string
+			CACert  []byte
+		}
+	}
+	c.decode("kubectl get snapshotmetadataservice csi.graven.io -o json", &service)
+	pair, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
+	c.Check(err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(service.Spec.CACert)
+	host, _, _ := strings.Cut(service.Spec.Address, ":")
+	if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: host}); err != nil {
+		t.Errorf("after an upgrade, a backup program would not trust the sidecar: %v", err)
+	}
+
+	c.Run("helm uninstall graven --namespace graven")
+	c.Await("0", objects+" | jq '.items | length'")
+}

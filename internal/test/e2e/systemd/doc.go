@@ -1,0 +1,2 @@
+// Package systemd tests Graven's package and units on a Debian with systemd. `make realtest` runs it.
+package systemd
