@@ -9,6 +9,10 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 )
 
+// atOnce is for a detach by a service that stops its guests while the host shuts down. systemd would stop the disk's
+// services only after that service, which waits for the detach.
+const atOnce = "--job-mode=ignore-dependencies"
+
 // Detach removes the disk, and stops the services that were started for it. Without force, it
 // refuses a disk that is in use. It returns the former device, or "" if there was none.
 func (t *Attachment) Detach(ctx context.Context, force bool) (device string, err error) {
@@ -36,10 +40,10 @@ func (t *Attachment) remove(ctx context.Context) error {
 	}
 	return t.disk.Remove(ctx, func(pid int) error {
 		if t.byUnits(r) {
-			if err := ui.RunSystemctl(ctx, "stop", "graven-disk@"+t.name+".service"); err != nil || !r.OwnsGateway {
+			if err := ui.RunSystemctl(ctx, "stop", "graven-disk@"+t.name+".service", atOnce); err != nil || !r.OwnsGateway {
 				return err
 			}
-			return ui.Systemctl(ctx, "stop", t.name)
+			return ui.Systemctl(ctx, "stop", t.name, atOnce)
 		}
 		if p, err := os.FindProcess(pid); pid != 0 && err == nil {
 			_ = p.Signal(syscall.SIGTERM) // it may have ended
