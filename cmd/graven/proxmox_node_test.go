@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -78,20 +79,18 @@ type proxmoxNode struct {
 	from       string // the source of the migration whose target is being started
 	systemctl  chan net.Conn
 	units      map[string]*process
+	devices    map[string]*playedDevice // by volume
 }
 
 func (p *proxmox) node(name string, apiVersion int) *proxmoxNode {
 	p.t.Helper()
-	n := &proxmoxNode{p, name, filepath.Join(p.folder, name), apiVersion, true, "", make(chan net.Conn), map[string]*process{}}
-	for _, dir := range []string{"bin", "etc/graven", "run/qemu-server"} {
+	n := &proxmoxNode{p, name, filepath.Join(p.folder, name), apiVersion, true, "", make(chan net.Conn), map[string]*process{}, map[string]*playedDevice{}}
+	for _, dir := range []string{"bin/real", "etc/graven", "run/qemu-server"} {
 		p.check(os.MkdirAll(filepath.Join(n.root, dir), 0o700))
 	}
-	for _, program := range []string{"graven", "../../deploy/proxmox/test/bin/systemctl", "../../deploy/proxmox/test/bin/setpriv"} {
-		path, err := exec.LookPath(program)
-		p.check(err)
-		path, err = filepath.Abs(path)
-		p.check(err)
-		p.check(os.Symlink(path, filepath.Join(n.root, "bin", filepath.Base(program))))
+	n.install("graven", "bin/real")
+	for _, program := range []string{"graven", "systemctl", "setpriv"} {
+		n.install("../../deploy/proxmox/test/bin/"+program, "bin")
 	}
 	n.useAPI(p.api)
 	ln, err := net.Listen("unix", filepath.Join(n.root, "systemd"))
@@ -107,6 +106,20 @@ func (p *proxmox) node(name string, apiVersion int) *proxmoxNode {
 		}
 	}()
 	return n
+}
+
+func (n *proxmoxNode) install(program, dir string) {
+	n.t.Helper()
+	path, err := exec.LookPath(program)
+	n.check(err)
+	path, err = filepath.Abs(path)
+	n.check(err)
+	n.check(os.Symlink(path, filepath.Join(n.root, dir, filepath.Base(program))))
+}
+
+// socket returns where the node's gateway serves a volume.
+func (n *proxmoxNode) socket(volume string) string {
+	return filepath.Join(n.root, "run", "graven-"+volume, volume+".sock")
 }
 
 func (n *proxmoxNode) useAPI(url string) {
@@ -127,9 +140,8 @@ func (n *proxmoxNode) systemd(args []string) int {
 		delete(n.units, volume)
 	}
 	if (verb == "start" || verb == "restart") && n.units[volume] == nil {
-		dir := filepath.Join(n.root, "run", "graven-"+volume)
-		n.check(os.MkdirAll(dir, 0o700))
-		n.units[volume] = start(n.t, nil, "volume", "serve", volume, "--socket", filepath.Join(dir, volume+".sock"), "--api", n.api,
+		n.check(os.MkdirAll(filepath.Dir(n.socket(volume)), 0o700))
+		n.units[volume] = start(n.t, nil, "volume", "serve", volume, "--socket", n.socket(volume), "--api", n.api,
 			"--hostname", n.name, "--migration-listen", "127.0.0.1:0", "-o", "json")
 		n.units[volume].await(n.t, `"uri"`)
 	}
@@ -144,8 +156,8 @@ func (n *proxmoxNode) crash(volume string) {
 	delete(n.units, volume)
 }
 
-// try calls a function of PVE::Storage, and returns its results, or nil if it dies, and what it has said.
-func (n *proxmoxNode) try(function string, args ...any) (results []any, said string) {
+// begin calls a function of PVE::Storage in a process that ends with its input. It returns when the function has returned or died.
+func (n *proxmoxNode) begin(input io.Reader, function string, args ...any) *process {
 	n.t.Helper()
 	writeFile(n.t, filepath.Join(n.root, "cluster.json"),
 		n.encode(map[string]any{"vms": n.vms, "quorate": n.quorate, "api": n.apiVersion, "storages": n.storages}))
@@ -153,23 +165,40 @@ func (n *proxmoxNode) try(function string, args ...any) (results []any, said str
 	for _, dir := range filepath.SplitList(cmp.Or(os.Getenv("PROXMOX_PERL_LIB"), "../../deploy/proxmox/test")) {
 		command = append(command, "-I", dir)
 	}
-	perl := startProgram(n.t, nil, "env", append(command, "../../deploy/proxmox/test/node", n.root, function, n.encode(args))...)
+	perl := startProgram(n.t, input, "env", append(command, "../../deploy/proxmox/test/node", n.root, function, n.encode(args))...)
+	look := time.NewTicker(20 * time.Millisecond)
+	defer look.Stop()
 	for deadline := time.After(patience); ; {
 		select {
 		case conn := <-n.systemctl:
 			line, err := bufio.NewReader(conn).ReadString('\n')
 			n.check(err)
-			fmt.Fprintln(conn, n.systemd(strings.Fields(line)))
+			if words := strings.Fields(line); words[0] == "graven" {
+				fmt.Fprintln(conn, n.kernel(words[1:]))
+			} else {
+				fmt.Fprintln(conn, n.systemd(words))
+			}
 			n.check(conn.Close())
 		case <-deadline:
 			n.t.Fatalf("%s does not end: %s", perl.name, perl.stderr())
-		case <-perl.Done():
-			if perl.ExitCode() == 0 {
-				n.check(json.Unmarshal([]byte(perl.stdout()), &results))
+		case <-look.C:
+			if json.Valid([]byte(perl.stdout())) {
+				return perl
 			}
-			return results, perl.stderr()
+		case <-perl.Done():
+			return perl
 		}
 	}
+}
+
+// try calls a function of PVE::Storage, and returns its results, or nil if it dies, and what it has said.
+func (n *proxmoxNode) try(function string, args ...any) (results []any, said string) {
+	n.t.Helper()
+	perl := n.begin(nil, function, args...)
+	if perl.exit(n.t) == 0 {
+		n.check(json.Unmarshal([]byte(perl.stdout()), &results))
+	}
+	return results, perl.stderr()
 }
 
 // call returns the first result of a function that must succeed without a warning.

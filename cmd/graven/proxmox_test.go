@@ -291,7 +291,7 @@ func TestProxmoxStorage(t *testing.T) {
 	n.refuses("not a valid name for a Graven disk", "vdisk_alloc", "gv", 100, "raw", "vm-100-a;b", 4096)
 	n.refuses("shorter name", "vdisk_alloc", "gv", 100, "raw", "vm-100-"+strings.Repeat("a", 57), 4096)
 	n.refuses("can't be a snapshot's name", "volume_snapshot", "hv:vm-100-disk-0", "--help")
-	n.refuses("TPM state", "map_volume", "hv:vm-100-disk-0")
+	n.refuses("has no snapshot Other", "map_volume", "hv:vm-100-disk-0", "Other")
 
 	// Names that differ only in case, and are too long for the usual socket.
 	long := "vm-100-state-" + strings.Repeat("a", 27)

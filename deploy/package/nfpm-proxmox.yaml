@@ -9,12 +9,13 @@ vendor: Graven
 homepage: https://github.com/gravenio/graven
 license: Apache-2.0
 description: |
-  Storage plugin for Proxmox VE that keeps disks on Graven's volumes.
+  Storage plugin for Proxmox VE that keeps the disks of VMs and containers on Graven's volumes.
   With templates, linked clones, snapshots, live migration and HA.
 depends: ["graven (>= ${PACKAGE_VERSION})", "libpve-storage-perl (>= 8.3.5)"]
 contents:
   - {src: deploy/proxmox/GravenPlugin.pm, dst: /usr/share/perl5/PVE/Storage/Custom/GravenPlugin.pm, file_info: {mode: 0644}}
   - {src: deploy/proxmox/gateway.conf, dst: /usr/lib/systemd/system/graven-volume@.service.d/proxmox.conf, file_info: {mode: 0644}}
+  - {src: deploy/proxmox/disk.conf, dst: /usr/lib/systemd/system/graven-disk@.service.d/proxmox.conf, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/graven-proxmox/copyright, file_info: {mode: 0644}}
   - {src: docs/integrate/proxmox.md, dst: /usr/share/doc/graven-proxmox/proxmox.md, file_info: {mode: 0644}}
 scripts:

@@ -1,14 +1,18 @@
 # Graven's volumes as a storage of Proxmox VE: see docs/integrate/proxmox.md.
 #
-# Each disk is a volume, and the unit graven-volume@VOLUME serves it on the node that uses it. Proxmox runs this file with taint
-# checks, so what a command has printed passes a pattern before it is returned or reaches another command.
+# Each disk is a volume, and the unit graven-volume@VOLUME serves it on the node that uses it. QEMU connects to that gateway;
+# containers and swtpm get a block device from `graven volume attach`.
+#
+# Proxmox runs this file with taint checks, so what a command has printed passes a pattern before it is returned or reaches another command.
 package PVE::Storage::Custom::GravenPlugin;
 
 use strict;
 use warnings;
 
+use Digest::SHA qw(sha256_hex);
 use Fcntl qw(:flock);
-use List::Util qw(any max min sum0);
+use IO::Handle;
+use List::Util qw(any max min sum0 uniq);
 use POSIX ();
 use Time::HiRes ();
 use Time::Local qw(timegm);
@@ -25,6 +29,7 @@ use constant {
     MIB => 1024 * 1024,
     SMALLEST_LOG_MIB => 64,
     COPIES => 2,    # of a volume on the daemons' disks
+    DETACH_TRIES => 10,    # each waits a second for swtpm to end, or for the kernel to complete an unmount
     # Proxmox allows no dot in a snapshot's name, so these can't be a user's.
     TEMPLATE_SNAPSHOT => 'proxmox.template',
     EXPORT_SNAPSHOT => 'proxmox.export',
@@ -34,6 +39,7 @@ use constant {
     COMMAND_TIME => 120,
     BOOT_TIME => 120,    # for a control plane that starts at the same time as a VM
     LEAVE_TIME => 3,     # for a QEMU that was just told to close a disk
+    VIEW_TIME => 20,     # for each step with which pvestatd removes a view
 };
 
 # Tests change these.
@@ -123,6 +129,14 @@ sub read_file {
     return <$file> // '';
 }
 
+sub write_file {
+    my ($path, $text) = @_;
+    open my $file, '>', $path or die "write $path: $!\n";
+    print $file $text;
+    close $file or die "write $path: $!\n";
+    return;
+}
+
 # settings returns the variables that systemd gives to a volume's gateway, or those for all gateways.
 sub settings {
     my ($volume) = @_;
@@ -198,6 +212,7 @@ sub find_snapshot {
 
 sub take_snapshot {
     my ($disk, $snap) = @_;
+    flush_device($disk->{volume});
     return graven($disk->{volume}, ['volume', 'snapshot', 'create', snapshot_of($disk, $snap)]);
 }
 
@@ -231,17 +246,12 @@ sub gateway_runs {
 sub state_folder { return "$ROOT/run/graven.proxmox" }    # with a hyphen, it could be a unit's folder
 sub state_file { return state_folder() . "/$_[0].state" }
 
-sub remember {
-    my ($volume, $state) = @_;
-    open my $file, '>', state_file($volume) or die 'write ' . state_file($volume) . ": $!\n";
-    print $file $state;
-    close $file or die 'write ' . state_file($volume) . ": $!\n";
-    return;
-}
+sub remember { return write_file(state_file($_[0]), $_[1]) }
 
 sub remembered_volumes {
+    my ($ending) = @_;
     opendir my $folder, state_folder() or return;
-    return map { /\A([a-z0-9._-]+)\.state\z/ } readdir $folder;
+    return map { /\A([a-z0-9._-]+)\.$ending\z/ } readdir $folder;
 }
 
 # lock_volume keeps this node's other processes from the volume's unit and entry, until its result is dropped.
@@ -257,6 +267,128 @@ sub lock_volume {
     return $lock;
 }
 
+# Block devices
+
+sub device_folder { return "$ROOT/run/graven/disks/$_[0]" }
+sub is_attached { return -d device_folder($_[0]) }
+
+# attach returns a volume's device, and not the link to it, which swtpm would not follow. It gives a device that exists the volume's
+# size, and replaces it if another node has had the volume. With ublk, a running container's disk could not grow before Linux 6.16.
+sub attach {
+    my ($volume) = @_;
+    my $device = graven($volume, ['volume', 'attach', $volume, '--driver=nbd'], as_root => 1)->{device};
+    return $device =~ m{\A(/dev/\w+)\z}a ? $1 : die "volume $volume has no device\n";
+}
+
+# try_detach returns why the device stays, or nothing.
+sub try_detach {
+    my ($volume, %options) = @_;
+    return if !is_attached($volume);
+    my @force = delete $options{force} ? '--force' : ();
+    my (undef, $problem) = try_graven($volume, ['volume', 'detach', $volume, @force], as_root => 1, %options);
+    return $problem ? $problem->{text} : ();
+}
+
+# detach dies while the device is in use: the kernel may have data for it, which is lost if another node takes the volume.
+sub detach {
+    my ($volume) = @_;
+    my $user;
+    for (1 .. DETACH_TRIES) {
+        my $error = try_detach($volume) // return;
+        ($user) = $error =~ /(\S+ is in use: [^;\n]+)/ or die $error;
+    }
+    die "volume $volume is in use on this node: stop its guest, or unmount it ($user)\n";
+}
+
+# flush_device writes what the kernel has cached for a device. swtpm does not always wait for the last page of its state.
+sub flush_device {
+    my ($volume) = @_;
+    my $link = device_folder($volume) . '/disk';
+    open my $device, '<', $link or return $!{ENOENT} ? () : die "open $link: $!\n";
+    $device->sync or die "write the cached data of volume $volume: $!\n";
+    return;
+}
+
+# Views. A snapshot can't be attached, so a node mounts a temporary clone of it, which is its view. Proxmox rarely says when it has
+# finished with a snapshot. So a file names the snapshot and the processes that have asked for the view, and may not have mounted it yet.
+
+sub digest { return (substr(sha256_hex($_[0]), 0, $_[1]) =~ /(\w+)/)[0] }
+sub view_prefix { return 'view.' . digest(this_host(), 12) . '.' }
+sub view_file { return state_folder() . "/$_[0].view" }
+sub lock_views { return lock_volume('view', @_) }
+
+sub read_view {
+    my ($view) = @_;
+    my ($snapshot, @pids) = read_file(view_file($view)) =~ /(\S+)/g;
+    return ($snapshot // '', grep { $_ != $$ && -d "/proc/$_" } @pids);
+}
+
+# Each backup has a snapshot named vzdump, so the name of a view depends on the snapshot's ID.
+sub view_of {
+    my ($disk, $snap) = @_;
+    my $found = find_snapshot($disk, $snap) or die "disk $disk->{name} has no snapshot $snap\n";
+    return view_prefix() . digest("$disk->{volume} $found->{snapshot_id}", 20);
+}
+
+# remove_view removes what exists of a view that has no device.
+sub remove_view {
+    my ($view, %options) = @_;
+    stop_gateway($view);
+    for my $command (['release', $view], ['rm', $view, '--yes']) {
+        my (undef, $problem) = try_graven($view, ['volume', @$command], %options);
+        die $problem->{text} if $problem && $problem->{kind} ne 'not-found';
+    }
+    my $socket = socket_of($view);
+    unlink $socket, "$socket.lock";
+    rmdir $socket =~ s{/[^/]+\z}{}r;    # systemd keeps it, and no later view has this name
+    unlink view_file($view);
+    return;
+}
+
+sub attach_view {
+    my ($scfg, $disk, $snap) = @_;
+    my ($view, $snapshot) = (view_of($disk, $snap), snapshot_of($disk, $snap));
+    my $lock = lock_views();
+    my (undef, @pids) = read_view($view);
+    remove_view($view) if !is_attached($view) && find_volume($view);    # its creation or its removal was interrupted
+    write_file(view_file($view), "$snapshot @pids $$");
+    graven($view, ['volume', 'create', $view, "--from=$snapshot", log_flags($scfg, $disk, 0)]) if !is_attached($view);
+    systemctl($view, 'start');
+    my $device = attach($view);
+    my ($status, undef, $error) = run(['blockdev', '--setro', $device], {});
+    die "make $device read-only: $error\n" if $status;
+    return $device;
+}
+
+# drop_view removes a view unless it is in use. The caller has the lock.
+sub drop_view {
+    my ($view, %options) = @_;
+    my (undef, @pids) = read_view($view);
+    return if @pids || try_detach($view, %options);
+    eval { remove_view($view, %options); 1 } or warn "volume $view is removed later: $@";
+    return;
+}
+
+# drop_views removes the unused views of a snapshot, or of all snapshots of a disk.
+sub drop_views {
+    my ($disk, $snap) = @_;
+    my $wanted = length $snap ? qr/\A\Q$disk->{volume}\E\@\Q$snap\E\z/ : qr/\A\Q$disk->{volume}\E\@/;
+    my @views = grep { (read_view($_))[0] =~ $wanted } remembered_volumes('view') or return;
+    my $lock = lock_views();
+    drop_view($_) for @views;
+    return;
+}
+
+# tidy_views removes all unused views, also those that a restart of this node has made it forget.
+sub tidy_views {
+    my ($records) = @_;
+    my $prefix = view_prefix();
+    my @views = uniq(remembered_volumes('view'), map { $_->{name} =~ /\A(\Q$prefix\E[0-9a-f]{20})\z/ } @$records) or return;
+    my $lock = lock_views(LOCK_NB) or return;
+    drop_view($_, timeout => VIEW_TIME) for @views;
+    return;
+}
+
 # Who uses a volume
 
 sub has_client {
@@ -268,7 +400,7 @@ sub has_client {
 # An idle QEMU has no connection after a restart of the gateway, so its command line counts, too.
 sub in_use {
     my ($volume) = @_;
-    return 1 if has_client($volume);
+    return 1 if is_attached($volume) || has_client($volume);
     my ($vmid) = $volume =~ /(?:\A|\.)(?:vm|base)-([0-9]+)-/;
     my ($pid) = read_file("$ROOT/run/qemu-server/$vmid.pid") =~ /\A([0-9]+)/ or return 0;
     return index(read_file("/proc/$pid/cmdline"), socket_of($volume)) >= 0;
@@ -323,7 +455,8 @@ sub serve {
     my $volume = $disk->{volume};
     my $lock = lock_volume($volume);
     my $runs = gateway_runs($volume);
-    return remember($volume, 'active') if $runs && in_use($volume);
+    # Proxmox leaves devices that nothing uses, so a device is no proof that the volume is still here.
+    return remember($volume, 'active') if $runs && !is_attached($volume) && in_use($volume);
 
     my ($record, $problem);
     for (my $begun = time;; sleep 1) {
@@ -335,6 +468,10 @@ sub serve {
         return remember($volume, 'active');
     }
     my @hosts = @{ $record->{hosts} // [] };
+    if ($runs && is_attached($volume) && any { $_->{pinned} && $_->{host} eq this_host($volume) } @hosts) {
+        eval { flush_device($volume); 1 } or warn $@;    # a backup reads TPM state from the gateway
+        return remember($volume, 'active');
+    }
     my $is_here = @hosts == 1 && $hosts[0]->{pinned} && $hosts[0]->{host} eq this_host($volume);
     list_host($disk) if !$is_here;
     remember($volume, 'active');
@@ -348,6 +485,7 @@ sub leave {
     return if !-e state_file($volume);
     my $lock = lock_volume($volume);
     remember($volume, 'leaving');
+    detach($volume);
     return if !ends(\&in_use, $volume);    # tidy goes on when the client has gone
     stop_gateway($volume);
     release_host($volume);
@@ -359,6 +497,7 @@ sub without_gateway {
     my ($disk, $code) = @_;
     my $volume = $disk->{volume};
     my $lock = lock_volume($volume);
+    detach($volume);
     die "disk $disk->{name} is in use on this node: stop its VM, or detach it\n" if !ends(\&has_client, $volume);
     stop_gateway($volume);
     list_host($disk);
@@ -390,14 +529,17 @@ sub is_elsewhere {
 sub tidy {
     my ($records) = @_;
     my %record = map { $_->{name} => $_ } @$records;
-    for my $volume (remembered_volumes()) {
+    for my $volume (remembered_volumes('state')) {
         my $lock = lock_volume($volume, LOCK_NB) or next;
-        if (read_file(state_file($volume)) eq 'leaving') {
-            next if in_use($volume);
-        } else {
-            # The list is older than the lock.
-            next if !is_elsewhere($volume, $record{$volume}) || !is_elsewhere($volume, find_volume($volume, timeout => STATUS_TIME));
-        }
+        my $record = $record{$volume};
+        $record = find_volume($volume, timeout => STATUS_TIME) if is_elsewhere($volume, $record);    # the list is older than the lock
+        my $is_leaving = read_file(state_file($volume)) eq 'leaving';
+        my $is_elsewhere = is_elsewhere($volume, $record);
+        next if !$is_leaving && !$is_elsewhere;
+        # Without a gateway, the users of a device would hang. They get errors instead, but only if another node has the volume:
+        # a record can also be missing after a restore of etcd.
+        next if try_detach($volume, force => $record && $is_elsewhere, timeout => STATUS_TIME);
+        next if $is_leaving && in_use($volume);
         stop_gateway($volume, '--no-block');
         release_host($volume, timeout => STATUS_TIME);
     }
@@ -410,7 +552,7 @@ sub api { return min(PVE::Storage::APIVER(), NEWEST_API) }
 sub type { return 'graven' }
 
 sub plugindata {
-    return { content => [{ images => 1 }, { images => 1 }], format => [{ raw => 1 }, 'raw'], 'sensitive-properties' => {} };
+    return { content => [{ images => 1, rootdir => 1 }, { images => 1 }], format => [{ raw => 1 }, 'raw'], 'sensitive-properties' => {} };
 }
 
 sub properties {
@@ -490,6 +632,7 @@ sub status {
     my ($class, $storeid, $scfg) = @_;
     my $volumes = graven(undef, ['volume', 'ls'], timeout => STATUS_TIME);
     eval { tidy($volumes->{items}); 1 } or warn $@;
+    eval { tidy_views($volumes->{items}); 1 } or warn $@;
     # The size of a bucket or a shared folder is not known here.
     return (0, 0, 0, 1) if ($scfg->{graven_store} // $volumes->{default_store} // 'cluster://') !~ /\Acluster:/;
 
@@ -581,6 +724,7 @@ sub remove_volume {
 # remove_deleted removes the volume of a disk, if it has one, and then those that earlier tasks have left.
 sub remove_deleted {
     my ($scfg, $disk, $record) = @_;
+    drop_views($disk);
     if ($record && remove_volume($disk, $record)) {
         die $_ for remove_volume($disk, $record);    # the first attempt may have met the deletion of its last clone
     }
@@ -680,7 +824,9 @@ sub activate_volume {
 
 sub deactivate_volume {
     my ($class, $storeid, $scfg, $volname, $snap) = @_;
-    my $volume = disk($scfg, $volname)->{volume};
+    my $disk = disk($scfg, $volname);
+    my $volume = $disk->{volume};
+    drop_views($disk, $snap);
     leave($volume) if !(length $snap && in_use($volume));    # one gateway serves a disk and its snapshots
     return 1;
 }
@@ -705,9 +851,29 @@ sub qemu_blockdev_options {
     };
 }
 
+# Proxmox calls this for each use of a container's disk or of TPM state. After a resize, the call makes the device grow.
 sub map_volume {
-    my ($class, $storeid, $scfg, $volname) = @_;
-    die "$storeid:$volname is not a block device, which TPM state and containers need: move it to another storage\n";
+    my ($class, $storeid, $scfg, $volname, $snap) = @_;
+    my $disk = disk($scfg, $volname);
+    my $volume = $disk->{volume};
+    $snap = snapshot_in_use($disk, $snap);
+    return attach_view($scfg, $disk, $snap) if defined $snap;
+    # The target of a migration must not join twice.
+    serve($disk) if read_file(state_file($volume)) ne 'active' || !gateway_runs($volume);
+    my $lock = lock_volume($volume);
+    return attach($volume);
+}
+
+sub unmap_volume {
+    my ($class, $storeid, $scfg, $volname, $snap) = @_;
+    my $disk = disk($scfg, $volname);
+    if (defined snapshot_in_use($disk, $snap)) {
+        drop_views($disk, $snap);
+    } else {
+        my $lock = lock_volume($disk->{volume});
+        detach($disk->{volume});
+    }
+    return 1;
 }
 
 # Snapshots
@@ -722,7 +888,9 @@ sub volume_snapshot {
 
 sub volume_snapshot_delete {
     my ($class, $scfg, $storeid, $volname, $snap) = @_;
-    remove_snapshot(disk($scfg, $volname), $snap);
+    my $disk = disk($scfg, $volname);
+    drop_views($disk, $snap);    # a backup does not deactivate its snapshot
+    remove_snapshot($disk, $snap);
     return undef;
 }
 

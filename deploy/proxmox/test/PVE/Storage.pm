@@ -1,4 +1,4 @@
-# A stand-in for the module of Proxmox VE: the functions that qemu-server calls, each with the plugin's method and its order of arguments.
+# A stand-in for the module of Proxmox VE: the functions that qemu-server and pve-container call, each with the plugin's method and its order of arguments.
 package PVE::Storage;
 
 use strict;
@@ -110,6 +110,9 @@ sub vdisk_free {
     return;
 }
 
-sub map_volume { return $plugin->map_volume(find_by_id(@_)) }
+for my $method (qw(map_volume unmap_volume)) {
+    no strict 'refs';
+    *$method = sub { my ($config, $volid, $snap) = @_; return $plugin->$method(find_by_id($config, $volid), $snap) };
+}
 
 1;
