@@ -41,7 +41,7 @@ func Table() []Package {
 			"cmd/graven/internal/hosts/seats", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
 			"internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi",
 		}, Tests: []string{"cmd/graven/internal/servicecmd"}},
-		{Path: "cmd/graven/internal/hosts/hosttest", Imports: []string{"cmd/graven/internal/hosts/machine", "internal/wait"}, Harness: true},
+		{Path: "cmd/graven/internal/hosts/hosttest", Imports: []string{"cmd/graven/internal/hosts/machine", "internal/subprocess", "internal/wait"}, Harness: true},
 		{Path: "cmd/graven/internal/hosts/manager", Imports: []string{
 			"cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/seats", "identity", "internal/fault", "internal/wait", "internal/words",
 		}},

@@ -21,6 +21,13 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
+func TestMain(m *testing.M) {
+	os.Exit(hosttest.Main(m, func(ctx context.Context, file string) int {
+		etcd := cmdtest.Command(func(*ui.App) *cobra.Command { return NewEtcd() })
+		return etcd.Run(ctx, []string{"etcd", "--config-file", file}, ui.Streams{Out: io.Discard, Err: os.Stderr})
+	}))
+}
+
 // host runs the commands that the package's units run, with the files that `graven cluster` writes.
 type host struct {
 	*machine.Machine
@@ -43,7 +50,7 @@ func newHost(t *testing.T, network hosttest.Network, number int) *host {
 		case machine.ServerUnit:
 			command, args = servicecmd.NewServer, []string{"server", "--config", h.Path(machine.ServerFile)}
 		case machine.EtcdUnit:
-			command, args = func(*ui.App) *cobra.Command { return NewEtcd() }, []string{"etcd", "--config-file", h.Path(machine.EtcdFile)}
+			return hosttest.RunEtcd(ctx, t, h.Machine)
 		}
 		command.Run(ctx, args, ui.Streams{Out: io.Discard, Err: t.Output()})
 		return nil

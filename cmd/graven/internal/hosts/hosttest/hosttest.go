@@ -166,14 +166,3 @@ func (s *Services) PowerOn() {
 		}
 	}
 }
-
-// QuietEtcd makes a machine's etcd log nothing, and elect its leader quickly.
-func QuietEtcd(tb testing.TB, m *machine.Machine, more string) {
-	tb.Helper()
-	if err := m.MakeDir(machine.EtcdDir, machine.EtcdUser); err != nil {
-		tb.Fatal(err)
-	}
-	if err := m.Write(machine.EtcdFile, machine.EtcdUser, []byte("log-level: fatal\nheartbeat-interval: 50\nelection-timeout: 500\nunsafe-no-fsync: true\n"+more)); err != nil {
-		tb.Fatal(err)
-	}
-}

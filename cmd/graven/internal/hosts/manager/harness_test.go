@@ -25,6 +25,16 @@ import (
 // patience is how long a test waits for what must happen.
 const patience = 2 * time.Minute
 
+func TestMain(m *testing.M) {
+	os.Exit(hosttest.Main(m, func(ctx context.Context, file string) int {
+		if err := RunEtcd(ctx, file, func() {}); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		return 0
+	}))
+}
+
 // site has hosts with real managers and members of etcd. Their API servers and agents do nothing.
 type site struct {
 	t       *testing.T
@@ -98,7 +108,7 @@ func (s *site) machine(name string) *testHost {
 				return h.Run(ctx, func() {})
 			}
 		case machine.EtcdUnit:
-			return RunEtcd(ctx, h.Machine.Path(machine.EtcdFile), func() {})
+			return hosttest.RunEtcd(ctx, s.t, h.Machine)
 		}
 		<-ctx.Done()
 		return nil
