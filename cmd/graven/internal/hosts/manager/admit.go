@@ -126,7 +126,7 @@ func (r *records) admit(j joinRequest, members []member, now time.Time, generati
 		return one, refuse("repeat the command in a few seconds", "etcd still has a member at %s", j.Self.Address)
 	}
 	one.Self, one.Key, one.Status, one.Token.Used = j.Self, j.Key, present, true
-	one.Joins++
+	one.Joins, one.Stuck = one.Joins+1, time.Time{}
 	one.Self.Joined, one.Self.Daemon = now.UTC(), r.daemonID(j.Self.Name, one.Joins)
 	return one, nil
 }

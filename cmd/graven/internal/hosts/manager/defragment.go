@@ -36,7 +36,7 @@ func isFragmented(m *clientv3.StatusResponse) bool {
 }
 
 // step defragments one member, because that does not answer meanwhile. Only the leader's
-// manager does so, while all members are up. A leader first hands its lead over.
+// manager does so, while all voters are up. A leader first hands its lead over.
 func (s *defragmenter) step(ctx context.Context) error {
 	etcd, st := s.leading(ctx)
 	if etcd == nil {
@@ -52,6 +52,9 @@ func (s *defragmenter) step(ctx context.Context) error {
 	hasRoom := true
 	for _, m := range v.members {
 		status, err := s.statusOf(ctx, m)
+		if err != nil && m.Learner {
+			continue // it may be stuck, and does not count for the majority
+		}
 		if err != nil {
 			return nil //nolint:nilerr // an alarm tells of a member that is down
 		}

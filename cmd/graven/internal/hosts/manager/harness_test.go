@@ -41,6 +41,8 @@ type site struct {
 	network hosttest.Network
 	hosts   int
 	etcd    string // more settings
+
+	startLimit time.Duration
 }
 
 type testHost struct {
@@ -51,6 +53,8 @@ type testHost struct {
 	address netip.Addr
 	agent   machine.Agent
 	ahead   atomic.Int64 // how far its clock is
+
+	brokenEtcd atomic.Bool
 }
 
 func newSite(t *testing.T) *site {
@@ -99,7 +103,7 @@ func eventually(t *testing.T, what string, isDone func() bool) {
 func (s *site) machine(name string) *testHost {
 	s.hosts++
 	h := &testHost{t: s.t, name: name, address: s.network.Address(s.hosts)}
-	h.Host = &Host{Version: "test", Pace: 0.1, Logger: slog.New(slog.NewTextHandler(s.t.Output(), nil)).With("on", name)}
+	h.Host = &Host{Version: "test", Pace: 0.1, startLimit: s.startLimit, Logger: slog.New(slog.NewTextHandler(s.t.Output(), nil)).With("on", name)}
 	h.Now = func() time.Time { return time.Now().Add(time.Duration(h.ahead.Load())) }
 	h.Machine, h.Services = hosttest.NewMachine(s.t, name, func(ctx context.Context, u machine.Unit) error {
 		switch u {
@@ -108,6 +112,9 @@ func (s *site) machine(name string) *testHost {
 				return h.Run(ctx, func() {})
 			}
 		case machine.EtcdUnit:
+			if h.brokenEtcd.Load() {
+				return nil
+			}
 			return hosttest.RunEtcd(ctx, s.t, h.Machine)
 		}
 		<-ctx.Done()

@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -62,14 +63,15 @@ func (s *service) list(ctx context.Context, etcd *registry, _ struct{}) (Cluster
 	var addresses []netip.Addr
 	for _, h := range v.seating(v.members) {
 		if own := v.byName[h.Name].Self; !h.Gone {
-			c.Hosts = append(c.Hosts, Listed{Name: h.Name, State: StateDown, Leaving: h.Leaving, Address: own.Address, Daemon: own.Daemon, Seat: h.Seat})
+			c.Hosts = append(c.Hosts, Listed{Name: h.Name, State: StateDown, Leaving: h.Leaving, Address: own.Address, Daemon: own.Daemon, Seat: h.Seat, Problem: stuckProblem(h)})
 			addresses = append(addresses, own.Address)
 		}
 	}
 	found := s.client.survey(ctx, addresses)
 	for i := range c.Hosts {
 		if h, answer := &c.Hosts[i], found[addresses[i]]; answer.Name == h.Name {
-			h.State, h.Version, h.CertificateExpires, h.LastBackup, h.Problem = StateUp, answer.Version, answer.Expires, answer.LastBackup, answer.Problem
+			h.State, h.Version, h.CertificateExpires, h.LastBackup = StateUp, answer.Version, answer.Expires, answer.LastBackup
+			h.Problem = cmp.Or(answer.Problem, h.Problem) // the manager's problem may be why etcd does not start
 		}
 	}
 	for name, one := range v.byName {

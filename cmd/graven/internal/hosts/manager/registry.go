@@ -47,6 +47,8 @@ type record struct {
 	Key    []byte `json:"key,omitempty"`   // public, in DER
 	Joins  int    `json:"joins,omitempty"` // how many hosts have had the name
 	Token  token  `json:"token,omitzero"`  // the newest
+	// Stuck is when the host's learner was last found stuck; zero once the host may have a seat again.
+	Stuck time.Time `json:"stuck_at,omitzero"`
 }
 
 type token struct {
@@ -97,7 +99,7 @@ func (r *records) seating(members []member) (all []seats.Host) {
 		return seats.Voter
 	}
 	for _, one := range r.hosts() {
-		h := seats.Host{Name: one.Self.Name, Zone: one.Self.Zone, Rack: one.Self.Rack, Leaving: one.Status == departing}
+		h := seats.Host{Name: one.Self.Name, Zone: one.Self.Zone, Rack: one.Self.Rack, Leaving: one.Status == departing, Stuck: !one.Stuck.IsZero()}
 		if m, ok := memberAt(members, one.Self.Address); ok {
 			h.Seat = seatOf(m)
 		}

@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ type seating struct {
 	*service
 	voters []netip.Addr
 	since  time.Time // the voters are the same, and this host leads
+
+	unready map[uint64]time.Time // since when, by the learner's ID
 }
 
 func (s *service) keepSeats(ctx context.Context) {
@@ -46,7 +49,7 @@ func (s *service) leading(ctx context.Context) (*registry, *state) {
 func (s *seating) step(ctx context.Context) error {
 	etcd, st := s.leading(ctx)
 	if etcd == nil {
-		s.voters = nil
+		s.voters, s.unready = nil, nil
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*etcdTimeout)
@@ -59,15 +62,15 @@ func (s *seating) step(ctx context.Context) error {
 		s.voters, s.since = voters, time.Now()
 	}
 	if v.settled() {
-		return nil
+		return s.markStuck(ctx, etcd, v, v.seating(v.members))
 	}
 	hosts := s.probe(ctx, st, v)
 	step := seats.Next(hosts, v.policy.Members)
 	err = s.carryOut(ctx, etcd, st, v, step)
 	if errors.Is(err, rpctypes.ErrMemberLearnerNotReady) || errors.Is(err, rpctypes.ErrUnhealthy) && time.Since(s.since) < handover {
-		return nil // etcd needs a few seconds after each change
+		err = nil // etcd needs a few seconds after each change
 	}
-	return err
+	return cmp.Or(s.markStuck(ctx, etcd, v, hosts), err)
 }
 
 // probe returns the hosts with what their managers say.
@@ -82,7 +85,7 @@ func (s *seating) probe(ctx context.Context, st *state, v view) []seats.Host {
 		answer, h := found[address], &hosts[i]
 		m, _ := memberAt(v.members, address)
 		h.Up = answer.Name == h.Name && answer.Generation == st.Generation
-		h.Ready = h.Up && m.Started && answer.HasAuthority && (m.Learner || answer.Serving && s.isUp(ctx, m))
+		h.Ready = h.Up && m.Started && answer.HasAuthority && (m.Learner || answer.Serving) && s.isUp(ctx, m)
 	}
 	return hosts
 }
@@ -115,14 +118,16 @@ func (s *seating) carryOut(ctx context.Context, etcd *registry, st *state, v vie
 		}
 		s.Logger.Info("added a learner to etcd", "host", name)
 	}
+	var refused error
 	for _, name := range step.Promote {
 		if _, err := etcd.MemberPromote(ctx, memberOf(name).ID); err != nil {
-			return fmt.Errorf("promote %s: %w", name, err)
+			refused = fmt.Errorf("promote %s: %w", name, err)
+			continue // a learner that is behind does not hold back the others
 		}
 		s.Logger.Info("gave a member of etcd its vote", "host", name)
 	}
 	if step.Remove == "" {
-		return nil
+		return refused
 	}
 	m := memberOf(step.Remove)
 	if !m.Learner && v.byName[step.Remove].isHost() && time.Since(s.since) < s.paced(handover) {

@@ -22,6 +22,8 @@ type Host struct {
 	Pace float64
 	// Now is the host's clock as other hosts see it; time.Now if nil.
 	Now func() time.Time
+
+	startLimit time.Duration // replaces stuckAfter in tests
 }
 
 func (h *Host) paced(d time.Duration) time.Duration {

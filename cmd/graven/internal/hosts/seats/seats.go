@@ -23,8 +23,11 @@ type Host struct {
 	Leaving    bool // an operator is removing the host
 	Gone       bool // the host is removed
 	Up         bool // its manager answers
-	Ready      bool // its etcd has started, and it has the authority's key
+	Ready      bool // its etcd answers, and it has the authority's key
+	Stuck      bool // its learner has not been ready for too long, now or lately
 }
+
+func (h Host) isStuckLearner() bool { return h.Seat == Learner && h.Stuck && !h.Ready }
 
 // Step is a change of etcd's members. At most one field is set.
 type Step struct {
@@ -59,7 +62,7 @@ func Next(hosts []Host, most int) Step {
 	if add := names(wanted, None); len(add) > 0 {
 		return Step{Add: add}
 	}
-	if learners := having(wanted, Learner); len(learners) > 0 {
+	if learners := slices.DeleteFunc(having(wanted, Learner), Host.isStuckLearner); len(learners) > 0 {
 		if allReady(learners) {
 			return Step{Promote: names(learners, Learner)}
 		}
@@ -73,17 +76,19 @@ func Next(hosts []Host, most int) Step {
 
 // choose returns the hosts that should have a seat.
 func choose(hosts []Host, most int) []Host {
-	var seated, others []Host
+	var seated, others, stuck []Host
 	for _, h := range hosts {
 		switch {
-		case h.Leaving || h.Gone || !h.Up && h.Seat != Voter:
+		case h.Leaving || h.Gone || !h.Up && h.Seat != Voter || h.Stuck && h.Seat == None:
+		case h.isStuckLearner():
+			stuck = append(stuck, h)
 		case h.Seat == None:
 			others = append(others, h)
 		default:
 			seated = append(seated, h)
 		}
 	}
-	possible := min(most, len(seated)+len(others))
+	possible := min(most, len(seated)+len(others)+len(stuck))
 	count := max(min(most, len(having(seated, Voter))), possible-(possible+1)%2)
 	if len(seated) == count && len(having(seated, Voter)) == count && allReady(seated) && len(others) > 0 {
 		if swapped := withBestSwap(seated, others); spreadCost(swapped) < spreadCost(seated) {
@@ -91,6 +96,9 @@ func choose(hosts []Host, most int) []Host {
 		}
 	}
 	for len(seated) < count {
+		if len(others) == 0 {
+			others = stuck
+		}
 		best := slices.MinFunc(others, func(a, b Host) int { return spreadCost(with(seated, a)) - spreadCost(with(seated, b)) })
 		seated, others = with(seated, best), without(others, best)
 	}

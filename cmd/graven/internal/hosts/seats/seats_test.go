@@ -23,6 +23,10 @@ func parse(text string) (hosts []Host) {
 				h.Up, h.Ready = false, false
 			case "starting":
 				h.Ready = false
+			case "stuck":
+				h.Ready, h.Stuck = false, true
+			case "repaired":
+				h.Stuck = true
 			case "leaving":
 				h.Leaving = true
 			case "gone":
@@ -52,6 +56,17 @@ func TestNext(t *testing.T) {
 		{"voter learner learner,starting", 3, Step{}},
 		{"voter learner learner", 3, Step{Promote: []string{"h2", "h3"}}},
 		{"voter learner learner,down", 3, Step{Remove: "h2"}},
+		{"voter learner learner,stuck", 3, Step{Promote: []string{"h2"}}},
+		{"voter learner,stuck learner,stuck", 3, Step{}},
+		{"voter voter learner,stuck", 3, Step{}},
+		{"voter voter learner,stuck down", 3, Step{}},
+		{"voter voter learner,stuck stuck", 3, Step{}},
+		{"voter voter learner,repaired -", 3, Step{Promote: []string{"h3"}}},
+		{"voter learner learner,stuck -", 3, Step{Remove: "h3"}},
+		{"voter learner stuck -", 3, add("h4")},
+		{"voter voter voter,leaving learner,stuck", 3, Step{}},
+		{"voter,rack=a voter,rack=a voter,rack=b learner,stuck,rack=c", 3, Step{Remove: "h4"}},
+		{"voter,rack=a voter,rack=a voter,rack=b stuck,rack=c", 3, Step{}},
 		{"voter voter voter - -", 3, Step{}},
 		{"voter voter voter -", 5, Step{}},
 		{"voter voter voter - -", 5, add("h4", "h5")},
@@ -105,7 +120,7 @@ func TestStepsEndAndKeepTheMajority(t *testing.T) {
 	for range 20000 {
 		text, most := "voter", 3+2*random.IntN(2)
 		for range random.IntN(9) {
-			text += " " + strings.Join([]string{pick("-", "-", "voter", "learner"), pick("-", "-", "-", "-", "down", "leaving", "gone"), pick("rack=a", "rack=b", "rack=c"), pick("zone=y", "zone=z")}, ",")
+			text += " " + strings.Join([]string{pick("-", "-", "voter", "learner"), pick("-", "-", "-", "-", "down", "leaving", "gone", "stuck"), pick("rack=a", "rack=b", "rack=c"), pick("zone=y", "zone=z")}, ",")
 		}
 		hosts := parse(text)
 		if !hasMajority(hosts) {
