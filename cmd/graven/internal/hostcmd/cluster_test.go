@@ -102,6 +102,13 @@ func TestThreeHostsLoseTheFirst(t *testing.T) {
 	h2.wantFailure(t, ui.ExitFailed, "has no host h9", "remove", "h9")
 	h2.wantFailure(t, ui.ExitFailed, "nothing to restore", "restore")
 
+	cmdtest.Command(clustercmd.NewDaemon).Must(t, "daemon", "drain", "h3", "--config", h2.Path(machine.AdminFile)) // as an interrupted removal has
+	h2.awaitStatus(t, func(s openapi.Status) bool { return s.Daemons.Draining == 1 })
+	for range 2 {
+		h2.cluster.Must(t, "cluster", "remove", "h3", "--cancel")
+	}
+	h2.awaitStatus(t, func(s openapi.Status) bool { return s.Daemons == openapi.DaemonCounts{Up: 3} })
+
 	// The agents' next heartbeats tell them of the new servers.
 	h1.awaitStatus(t, func(s openapi.Status) bool { return s.Maintenance.Safe })
 	h2.awaitHeartbeat(t)
@@ -134,6 +141,7 @@ func TestBadInputChangesNothing(t *testing.T) {
 		"does not begin with":     {"join", "h2"},
 		"cut off":                 {"join", "graven1abc"},
 		"a name of its own":       {"add", "127.0.0.2"},
+		"--cancel and --lost":     {"remove", "h2", "--cancel", "--lost"},
 		"needs --lost":            {"remove", "h2", "--accept-data-loss"},
 	} {
 		h.wantFailure(t, ui.ExitUsage, text, args...)

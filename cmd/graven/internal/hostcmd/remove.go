@@ -20,7 +20,7 @@ import (
 // removal is the work of `graven cluster remove`.
 type removal struct {
 	app
-	lost, acceptLoss bool
+	lost, acceptLoss, cancel bool
 
 	host   *manager.Host // on which the command runs
 	client *openapi.ClientWithResponses
@@ -40,13 +40,14 @@ needs other hosts with room: in a cluster of three hosts, first add a fourth.
 --lost gives up a host that is permanently lost, and starts to rebuild its
 replicas and copies. That is refused if it could lose data.
 
-Repeat the command if it was interrupted.`,
+Repeat the command if it was interrupted, or keep the host with --cancel.`,
 		Example: `  graven cluster remove h2
   graven cluster remove h3 --lost`,
 		Args: ui.Exactly("HOST"),
 	}
 	cmd.Flags().BoolVar(&r.lost, "lost", false, "the host is permanently lost: give up its replicas, copies and seat")
 	cmd.Flags().BoolVar(&r.acceptLoss, "accept-data-loss", false, "with --lost: give up a copy although the remaining copy has damaged or missing objects")
+	cmd.Flags().BoolVar(&r.cancel, "cancel", false, "keep a host whose removal was interrupted: it gets replicas, copies and seats again")
 	cmd.RunE = a.onHost(func(cmd *cobra.Command, h *manager.Host, args []string) error {
 		name, err := manager.CleanName(args[0])
 		if err != nil {
@@ -55,6 +56,12 @@ Repeat the command if it was interrupted.`,
 		if r.acceptLoss && !r.lost {
 			return fault.Invalidf("--accept-data-loss needs --lost")
 		}
+		if r.cancel && r.lost {
+			return fault.Invalidf("--cancel and --lost exclude each other")
+		}
+		if r.cancel {
+			return a.keep(cmd.Context(), h, name)
+		}
 		r.host = h
 		if err := r.run(cmd.Context(), name); err != nil {
 			return err
@@ -62,6 +69,26 @@ Repeat the command if it was interrupted.`,
 		return a.ShowRemoved("host", name)
 	})
 	return cmd
+}
+
+// keep cancels a host's removal, and lists the cluster.
+func (a app) keep(ctx context.Context, h *manager.Host, name string) error {
+	if err := h.Keep(ctx, name); err != nil {
+		return err
+	}
+	c, err := h.List(ctx)
+	if err != nil {
+		return err
+	}
+	api, err := a.api(h)
+	if err != nil {
+		return err
+	}
+	kept, _ := c.Find(name)
+	if _, err := apicall.Checked(api.UndrainDaemonWithResponse(ctx, kept.Daemon, nil)); err != nil {
+		return err
+	}
+	return a.show(c)
 }
 
 func (r *removal) run(ctx context.Context, name string) error {
@@ -138,10 +165,10 @@ func (r *removal) checkNoGateway(ctx context.Context) error {
 func (r *removal) dismiss(ctx context.Context) error {
 	line := ui.WaitLine{App: r.App}
 	err := line.Ended(r.host.Dismiss(ctx, r.target.Name, r.lost, func() {
-		line.Progress("waiting until the other members of etcd are up, and can do without " + r.target.Name)
+		line.Progress("waiting until the other members of etcd are up, and can do without " + r.target.Name + "; see `graven cluster ls`")
 	}))
 	if err != nil {
-		return fault.DefaultHint(err, "repeat the command to go on")
+		return fault.DefaultHint(err, "repeat the command to go on, or add --cancel to keep the host")
 	}
 	return nil
 }

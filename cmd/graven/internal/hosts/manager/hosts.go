@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/seats"
-	"github.com/gravenio/graven/internal/wait"
 )
 
 // Cluster is the hosts of a cluster, with its policy.
@@ -99,59 +98,4 @@ func (s *service) setPolicy(ctx context.Context, etcd *registry, p Policy) (Poli
 		return p, err
 	}
 	return all.policy, nil
-}
-
-// Dismiss removes a host's record or token. A host that is not lost first hands its seat over; waiting
-// is called meanwhile. The host's manager then stops its services. Dismiss may be repeated.
-func (h *Host) Dismiss(ctx context.Context, name string, lost bool, waiting func()) error {
-	for {
-		done, err := ask[bool](ctx, h, pathDismiss, nameRequest{Name: name, Lost: lost})
-		if done || isRefusal(err) {
-			return err
-		}
-		waiting() // also while etcd elects a new leader
-		if stopped := wait.Sleep(ctx, h.paced(busyPause)); stopped != nil {
-			return stopped
-		}
-	}
-}
-
-// dismiss reports whether the host is removed.
-func (s *service) dismiss(ctx context.Context, etcd *registry, r nameRequest) (bool, error) {
-	v, err := etcd.view(ctx)
-	if err != nil {
-		return false, err
-	}
-	one, known := v.byName[r.Name]
-	if !known {
-		return false, refuse("`graven cluster ls` lists the hosts", "the cluster has no host %s", r.Name)
-	}
-	next := removed
-	if _, seated := memberAt(v.members, one.Self.Address); seated && !r.Lost && one.isHost() {
-		if next = departing; one.Status == departing {
-			return false, nil
-		}
-	}
-	_, err = etcd.update(ctx, func(all *records) (change, error) { return all.dismiss(r.Name, next) })
-	if err == nil {
-		s.Logger.Info("a host leaves the cluster", "host", r.Name, "status", next)
-	}
-	return err == nil && next == removed, err
-}
-
-func (r *records) dismiss(name string, next status) (change, error) {
-	one := r.byName[name]
-	if one.Status == "" {
-		return change{deleted: []string{name}}, nil
-	}
-	if one.isHost() && !slices.ContainsFunc(r.hosts(), func(other record) bool { return other.Self.Name != name && other.Status == present }) {
-		return change{}, refuse("to give up the whole cluster, uninstall Graven: see docs/operate/hosts.md", "%s is the cluster's last host", name)
-	}
-	if one.isHost() {
-		one.Status = next
-	}
-	if !one.Token.Used {
-		one.Token = token{}
-	}
-	return change{put: []record{one}}, nil
 }

@@ -20,6 +20,7 @@ const (
 	pathHosts    = "/v1/hosts"
 	pathPolicy   = "/v1/policy"
 	pathDismiss  = "/v1/dismiss"
+	pathKeep     = "/v1/keep"
 	pathSnapshot = "/v1/snapshot" // of etcd, taken now
 	pathBackup   = "/v1/backup"   // the host's newest
 )
