@@ -34,13 +34,14 @@ func TestWhetherAHostMayGoDown(t *testing.T) {
 		{"up up down", "", 0, false},
 		{"up down down", "", 0, false},
 		{"up up up up down", "", 1, false},
+		{"unknown unknown unknown", openapi.AlarmNotReady, 0, false},
 		{"up up up", openapi.AlarmLogDegraded, 1, false},
 		{"up up up", openapi.AlarmVolumeCopies, 1, false},
 		{"up up up", openapi.AlarmDaemonDown, 1, false},
 		{"up up up", openapi.AlarmCertificate, 1, true},
 	} {
 		members := membersIn(c.members)
-		etcd, found := etcdStatus(members), memberAlarms(members)
+		etcd, found := etcdStatus(members, c.alarm != openapi.AlarmNotReady), memberAlarms(members)
 		if c.alarm != "" {
 			found = append(found, newAlarm(c.alarm, "why"))
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/gravenio/graven/store"
 )
 
-// etcdStatus returns nil if the members are unknown.
-func etcdStatus(members []store.EtcdMember) *openapi.EtcdStatus {
+// etcdStatus returns nil if the members are unknown. A server that is not ready knows of no majority.
+func etcdStatus(members []store.EtcdMember, ready bool) *openapi.EtcdStatus {
 	if len(members) == 0 {
 		return nil
 	}
@@ -25,7 +25,9 @@ func etcdStatus(members []store.EtcdMember) *openapi.EtcdStatus {
 			down++
 		}
 	}
-	out.Tolerates = max(0, (voters-1)/2-down)
+	if ready {
+		out.Tolerates = max(0, (voters-1)/2-down)
+	}
 	return out
 }
 

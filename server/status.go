@@ -28,6 +28,7 @@ func (s *Server) GetReady(context.Context, openapi.GetReadyRequestObject) (opena
 
 // GetStatus implements openapi.StrictServerInterface.
 func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject) (openapi.GetStatusResponseObject, error) {
+	members := s.store.ConfirmedEtcdMembers(ctx) // an operator stops the next host if the status allows it
 	view, now := s.store.View(), time.Now()
 	all := s.survey(now)
 	body := openapi.Status{
@@ -45,8 +46,8 @@ func (s *Server) GetStatus(ctx context.Context, _ openapi.GetStatusRequestObject
 		Hosts: &all.hosts, Volumes: all.countVolumes(),
 		Alarms: make([]openapi.Alarm, min(len(all.found), maxAlarms)), AlarmCount: len(all.found),
 	}
-	body.Etcd, body.Versions = etcdStatus(all.etcd), agentVersions(all.members)
-	body.Maintenance = maintenanceOf(all.found, body.Etcd)
+	body.Etcd, body.Versions = etcdStatus(members, all.ready), agentVersions(all.members)
+	body.Maintenance = maintenanceOf(slices.Concat(all.found, memberAlarms(members)), body.Etcd)
 	disks := view.CountDisks()
 	body.StoreBytes = &openapi.StoreByteCounts{Size: disks.SizeBytes, Free: disks.FreeBytes}
 	for i := range body.Alarms {
@@ -84,20 +85,19 @@ type survey struct {
 	snapshot
 	ready   bool
 	volumes store.VolumeSummary
-	etcd    []store.EtcdMember
 	found   []alarm
 }
 
 func (s *Server) survey(now time.Time) *survey {
 	view, ready := s.store.View(), s.store.Ready()
-	all := &survey{snapshot: s.snapshots.of(view), ready: ready == nil, volumes: view.SumVolumes(), etcd: s.store.EtcdMembers()}
+	all := &survey{snapshot: s.snapshots.of(view), ready: ready == nil, volumes: view.SumVolumes()}
 	unavailable, weak := copyAlarms(view)
 	var flapping []alarm
 	for _, d := range all.returned {
 		flapping = append(flapping, flappingAlarm(d, now)...)
 	}
 	all.found = slices.Concat(serverAlarms(ready, s.store.Health()), s.certificates.alarms(), all.alarms,
-		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, flapping, memberAlarms(all.etcd), taskAlarms(view))
+		unavailable, volumeAlarms(view, all.volumes.Notable), unknownWriterAlarms(view), weak, flapping, memberAlarms(s.store.EtcdMembers()), taskAlarms(view))
 	for i := range all.found {
 		if a := &all.found[i]; a.Kind == openapi.AlarmLogUnavailable {
 			a.since = view.UnavailableSince(a.LogID)

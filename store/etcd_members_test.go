@@ -41,3 +41,16 @@ func TestServerFollowsMembers(t *testing.T) {
 	awaitMembers(t, following, EtcdMemberDown, EtcdMemberUp, EtcdMemberUp)
 	eventually(t, "the server is ready", func() bool { return following.Ready() == nil })
 }
+
+func TestMembersWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	_, endpoints, closers := cluster(t)
+	s := storeOn(t, DialOptions{}, endpoints...)
+	awaitMembers(t, s, EtcdMemberUp, EtcdMemberUp, EtcdMemberUp)
+	closers[0]()
+	closers[1]()
+	if now := s.ConfirmedEtcdMembers(t.Context()); now[0].State != EtcdMemberDown || now[1].State != EtcdMemberDown {
+		t.Errorf("members that have ended are %+v", now)
+	}
+	awaitMembers(t, s, EtcdMemberDown, EtcdMemberDown, EtcdMemberDown)
+}

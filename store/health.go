@@ -19,6 +19,16 @@ func (s *Store) EtcdMembers() []EtcdMember {
 	return s.health.members
 }
 
+// confirmTimeout is how long ConfirmedEtcdMembers waits for a member.
+const confirmTimeout = time.Second
+
+// ConfirmedEtcdMembers is EtcdMembers, except that a member is up only if it answers now, within a second.
+func (s *Store) ConfirmedEtcdMembers(ctx context.Context) []EtcdMember {
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	return s.etcd.Confirm(ctx, s.EtcdMembers())
+}
+
 // healthBox holds the newest state.
 type healthBox struct {
 	mu      sync.Mutex

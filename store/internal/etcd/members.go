@@ -8,6 +8,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/metadata"
 )
 
 // MemberState says whether a member counts for etcd's majority.
@@ -24,7 +25,7 @@ const (
 // Member is a member of etcd.
 type Member struct {
 	Name  string // or its peer URL, if it has never started
-	URL   string // for clients; "" if it has never started
+	URL   string // for clients, preferably an endpoint of this client; "" if it has never started
 	State MemberState
 }
 
@@ -35,7 +36,7 @@ func (c *Client) Members(ctx context.Context) []Member {
 	if len(endpoints) == 0 {
 		return nil
 	}
-	ctx, cancel := c.CallContext(ctx)
+	ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(ctx, nil), c.opts.CallTimeout) // the metadata may require a leader
 	defer cancel()
 	list, err := c.client.MemberList(ctx, clientv3.WithSerializable())
 	if err != nil {
@@ -59,10 +60,28 @@ func (c *Client) member(ctx context.Context, m *pb.Member, endpoints []string) M
 	case m.IsLearner:
 		out.State = MemberLearner
 	case i >= 0:
-		out.State = MemberDown
-		if status, err := c.client.Status(ctx, m.ClientURLs[i]); err == nil && status.Leader != 0 {
-			out.State = MemberUp
-		}
+		out.URL, out.State = m.ClientURLs[i], c.stateAt(ctx, m.ClientURLs[i])
 	}
 	return out
+}
+
+// Confirm returns the members after it has asked again those that were up.
+func (c *Client) Confirm(ctx context.Context, members []Member) []Member {
+	members = slices.Clone(members)
+	var wg sync.WaitGroup
+	for i, m := range members {
+		if m.State == MemberUp {
+			wg.Go(func() { members[i].State = c.stateAt(ctx, m.URL) })
+		}
+	}
+	wg.Wait()
+	return members
+}
+
+// stateAt returns MemberUp if a member answers and has a leader.
+func (c *Client) stateAt(ctx context.Context, url string) MemberState {
+	if status, err := c.client.Status(ctx, url); err != nil || status.Leader == 0 {
+		return MemberDown
+	}
+	return MemberUp
 }

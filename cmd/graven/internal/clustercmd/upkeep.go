@@ -40,13 +40,18 @@ func versionText(v openapi.VersionCount) string {
 // etcdText lists etcd's members, and says what the failure of a member costs.
 func etcdText(e *openapi.EtcdStatus) string {
 	var names []string
+	count := map[string]int{}
 	for _, m := range e.Members {
+		count[m.State]++
 		if m.State == "down" || m.State == "learner" {
 			m.Name += " (" + m.State + ")"
 		}
 		names = append(names, m.Name)
 	}
 	text := words.List(names)
+	if 2*count["down"] >= len(e.Members)-count["learner"] {
+		return text + "; no majority: served volumes go on, but none can be created, opened or changed"
+	}
 	if e.Tolerates > 0 {
 		return text + "; " + words.Count(uint64(e.Tolerates), "member") + " may fail"
 	}

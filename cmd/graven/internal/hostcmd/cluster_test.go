@@ -113,6 +113,12 @@ func TestThreeHostsLoseTheFirst(t *testing.T) {
 	h1.awaitStatus(t, func(s openapi.Status) bool { return s.Maintenance.Safe })
 	h2.awaitHeartbeat(t)
 	h1.PowerOff()
+	h2.awaitStatus(t, func(s openapi.Status) bool {
+		if s.Etcd.Tolerates > 0 || s.Maintenance.Safe {
+			t.Errorf("the first status after a member's end has %+v, %+v", s.Etcd, s.Maintenance)
+		}
+		return true
+	})
 	h2.wantFailure(t, ui.ExitFailed, "h1 does not answer", "remove", "h1")
 	for range 2 {
 		h2.cluster.Must(t, "cluster", "remove", "h1", "--lost")
