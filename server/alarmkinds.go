@@ -42,10 +42,19 @@ type (
 var alarmKinds = []alarmRules{
 	{
 		kind: openapi.AlarmNotReady, severity: critical, one: "this API server has no current data from etcd: this status may be out of date, and open logs keep working",
-		steps: steps{do("graven doctor server", "on its host: checks the connection to etcd"), do("etcdctl endpoint health --cluster", "etcd needs a majority of its members")},
+		steps: steps{
+			do("graven doctor server", "on its host: checks the connection to etcd"),
+			do("journalctl -u graven-etcd -u etcd", "on the members' hosts: etcd needs a majority of its members"),
+		},
 	},
-	{kind: openapi.AlarmEtcdNoSpace, severity: critical, steps: steps{do("etcdctl endpoint status -w table", "then compact, defragment and disarm the alarm")}},
-	{kind: openapi.AlarmEtcdCorrupt, severity: critical, steps: steps{do("etcdctl endpoint hashkv --cluster", "shows the member that differs: remove it, and add it again")}},
+	{kind: openapi.AlarmEtcdNoSpace, severity: critical, steps: steps{
+		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from making room after the hourly compaction"),
+		do("etcdctl endpoint status -w table", "with your own etcd: then compact, defragment and disarm the alarm"),
+	}},
+	{kind: openapi.AlarmEtcdCorrupt, severity: critical, steps: steps{
+		do("graven cluster ls", "with the built-in etcd: names the member that differs, within a minute: rebuild it"),
+		do("etcdctl endpoint hashkv --cluster", "with your own etcd: shows the member that differs: remove it, and add it again"),
+	}},
 	{kind: openapi.AlarmDaemonDown, severity: warning}, // see outage
 	{
 		kind: openapi.AlarmDaemonUnreachable, severity: warning, one: "writers can't connect to daemon {daemon}", many: "writers can't connect to {n} daemons",
@@ -147,7 +156,10 @@ var alarmKinds = []alarmRules{
 		kind: openapi.AlarmEtcdMemberDown, severity: warning, many: "{n} members of etcd are down",
 		steps: steps{do("journalctl -u graven-etcd -u etcd", "on the member's host: shows why")},
 	},
-	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{do("etcdctl endpoint status -w table", "then compact and defragment")}},
+	{kind: openapi.AlarmEtcdNearlyFull, severity: warning, steps: steps{
+		do("graven cluster ls", "with the built-in etcd: shows what keeps the managers from making room after the hourly compaction"),
+		do("etcdctl endpoint status -w table", "with your own etcd: then compact and defragment"),
+	}},
 	{
 		kind: openapi.AlarmCertificate, severity: warning, many: "{n} certificates expire soon or have expired",
 		steps: steps{do("graven ca issue --help", "shows how to renew a certificate; copy the new files over the old ones")},
