@@ -43,6 +43,9 @@ func TestServerFollowsMembers(t *testing.T) {
 }
 
 func TestMembersWithoutAMajority(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for members that are down")
+	}
 	t.Parallel()
 	_, endpoints, closers := cluster(t)
 	s := storeOn(t, DialOptions{}, endpoints...)
