@@ -291,6 +291,10 @@ func TestProxmoxContainerMigration(t *testing.T) {
 	if root.sync() == nil {
 		t.Error("the container on the lost node can write")
 	}
+	p.vms[100] = "b" // only the record says that the volume has moved, as after a restore of etcd
+	b.poll()
+	b.hasDevices(1)
+	p.vms[100] = "a"
 	b.poll()
 	b.hasDevices(0)
 	b.hasGateways(0)

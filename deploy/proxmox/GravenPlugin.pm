@@ -86,6 +86,8 @@ sub disk {
     return { name => $name, vmid => $vmid, base => $base, is_template => $is_template, volume => volume_name($scfg, $name) };
 }
 
+sub owner_of { return ($_[0] =~ /(?:\A|\.)(?:vm|base)-([0-9]+)-/)[0] }
+
 sub volname { return join '/', grep { defined } @_ }
 
 sub snapshot_of {
@@ -401,7 +403,7 @@ sub has_client {
 sub in_use {
     my ($volume) = @_;
     return 1 if is_attached($volume) || has_client($volume);
-    my ($vmid) = $volume =~ /(?:\A|\.)(?:vm|base)-([0-9]+)-/;
+    my $vmid = owner_of($volume);
     my ($pid) = read_file("$ROOT/run/qemu-server/$vmid.pid") =~ /\A([0-9]+)/ or return 0;
     return index(read_file("/proc/$pid/cmdline"), socket_of($volume)) >= 0;
 }
@@ -536,9 +538,10 @@ sub tidy {
         my $is_leaving = read_file(state_file($volume)) eq 'leaving';
         my $is_elsewhere = is_elsewhere($volume, $record);
         next if !$is_leaving && !$is_elsewhere;
-        # Without a gateway, the users of a device would hang. They get errors instead, but only if another node has the volume:
-        # a record can also be missing after a restore of etcd.
-        next if try_detach($volume, force => $record && $is_elsewhere, timeout => STATUS_TIME);
+        # Without a gateway, the users of a device would hang. They get errors instead, but only if another node has both the volume
+        # and its guest: after a restore of etcd, a record can be missing or outdated.
+        my $is_lost = $record && $is_elsewhere && !vm_is_here(owner_of($volume));
+        next if try_detach($volume, force => $is_lost, timeout => STATUS_TIME);
         next if $is_leaving && in_use($volume);
         stop_gateway($volume, '--no-block');
         release_host($volume, timeout => STATUS_TIME);
