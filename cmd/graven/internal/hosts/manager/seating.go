@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/seats"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 // handover is how long a working member stays after the last change of the voters, so that running
@@ -24,12 +25,19 @@ type seating struct {
 	*service
 	voters []netip.Addr
 	since  time.Time // the voters are the same, and this host leads
+	isBusy bool      // the last step found that seats have to change
 
 	unready map[uint64]time.Time // since when, by the learner's ID
 }
 
 func (s *service) keepSeats(ctx context.Context) {
-	s.repeat(ctx, "change etcd's members", busyPause, (&seating{service: s}).step)
+	seating := &seating{service: s}
+	for pause := busyPause; wait.Sleep(ctx, s.paced(pause)) == nil; {
+		s.note(ctx, "change etcd's members", seating.step(ctx))
+		if pause = restingPause; seating.isBusy {
+			pause = busyPause
+		}
+	}
 }
 
 // leading returns the connection to the host's member if that leads etcd, and else nil.
@@ -47,6 +55,7 @@ func (s *service) leading(ctx context.Context) (*registry, *state) {
 }
 
 func (s *seating) step(ctx context.Context) error {
+	s.isBusy = false
 	etcd, st := s.leading(ctx)
 	if etcd == nil {
 		s.voters, s.unready = nil, nil
@@ -64,6 +73,7 @@ func (s *seating) step(ctx context.Context) error {
 	if v.settled() {
 		return s.markStuck(ctx, etcd, v, v.seating(v.members))
 	}
+	s.isBusy = true
 	hosts := s.probe(ctx, st, v)
 	step := seats.Next(hosts, v.policy.Members)
 	err = s.carryOut(ctx, etcd, st, v, step)
