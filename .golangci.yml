@@ -1,4 +1,4 @@
-# Rules that an off-the-shelf linter knows. Our own are in internal/lint.
+# Rules that an off-the-shelf linter knows. Our own are in internal/test/lint.
 # The binary is built from tools/lint, so its version is pinned there.
 version: "2"
 
@@ -26,7 +26,7 @@ linters:
 
   settings:
     # Which outside library belongs to whom. Which of our packages may import
-    # which others is the table in internal/lint/table.go.
+    # which others is the table in internal/test/lint/table.go.
     depguard:
       rules:
         everywhere:
@@ -44,7 +44,7 @@ linters:
               desc: compare with go-cmp or plain Go and say what was wanted
         etcd:
           list-mode: lax
-          files: ["!**/store/*.go", "!**/store/internal/etcd/**", "!**/cmd/graven/**", "!**/internal/fleet/**", "!**/internal/soak/**", "!**/internal/testcluster/**", "!**/tools/bench/peers/**", "!$test"]
+          files: ["!**/store/*.go", "!**/store/internal/etcd/**", "!**/cmd/graven/**", "!**/internal/test/fleet/**", "!**/internal/test/soak/**", "!**/internal/test/testcluster/**", "!**/tools/bench/peers/**", "!$test"]
           deny:
             - pkg: go.etcd.io/etcd
               desc: only store and store/internal/etcd know etcd, cmd/graven embeds it, and harnesses look at it
@@ -64,7 +64,7 @@ linters:
               desc: validation against the contract is server's
         s3:
           list-mode: lax
-          files: ["!**/volume/objects/**", "!**/internal/miniotest/**"]
+          files: ["!**/volume/objects/**", "!**/internal/test/miniotest/**"]
           deny:
             - pkg: github.com/minio
               desc: volume/objects is the only package that knows S3
@@ -100,7 +100,7 @@ linters:
     staticcheck:
       checks:
         - all
-        # Package comments are internal/lint's: it wants them in doc.go.
+        # Package comments are internal/test/lint's: it wants them in doc.go.
         - "-ST1000"
 
   exclusions:

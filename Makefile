@@ -40,7 +40,7 @@ TEST_RESULTS := $(or $(STAGE_RESULTS),$(TOOLS)/results)
 GRAVEN_RELEASES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/graven/releases
 # For tests that must not be skipped.
 REQUIRE = GRAVEN_REQUIRE=all GRAVEN_RELEASES='$(GRAVEN_RELEASES)'
-# It leaves out a suite whose inputs have passed on this machine: see internal/passed.
+# It leaves out a suite whose inputs have passed on this machine: see internal/test/passed.
 PASSED := $(BIN)/passed
 export PASSED_TOOLS := $(LINUX):$(TOOLS)/promtool:$(TOOLS)/minio/bin/minio
 export PASSED_LEFT_OUT := $(TEST_RESULTS)/left-out
@@ -327,12 +327,12 @@ DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs
 disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure; OTHER is a release's program to upgrade from
 	@mkdir -p $(TEST_RESULTS)
 	@VM_LIMIT=1800 VM_FILES='$(DISK_FILES) $(if $(findstring -speed,$(DISKFLAGS)),/usr/bin/fio)' \
-		tools/vm/test $(LINUX) <(echo internal/disktest -other=$(notdir $(OTHER)) $(DISKFLAGS)) $(BIN)/graven $(OTHER) | \
+		tools/vm/test $(LINUX) <(echo internal/test/disktest -other=$(notdir $(OTHER)) $(DISKFLAGS)) $(BIN)/graven $(OTHER) | \
 		$(GOTESTSUM) --format standard-verbose --jsonfile $(TEST_RESULTS)/disktest.json --raw-command -- cat
 
 .PHONY: disktest-unless-passed
 disktest-unless-passed: prereqs $(LINUX) $(PASSED)
-	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/disktest)
+	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/test/disktest)
 
 # $(call labtest,NAME,FLAGS) runs tests of real hosts, one after the other: an emulated guest needs a core.
 labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$(addprefix ./internal/test/e2e/,systemd kubernetes),-count=1 -p 1 $(2))
@@ -357,7 +357,7 @@ tools: $(LINT) $(GOFUMPT) $(GOTESTSUM) $(ACTIONLINT) $(REDOCLY) $(TSC) $(LINUX) 
 
 .PHONY: $(PASSED)
 $(PASSED):
-	@go build -o $@ ./internal/passed/passed
+	@go build -o $@ ./internal/test/passed/passed
 
 $(LINT): tools/lint/go.mod
 	@mkdir -p $(TOOLS)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven"
-	"github.com/gravenio/graven/internal/testcluster"
+	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
 )
 

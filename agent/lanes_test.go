@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/softcard"
+	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"

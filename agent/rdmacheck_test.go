@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/gravenio/graven/internal/softcard"
+	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/rdmaio/card"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
 )

@@ -17,7 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // A small file system gets its journal at the first mount after it has grown.

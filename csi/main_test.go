@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gravenio/graven"
-	"github.com/gravenio/graven/internal/testcluster"
+	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/manage"
 )

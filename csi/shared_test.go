@@ -10,7 +10,7 @@ import (
 	spec "github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc/codes"
 
-	"github.com/gravenio/graven/internal/latewrites"
+	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/manage"
 	"github.com/gravenio/graven/volume/nbd"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
 )
 

@@ -3,7 +3,7 @@ package pmemlog
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/golden"
+	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 

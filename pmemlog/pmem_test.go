@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/golden"
+	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/pmemlog/pmemtest"

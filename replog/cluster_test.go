@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"

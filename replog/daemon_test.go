@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"

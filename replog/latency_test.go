@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 

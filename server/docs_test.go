@@ -7,7 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/gravenio/graven/internal/browser"
+	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )

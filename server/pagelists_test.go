@@ -12,7 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/gravenio/graven/internal/browser"
+	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/browser"
+	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/server"
 )
 

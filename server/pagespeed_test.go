@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/gravenio/graven/internal/browser"
+	"github.com/gravenio/graven/internal/test/browser"
 )
 
 var pageSpeed = flag.Bool("pagespeed", false, "measure the dashboard with 500 daemons and 10,000 logs")

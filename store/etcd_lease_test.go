@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 )
 
 // behindProxies are three members that a store reaches through a proxy each.

@@ -3,7 +3,7 @@ package store
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 // jobMutations lists the rules of jobs and flattens. The races remove the comparisons that guard them.

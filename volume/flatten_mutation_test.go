@@ -3,7 +3,7 @@ package volume
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 // flattenMutations removes the invariants that flatten.go lists.

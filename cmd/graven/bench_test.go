@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/benchcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio/verbs"
 )

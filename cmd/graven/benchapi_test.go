@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/gravenio/graven/internal/bench"
+	"github.com/gravenio/graven/cmd/graven/internal/bench"
 )
 
 func TestBenchAPIEndToEnd(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/bench"
 )
 
 // fakeLibPMem is a program that says what pmem_baseline says.

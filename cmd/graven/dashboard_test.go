@@ -12,8 +12,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/gravenio/graven/internal/browser"
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/browser"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // onBothScreens looks at the page on a phone and on a desktop.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/browser"
+	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/test/fleet"
 )
 
 // refusesRecords waits until a server of an older release has said that it can't read the cluster's record.

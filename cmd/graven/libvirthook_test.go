@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdmain"
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // TestMain puts this test binary into the PATH as graven, so that scripts and

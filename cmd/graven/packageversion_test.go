@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // source is a folder with or without a git history.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
 

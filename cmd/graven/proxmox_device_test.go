@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/cmd/graven/internal/attach"
-	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/kernel"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // proxmox plays a cluster of Proxmox VE, whose nodes are folders. The stand-ins for its Perl modules are in deploy/proxmox/test;

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/golden"
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/test/golden"
 )
 
 // generatedMark ends the written part of a reference page.

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/testport"
 )
 
 // TestReleasedCommands runs testdata/released/commands.txt. In make test-full the last release runs it

@@ -14,7 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/soak"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/soak"
+	"github.com/gravenio/graven/internal/test/testseed"
 )
 
 var (

@@ -16,7 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/golden"
+	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"

@@ -18,7 +18,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
 

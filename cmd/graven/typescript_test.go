@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // runTypeScript runs one file of the TypeScript client's tests.

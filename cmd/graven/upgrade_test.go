@@ -15,9 +15,9 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/fleet"
 	"github.com/gravenio/graven/internal/release"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/fleet"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
 )
 

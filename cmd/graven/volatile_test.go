@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // `graven dev` in a folder that is memory says so, and what it suggests works there.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/miniotest"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/miniotest"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/words"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
 

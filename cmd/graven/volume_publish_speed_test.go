@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
 

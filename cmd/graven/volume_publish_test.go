@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/disk"
-	"github.com/gravenio/graven/internal/fleet"
-	"github.com/gravenio/graven/internal/latewrites"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/internal/test/fleet"
+	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/nbd"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
 

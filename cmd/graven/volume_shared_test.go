@@ -16,8 +16,8 @@ import (
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/latewrites"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/latewrites"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/nbd"
 )

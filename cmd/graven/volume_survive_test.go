@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/internal/miniotest"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/miniotest"
+	"github.com/gravenio/graven/internal/test/testseed"
 )
 
 // volumeHost is a host with a cluster, a volume and its gateway, all of which can be killed and started again. The

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
-	"github.com/gravenio/graven/internal/miniotest"
+	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/openapi"
 )
 

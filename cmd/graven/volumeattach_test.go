@@ -13,7 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // unitHas reports whether a unit's file lists a word for a key.

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
 	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/nbd"
 )
 

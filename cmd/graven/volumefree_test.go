@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // A volume of format version 1 can be served by both releases until it is upgraded, which needs it for itself.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/disk"
 	gatewaysocket "github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
 

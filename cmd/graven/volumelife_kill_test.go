@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/fleet"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/fleet"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // idleGuest is a paused QEMU with two monitors: the test's, and one for the command.

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/pmemlog/crc32c"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/golden"
+	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/faultproxy"
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/faultproxy"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/pmemlog/crc32c"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"

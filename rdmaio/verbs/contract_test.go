@@ -11,9 +11,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/gravenio/graven/internal/faultproxy"
-	"github.com/gravenio/graven/internal/softcard"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/faultproxy"
+	"github.com/gravenio/graven/internal/test/softcard"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"
 	"github.com/gravenio/graven/rdmaio/tcp"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/softcard"
+	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/card"
 )

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 )
 
 var simSeed = flag.Uint64("seed", 0, "run the simulation of this seed only; 0 for the usual ones")

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/idle"
 	"github.com/gravenio/graven/volume/mirror"
 )
 

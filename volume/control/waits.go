@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/idle"
 )
 
 const (

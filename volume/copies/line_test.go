@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/internal/gather"
 	"github.com/gravenio/graven/volume/objects"

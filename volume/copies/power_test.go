@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/format"
 )
 

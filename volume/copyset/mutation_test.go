@@ -3,7 +3,7 @@ package copyset
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 func one(rule, file, old, weak string) mutate.Mutation {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/mutate"
+	"github.com/gravenio/graven/internal/test/testseed"
 )
 
 var (

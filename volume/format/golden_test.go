@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/golden"
+	"github.com/gravenio/graven/internal/test/golden"
 )
 
 // The released formats: today's code writes the same bytes, and reads them.

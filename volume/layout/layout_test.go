@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/format"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
-	tools "github.com/gravenio/graven/internal/disk"
+	tools "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"

@@ -7,7 +7,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/manage"
 	"github.com/gravenio/graven/volume/nbd"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/testcluster"
+	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/manage"

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	filesystem "github.com/gravenio/graven/internal/disk"
-	"github.com/gravenio/graven/internal/miniotest"
+	filesystem "github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/manage"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/testcluster"
+	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )

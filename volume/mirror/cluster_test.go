@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/testport"
 )
 
 // Writes don't wait for an incomplete copy whose host is down: to connect to one without power takes seconds.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gravenio/graven/internal/idle"
+	"github.com/gravenio/graven/volume/internal/idle"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -3,7 +3,7 @@ package mirror
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 // mutations lists rules that matter only when a disk fails between two requests, which the random worlds of volume/sim seldom play.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/idle"
 )
 
 // maxChanges is how many changes of the set one round makes.

@@ -3,7 +3,7 @@ package move
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 func mutations() []mutate.Mutation {

@@ -26,7 +26,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/gravenio/graven/internal/miniotest"
+	"github.com/gravenio/graven/internal/test/miniotest"
 )
 
 // env returns a getenv that knows only these variables.

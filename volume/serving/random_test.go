@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/nbd"
 )

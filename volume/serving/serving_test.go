@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/nbd"
 )

@@ -1,6 +1,6 @@
 package sim
 
-import "github.com/gravenio/graven/internal/mutate"
+import "github.com/gravenio/graven/internal/test/mutate"
 
 // copiesMutations lists the rules by which a volume's copies on the disks of agents are kept.
 func copiesMutations() []mutate.Mutation {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 // one weakens a rule in one file of a gateway.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/planner"
 )
 

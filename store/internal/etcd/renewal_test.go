@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/faultproxy"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 )
 
 // A connection outlasts the certificates with which it was made, and the next one uses the renewed files on both sides.

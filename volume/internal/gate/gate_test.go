@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/latewrites"
 	"github.com/gravenio/graven/internal/roster"
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/latewrites"
+	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/nbd"
 )
 

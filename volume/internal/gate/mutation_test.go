@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 func without(rule, file, old, weak string) mutate.Mutation {

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/gravenio/graven/internal/hop"
-	"github.com/gravenio/graven/internal/latewrites"
 	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/nbd"
 )

@@ -8,11 +8,11 @@ import (
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/description"
-	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/idle"
 	"github.com/gravenio/graven/volume/objects"
 )
 

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/idle"
 	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/idle"
 	"github.com/gravenio/graven/volume/internal/spread"
 	"github.com/gravenio/graven/volume/mirror"
 )

@@ -6,9 +6,9 @@ import (
 	"io"
 	"sync/atomic"
 
-	"github.com/gravenio/graven/internal/diskimage"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/volume/internal/diskimage"
 	"github.com/gravenio/graven/volume/nbd"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gravenio/graven/internal/diskimage"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
+	"github.com/gravenio/graven/volume/internal/diskimage"
 )
 
 // Formats returns the formats that a user can name.

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/gravenio/graven/internal/diskimage"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/diskimage"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/rbddiff"
 )

@@ -14,11 +14,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/gravenio/graven/internal/diskimage"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/volume/format"
+	"github.com/gravenio/graven/volume/internal/diskimage"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/nbd"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/gravenio/graven/internal/diskimage"
+	"github.com/gravenio/graven/volume/internal/diskimage"
 )
 
 // stream is an image that can be read only once. It remembers its last sector.

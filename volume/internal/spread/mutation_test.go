@@ -3,7 +3,7 @@ package spread
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 // mutations lists the rules that need a scripted scenario. Package volume/sim removes the others.

@@ -3,8 +3,8 @@ package benchcmd
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/internal/fault"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	sdk "github.com/gravenio/graven"
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"

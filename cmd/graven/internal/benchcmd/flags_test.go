@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/bench"
 )
 
 func TestBenchWrongUsage(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/bench"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/bench"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 )
 
 // parse reads hosts such as "voter,down,rack=r1", named h1, h2 and so on.

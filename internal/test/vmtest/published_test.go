@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/latewrites"
+	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/nbd"
 )

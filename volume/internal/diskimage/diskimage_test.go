@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/disk"
+	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // made runs a script in a folder that has the file disk, of 8 MiB with data in the first 3, and returns the path of the file out.

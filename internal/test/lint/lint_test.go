@@ -16,7 +16,7 @@ const module = "github.com/gravenio/graven"
 // TestRepository is the rule book applied to this repository.
 func TestRepository(t *testing.T) {
 	t.Parallel()
-	findings, err := Check(os.DirFS("../.."), module, Table())
+	findings, err := Check(os.DirFS("../../.."), module, Table())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/test/fleet"
 )
 
 // Sizes and times of the cluster.

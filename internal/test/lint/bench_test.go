@@ -13,7 +13,7 @@ func TestBenchDoesNotGrow(t *testing.T) {
 	t.Parallel()
 	const most = 4610
 	lines := 0
-	for _, pattern := range []string{"../bench/*.go", "../../cmd/graven/internal/benchcmd/*.go"} {
+	for _, pattern := range []string{"../../../cmd/graven/internal/bench/*.go", "../../../cmd/graven/internal/benchcmd/*.go"} {
 		files, _ := filepath.Glob(pattern)
 		for _, name := range files {
 			b, err := os.ReadFile(name)

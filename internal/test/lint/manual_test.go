@@ -23,7 +23,7 @@ var forwarded = map[string]string{
 func TestReleasedLinksLeadOn(t *testing.T) {
 	t.Parallel()
 	for name, target := range forwarded {
-		if page, err := os.ReadFile("../../docs/" + name); err != nil || !strings.Contains(string(page), "]("+target+")") {
+		if page, err := os.ReadFile("../../../docs/" + name); err != nil || !strings.Contains(string(page), "]("+target+")") {
 			t.Errorf("released programs name docs/%s, which does not link to %s (%v)", name, target, err)
 		}
 	}
@@ -31,11 +31,11 @@ func TestReleasedLinksLeadOn(t *testing.T) {
 
 func TestIndexListsEveryPage(t *testing.T) {
 	t.Parallel()
-	index, err := os.ReadFile("../../docs/README.md")
+	index, err := os.ReadFile("../../../docs/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = fs.WalkDir(os.DirFS("../../docs"), ".", func(name string, _ fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS("../../../docs"), ".", func(name string, _ fs.DirEntry, err error) error {
 		if path.Ext(name) == ".md" && name != "README.md" && forwarded[name] == "" && !strings.Contains(string(index), "]("+name+") |") {
 			t.Errorf("docs/README.md has no row for %s", name)
 		}
@@ -49,7 +49,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 // TestPagesNamedInCode follows the paths of pages in messages, help texts, rules and comments.
 func TestPagesNamedInCode(t *testing.T) {
 	t.Parallel()
-	repository := os.DirFS("../..")
+	repository := os.DirFS("../../..")
 	mention := regexp.MustCompile(`\b(docs/[A-Za-z/]+\.md)(?:#([a-z0-9-]+))?`)
 	mentions := 0
 	err := fs.WalkDir(repository, ".", func(name string, d fs.DirEntry, err error) error {

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/openapi"
 )
 

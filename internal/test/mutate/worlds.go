@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gravenio/graven/internal/testseed"
+	"github.com/gravenio/graven/internal/test/testseed"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/test/fleet"
 )
 
 // chaos injects faults into processes of one kind, one after the other, until ctx ends.

@@ -3,7 +3,7 @@ package world
 import (
 	"testing"
 
-	"github.com/gravenio/graven/internal/mutate"
+	"github.com/gravenio/graven/internal/test/mutate"
 )
 
 func TestSim(t *testing.T) {

@@ -16,7 +16,7 @@ const cgoUnder = "rdmaio/internal/verbs"
 func (c *checker) packageRules(f *file) {
 	dir, at := f.dir(), f.ast.Name.Pos()
 	if _, known := c.rows[dir]; !known && c.once("imports", dir) {
-		c.report(f, at, "imports", "package %q has no row in the import table: add one to Table in internal/lint/table.go"+
+		c.report(f, at, "imports", "package %q has no row in the import table: add one to Table in internal/test/lint/table.go"+
 			" that says what it may import (harness: it is for tests only)", dir)
 	}
 	if f.test() || f.generated() {
@@ -94,7 +94,7 @@ func (c *checker) ownImport(f *file, row Package, known bool, target string, at 
 		return
 	}
 	if known && !row.allows(target, f.test()) {
-		c.report(f, at, "imports", "%q may not import %q: the import table (internal/lint/table.go) does not allow it;"+
+		c.report(f, at, "imports", "%q may not import %q: the import table (internal/test/lint/table.go) does not allow it;"+
 			" take what you need through an interface of your own, or move the code", f.dir(), target)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.uber.org/zap"
 
-	"github.com/gravenio/graven/internal/testport"
+	"github.com/gravenio/graven/internal/test/testport"
 )
 
 // Restorable runs a cluster for one test, which may back up and restore its etcd.

@@ -14,7 +14,7 @@ import (
 // TestLinks follows every link in the repository's pages to a file or a heading.
 func TestLinks(t *testing.T) {
 	t.Parallel()
-	links, dead := followLinks(t, os.DirFS("../.."))
+	links, dead := followLinks(t, os.DirFS("../../.."))
 	for _, link := range dead {
 		t.Error(link)
 	}

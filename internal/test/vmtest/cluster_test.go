@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/gravenio/graven/internal/fleet"
+	"github.com/gravenio/graven/internal/test/fleet"
 )
 
 // cluster is one of an etcd, an API server and an agent on each module of memory: d0, d1
