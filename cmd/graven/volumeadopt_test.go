@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
@@ -107,9 +106,8 @@ func (h idleSite) awaitNames(daemon string, want ...string) {
 	h.ok(h.agentOf(daemon).Stop())
 	h.ok(h.agentOf(daemon).Start())
 	h.until("the disk has the names", func() bool {
-		c := adoption.NewCatalog(&openapi.VolumeList{})
-		h.ok(c.ReadDisk(h.ctx(), h.disk(daemon)))
-		return slices.EqualFunc(c.Volumes(), want, func(v *adoption.Volume, name string) bool { return v.Name == name })
+		found := shown[struct{ Items []manage.StoredVolume }](h.site, "store", "ls", h.disk(daemon)).Items
+		return slices.EqualFunc(found, want, func(v manage.StoredVolume, name string) bool { return v.Name == name })
 	})
 }
 

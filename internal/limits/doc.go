@@ -1,2 +1,2 @@
-// Package limits has the bounds and defaults of a new volume, for flags, StorageClasses and the library.
+// Package limits has the bounds and defaults of volumes and their hosts, for flags, StorageClasses and the library.
 package limits

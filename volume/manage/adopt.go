@@ -9,11 +9,11 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/internal/adoption"
 	"github.com/gravenio/graven/volume/internal/gateway"
 )
 

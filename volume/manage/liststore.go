@@ -9,12 +9,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/internal/adoption"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/objects"

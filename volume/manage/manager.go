@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hostname"
+	"github.com/gravenio/graven/internal/limits"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
@@ -72,7 +72,7 @@ type Manager struct {
 
 // New checks the options. It does not connect.
 func New(o Options) (*Manager, error) {
-	host, err := hostname.Or(o.Hostname)
+	host, err := limits.Hostname(o.Hostname)
 	switch {
 	case err != nil:
 		return nil, err

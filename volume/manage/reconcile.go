@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gravenio/graven/internal/adoption"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
+	"github.com/gravenio/graven/volume/internal/adoption"
 	"github.com/gravenio/graven/volume/internal/feedback"
 	"github.com/gravenio/graven/volume/internal/gateway"
 	"github.com/gravenio/graven/volume/move"

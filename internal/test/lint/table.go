@@ -35,7 +35,7 @@ func Table() []Package {
 			"internal/apicall", "internal/fault", "internal/release", "internal/settings", "internal/textfile", "internal/words", "openapi",
 			"pmemlog", "pmemlog/format", "rdmaio", "rdmaio/verbs", "replog", "store", "volume/copies",
 		}, Tests: []string{"cmd/graven/internal/authcmd"}},
-		{Path: "cmd/graven/internal/servicecmd", Imports: []string{"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity", "internal/fault", "internal/hostname", "internal/labels", "internal/logopen", "internal/ports", "internal/publisher", "internal/subprocess", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format", "volume/kernel", "volume/manage", "volume/objects"}},
+		{Path: "cmd/graven/internal/servicecmd", Imports: []string{"agent", "apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/authcmd", "cmd/graven/internal/ui", "csi", "identity", "internal/fault", "internal/limits", "internal/labels", "internal/logopen", "internal/ports", "internal/publisher", "internal/subprocess", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "server", "store", "volume/format", "volume/kernel", "volume/manage", "volume/objects"}},
 		{Path: "cmd/graven/internal/hostcmd", Imports: []string{
 			"cmd/graven/internal/clustercmd", "cmd/graven/internal/hosts/jointoken", "cmd/graven/internal/hosts/machine", "cmd/graven/internal/hosts/manager",
 			"cmd/graven/internal/hosts/seats", "cmd/graven/internal/ui", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/release",
@@ -48,7 +48,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/hosts/machine", Imports: []string{"cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/wait", "internal/words", "volume/copies"}},
 		{Path: "cmd/graven/internal/hosts/seats", Pure: true},
 		{Path: "cmd/graven/internal/hosts/jointoken", Imports: []string{"internal/fault"}},
-		{Path: "cmd/graven/internal/volumecmd", Imports: []string{"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/hostname", "internal/limits", "internal/ports", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects"}},
+		{Path: "cmd/graven/internal/volumecmd", Imports: []string{"apiclient", "cmd/graven/internal/attach", "cmd/graven/internal/hypervisor", "cmd/graven/internal/jobcmd", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/limits", "internal/ports", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "replog", "volume", "volume/control", "volume/format", "volume/kernel", "volume/manage", "volume/mirror", "volume/objects"}},
 		{Path: "cmd/graven/internal/jobcmd", Imports: []string{
 			"apiclient", "cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/wait", "internal/words", "openapi", "rdmaio/verbs", "volume/manage",
 		}},
@@ -97,8 +97,8 @@ func Table() []Package {
 		}, Harness: true},
 		{Path: "agent", Imports: []string{"apiclient", "grant", "internal/httplog", "internal/release", "openapi", "pmemlog", "pmemlog/format", "pmemlog/media", "rdmaio", "rdmaio/card", "rdmaio/tcp", "rdmaio/verbs", "replog", "replog/control", "volume/copies"}, Tests: []string{"server", "store", "store/placement", "identity"}},
 		{Path: "csi", Imports: []string{"apiclient", "internal/apicall", "internal/fault", "internal/labels", "internal/limits", "internal/release", "internal/wait", "internal/words", "openapi", "volume/manage", "volume/objects"}, Tests: []string{".", "volume/nbd"}},
-		{Path: "volume/manage", Imports: []string{"apiclient", "internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/hostname", "internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/release", "internal/socket", "internal/transfer", "internal/wait", "internal/words", "openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving"}, Tests: []string{".", "pmemlog/format"}},
-		{Path: "internal/adoption", Imports: []string{"internal/description", "internal/partid", "openapi", "volume/copies", "volume/format", "volume/objects"}},
+		{Path: "volume/manage", Imports: []string{"apiclient", "volume/internal/adoption", "internal/apicall", "internal/description", "internal/fault", "internal/headroom", "internal/imported", "internal/limits", "internal/logopen", "internal/ports", "internal/release", "internal/socket", "internal/transfer", "internal/wait", "internal/words", "openapi", "rdmaio", "replog", "replog/control", "volume", "volume/copies", "volume/format", "volume/internal/feedback", "volume/internal/gateway", "volume/internal/image", "volume/internal/owner", "volume/internal/readcache", "volume/mirror", "volume/move", "volume/nbd", "volume/objects", "volume/rbddiff", "volume/serving"}, Tests: []string{".", "pmemlog/format"}},
+		{Path: "volume/internal/adoption", Imports: []string{"internal/description", "internal/partid", "openapi", "volume/copies", "volume/format", "volume/objects"}},
 		{Path: "volume/internal/image", Imports: []string{
 			"volume/internal/diskimage", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume", "volume/format",
 			"volume/internal/feedback", "volume/internal/gateway", "volume/nbd", "volume/rbddiff",
@@ -118,7 +118,6 @@ func Table() []Package {
 		{Path: "internal/hop", Imports: []string{"grant", "internal/bulktls", "internal/roster"}, Tests: []string{"identity", "internal/wait"}},
 		{Path: "internal/limits", Imports: []string{"internal/fault", "internal/words", "volume/format"}},
 		{Path: "internal/labels", Imports: []string{"internal/fault", "internal/textfile", "openapi"}},
-		{Path: "internal/hostname", Imports: []string{"internal/fault"}},
 		{Path: "internal/ports"},
 		{Path: "internal/words", Imports: []string{"openapi"}},
 		{Path: "volume/kernel", Imports: []string{"volume/nbd"}},

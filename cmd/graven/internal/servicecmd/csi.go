@@ -21,7 +21,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/csi"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hostname"
+	"github.com/gravenio/graven/internal/limits"
 	"github.com/gravenio/graven/volume/kernel"
 )
 
@@ -78,7 +78,7 @@ services of the host, so the host needs Graven's package and its
 	f.StringSliceVar(&disks.drivers, "driver", []string{kernel.NBD, kernel.Ublk}, "the kernel's `DRIVERS` to try, in this order; before Linux 6.16, only nbd can grow a disk that is in use")
 	f.BoolVar(&disks.enter, "in-container", false, "attach disks with the host's graven, in the namespaces of process 1")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		host, badHost := hostname.Or(host)
+		host, badHost := limits.Hostname(host)
 		log, err := ui.NewLogger(a.LogTo(), "info")
 		if err := cmp.Or(attach.CheckDrivers(disks.drivers), badHost, err); err != nil {
 			return err

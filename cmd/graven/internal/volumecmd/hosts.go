@@ -9,7 +9,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hostname"
+	"github.com/gravenio/graven/internal/limits"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -70,7 +70,7 @@ on. Afterwards, stop the gateway on the host that the guest is not on, and run
 }
 
 func addHost(ctx context.Context, a *ui.App, name, host string, action openapi.HostAction) error {
-	host, err := hostname.Or(host)
+	host, err := limits.Hostname(host)
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ does nothing if the volume has returned to this host in the meantime.` + onPubli
 	ui.HostnameFlag(cmd.Flags(), &host)
 	cmd.Flags().StringVar(&entry, "entry", "", "release only the entry with this `ID`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if host, err = hostname.Or(host); err != nil {
+		if host, err = limits.Hostname(host); err != nil {
 			return err
 		}
 		if cmd.Flags().Changed("entry") {

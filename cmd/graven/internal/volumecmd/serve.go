@@ -13,7 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
-	"github.com/gravenio/graven/internal/hostname"
+	"github.com/gravenio/graven/internal/limits"
 	"github.com/gravenio/graven/internal/ports"
 	"github.com/gravenio/graven/internal/settings"
 	"github.com/gravenio/graven/internal/socket"
@@ -100,7 +100,7 @@ func (fl *serveFlags) options(a *ui.App) (o manage.Options, err error) {
 	if err != nil {
 		return o, err
 	}
-	host, err := hostname.Or(fl.hostname)
+	host, err := limits.Hostname(fl.hostname)
 	if err != nil {
 		return o, err
 	}

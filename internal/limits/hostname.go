@@ -1,4 +1,4 @@
-package hostname
+package limits
 
 import (
 	"os"
@@ -8,8 +8,9 @@ import (
 	"github.com/gravenio/graven/internal/fault"
 )
 
-// Or returns the name that the user has given, or else the name of the machine.
-func Or(given string) (string, error) {
+// Hostname returns this host's name in the volumes' lists of hosts: the name that the user has
+// given, or else the name of the machine.
+func Hostname(given string) (string, error) {
 	name := strings.TrimSpace(given)
 	if name == "" {
 		name, _ = os.Hostname()

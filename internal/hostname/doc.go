@@ -1,2 +1,0 @@
-// Package hostname names this host as the volumes' lists of hosts do.
-package hostname
