@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 )
 
@@ -131,34 +132,25 @@ func mountedFrom(path string) string {
 	if unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_MNT_ID, &st) != nil || st.Mask&unix.STATX_MNT_ID == 0 {
 		return ""
 	}
-	mounts, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
+	mounts, err := mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) {
+		found := uint64(m.ID) == st.Mnt_id
+		return !found, found
+	})
+	if err != nil || len(mounts) == 0 {
 		return ""
 	}
-	return sourceOf(string(mounts), st.Mnt_id)
+	return sourceOf(mounts[0])
 }
 
-// sourceOf finds a mount by its ID in the text of mountinfo, such as "36 35 0:31 / /data
-// rw,noatime shared:1 - btrfs /dev/sdb rw,ssd".
-func sourceOf(mounts string, id uint64) string {
-	for line := range strings.Lines(mounts) {
-		mount, fs, ok := strings.Cut(line, " - ")
-		if !ok || !strings.HasPrefix(mount, fmt.Sprintf("%d ", id)) {
-			continue
+// sourceOf is mountedFrom for a mount.
+func sourceOf(m *mountinfo.Info) string {
+	for option := range strings.SplitSeq(m.VFSOptions, ",") {
+		if upper, ok := strings.CutPrefix(option, "upperdir="); ok {
+			return upper
 		}
-		f := strings.Fields(fs)
-		if len(f) < 3 {
-			return ""
-		}
-		for option := range strings.SplitSeq(f[2], ",") {
-			if upper, ok := strings.CutPrefix(option, "upperdir="); ok {
-				return upper
-			}
-		}
-		if strings.HasPrefix(f[1], "/") {
-			return f[1]
-		}
-		return ""
+	}
+	if strings.HasPrefix(m.Source, "/") {
+		return m.Source
 	}
 	return ""
 }

@@ -1,13 +1,15 @@
 package objects
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/moby/sys/mountinfo"
+	"golang.org/x/sys/unix"
 )
 
 func TestParseLocation(t *testing.T) {
@@ -171,10 +173,10 @@ func TestDescribe(t *testing.T) {
 
 func TestFileSystemsAreKnown(t *testing.T) {
 	t.Parallel()
-	mounts := "28 1 254:0 / / rw,relatime - ext4 /dev/vda rw\n41 28 0:45 / /mnt/my\\040disk rw shared:7 - fuse.glusterfs host:/v rw\n"
-	for device, want := range map[string]string{"254:0": "ext4", "0:45": "fuse.glusterfs", "0:4": ""} {
-		if got := mountType(bufio.NewScanner(strings.NewReader(mounts)), device); got != want {
-			t.Errorf("device %s has %q, want %q", device, got, want)
+	mounts := []*mountinfo.Info{{Major: 254, FSType: "ext4"}, {Minor: 45, FSType: "fuse.glusterfs"}}
+	for device, want := range map[uint64]string{unix.Mkdev(254, 0): "ext4", unix.Mkdev(0, 45): "fuse.glusterfs", unix.Mkdev(0, 4): ""} {
+		if got := mountType(mounts, device); got != want {
+			t.Errorf("device %#x has %q, want %q", device, got, want)
 		}
 	}
 	for _, c := range []struct {

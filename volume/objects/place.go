@@ -1,11 +1,10 @@
 package objects
 
 import (
-	"bufio"
 	"fmt"
-	"os"
 	"strings"
 
+	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 )
 
@@ -114,22 +113,18 @@ func describe(magic int64, fuse string) Place {
 // fuseName returns the type under which a FUSE file system is mounted, or an empty string.
 func fuseName(dir string) string {
 	var info unix.Stat_t
-	mounts, err := os.Open("/proc/self/mountinfo")
+	mounts, err := mountinfo.GetMounts(nil)
 	if err != nil || unix.Stat(dir, &info) != nil {
 		return ""
 	}
-	defer mounts.Close()
-	return mountType(bufio.NewScanner(mounts), fmt.Sprintf("%d:%d", unix.Major(info.Dev), unix.Minor(info.Dev)))
+	return mountType(mounts, info.Dev)
 }
 
-// mountType finds the type of the file system on a device in the lines of /proc/self/mountinfo.
-func mountType(lines *bufio.Scanner, device string) string {
-	for lines.Scan() {
-		// 36 35 98:0 /root /mountpoint options shared:1 - type source options
-		before, after, _ := strings.Cut(lines.Text(), " - ")
-		if fields := strings.Fields(before); len(fields) > 2 && fields[2] == device {
-			kind, _, _ := strings.Cut(after, " ")
-			return kind
+// mountType finds the type of the file system on a device.
+func mountType(mounts []*mountinfo.Info, device uint64) string {
+	for _, m := range mounts {
+		if unix.Mkdev(uint32(m.Major), uint32(m.Minor)) == device {
+			return m.FSType
 		}
 	}
 	return ""
