@@ -12,17 +12,13 @@ COMMIT  ?= $(shell git rev-parse --verify --quiet HEAD 2>/dev/null || echo unkno
 DATE    ?= $(shell git log -1 --format=%cI 2>/dev/null || echo unknown)
 LDFLAGS = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(DATE)
 
-# Tools are built once a version, of themselves and of Go, and kept in .tools.
-GO_VERSION := $(shell go env GOVERSION)
-# $(call required,MODULE,FOLDER) is the version of a module in a go.mod. It runs no program, since make test has only Go.
-required = $(patsubst $(1)@%,%,$(filter $(1)@%,$(subst $(1) v,$(1)@v,$(file < $(2)/go.mod))))
-LINT_VERSION := $(call required,github.com/golangci/golangci-lint/v2,tools/lint)
-LINT := $(TOOLS)/golangci-lint-$(LINT_VERSION)-$(GO_VERSION)
-GOFUMPT := $(TOOLS)/gofumpt
-GOTESTSUM := $(TOOLS)/gotestsum
-NFPM_VERSION := $(call required,github.com/goreleaser/nfpm/v2,tools/packages)
-NFPM := $(TOOLS)/nfpm-$(NFPM_VERSION)-$(GO_VERSION)
-ACTIONLINT := $(TOOLS)/actionlint-$(call required,github.com/rhysd/actionlint,tools/workflows)-$(GO_VERSION)
+# Go builds these on first use, and keeps them in its cache. golangci-lint takes minutes.
+tool = go tool -modfile=$(CURDIR)/tools/$(1)/go.mod
+GOFUMPT := $(call tool,.) gofumpt
+GOTESTSUM := $(call tool,.) gotestsum
+LINT := $(call tool,lint) golangci-lint
+ACTIONLINT := $(call tool,workflows) actionlint
+NFPM := "$$($(call tool,packages) -n nfpm)"
 LINUX_VERSION := 6.12
 LINUX := $(TOOLS)/linux-$(LINUX_VERSION)
 DEBIAN := $(TOOLS)/debian-12
@@ -65,7 +61,7 @@ build: ## build bin/graven
 	go build -ldflags "$(LDFLAGS)" -o $(BIN)/graven ./cmd/graven
 
 .PHONY: packages
-packages: build $(NFPM) ## build a deb, an rpm and the deb for Proxmox VE into bin/packages
+packages: build ## build a deb, an rpm and the deb for Proxmox VE into bin/packages
 	@NFPM=$(NFPM) VERSION='$(VERSION)' deploy/package/build $(BIN)/graven $(BIN)/packages
 
 .PHONY: packages-test
@@ -103,7 +99,7 @@ bench-baseline: ## build bin/pmem_baseline, what `graven bench pmem` is measured
 	$(CC) -O2 -Wall -Wextra -Werror -msse4.2 -o $(BIN)/pmem_baseline tools/bench/pmem_baseline.c -lpmem
 
 .PHONY: vmbench
-vmbench: prereqs build $(LINUX) $(GOTESTSUM) ## a log by RDMA beside the same in C, in the virtual machine of vmtest
+vmbench: prereqs build $(LINUX) ## a log by RDMA beside the same in C, in the virtual machine of vmtest
 	$(CC) -O2 -Wall -Wextra -Werror -o $(BIN)/verbs_baseline tools/bench/verbs_baseline.c -libverbs
 	@VM_MODULE=96M VM_LIMIT=1800 VM_CLOCK=instructions tools/vm/test $(LINUX) tools/vm/benchmarks $(BIN)/graven $(BIN)/verbs_baseline | \
 		$(GOTESTSUM) --format standard-verbose --raw-command -- cat
@@ -138,7 +134,7 @@ gotest = mkdir -p $(TEST_RESULTS); echo "$(strip $(2) go test -count=1 %s $(3))"
 TEST_FORMAT := pkgname
 
 .PHONY: test
-test: $(if $(STAGE_RESULTS),$(GOTESTSUM)) ## the tests that need only Go; a few minutes
+test: ## the tests that need only Go; a few minutes
 ifdef STAGE_RESULTS
 	@$(call gotest,test,,-short,./...)
 else
@@ -157,7 +153,7 @@ list-checks:
 	@echo $(CHECKS)
 
 .PHONY: last-release
-last-release: $(GOTESTSUM) ## open the data of the last release, and run its command lines
+last-release: ## open the data of the last release, and run its command lines
 	@$(call gotest,released,$(REQUIRE),-last-release,./cmd/graven,-run '^TestReleased(Data|Volumes|Commands)$$')
 
 STRESSTIME ?= 3m
@@ -195,11 +191,11 @@ generate-check: ## fail if generated code is stale
 	@tools/generated
 
 .PHONY: fmt
-fmt: $(GOFUMPT) ## format all code
+fmt: ## format all code
 	$(GOFUMPT) -w .
 
 .PHONY: fmt-check
-fmt-check: $(GOFUMPT) ## fail if code is not formatted, and show how it should be
+fmt-check: ## fail if code is not formatted, and show how it should be
 	@if ! diff=$$($(GOFUMPT) -d .) || [[ -n $$diff ]]; then echo "$$diff"; echo "run: make fmt" >&2; exit 1; fi
 
 .PHONY: build-cgo
@@ -215,7 +211,7 @@ vet: ## go vet
 	go vet ./...
 
 .PHONY: lint
-lint: $(LINT) ## golangci-lint, built from tools/lint on first use
+lint: ## golangci-lint
 	$(HASTY) $(LINT) run ./...
 
 .PHONY: script-lint
@@ -224,7 +220,7 @@ script-lint: $(OXLINT) ## lint shell scripts, JavaScript and TypeScript
 	$(OXLINT) --deny-warnings web/static $(addprefix $(CLIENT)/,src test examples)
 
 .PHONY: tools-check
-tools-check: $(LINT) $(GOTESTSUM) ## test and lint the modules below tools
+tools-check: ## test and lint the modules below tools
 	@export $(HASTY); status=0; for module in tools tools/compat tools/bench/peers; do \
 		($(call gotest,$${module##*/},env -C $$module,,./...)) || status=1; \
 		env -C $$module $(LINT) run ./... || status=1; \
@@ -248,7 +244,7 @@ client: $(TSC) ## build the TypeScript client, and check the types of its tests 
 	$(TSC) -p web
 
 .PHONY: workflow-lint
-workflow-lint: $(ACTIONLINT) ## lint the workflows for GitHub
+workflow-lint: ## lint the workflows for GitHub
 	$(ACTIONLINT) .github/workflows/*.yaml
 
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
@@ -264,18 +260,18 @@ gotest-unless-passed = PASSED_STATE=$$($(PASSED) state); export PASSED_STATE; \
 
 # Some packages mostly wait, so one more runs than there are CPUs.
 .PHONY: unit
-unit: $(GOTESTSUM) $(REDOCLY) $(PASSED) ## all tests but those of make long, with the race detector
+unit: $(REDOCLY) $(PASSED) ## all tests but those of make long, with the race detector
 	@status=0; $(HASTY) go build -race $(RACED) || status=1; \
 	$(call gotest-unless-passed,unit,$(RACE),-race,-p $$(($$(nproc) + 1)) $(RACED)) || status=1; \
 	$(call gotest-unless-passed,short,$(RACE),-race -short,./pmemlog ./volume) || status=1; \
 	exit $$status
 
 .PHONY: long
-long: $(GOTESTSUM) $(REDOCLY) $(PASSED) ## clusters of programs, crash tests, searches, large volumes
+long: $(REDOCLY) $(PASSED) ## clusters of programs, crash tests, searches, large volumes
 	@$(call gotest-unless-passed,long,,,$(LONG:%=./%) ./rdmaio/tcp) # sockets make other system calls without the race detector
 
 .PHONY: unit-full
-unit-full: $(GOTESTSUM) $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, all with the race detector
+unit-full: $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, all with the race detector
 	@$(call gotest,unit,$(REQUIRE) GRAVEN_FULL=1 $(RACE),-race -timeout 50m,./...,-count=1 -shuffle=on)
 
 .PHONY: fuzz
@@ -294,7 +290,7 @@ vmtest-unless-passed: prereqs $(LINUX) $(PASSED)
 	@$(call unless-passed,vmtest,-programs ./cmd/graven -tests "$$(awk '!/^#/ { print "./" $$1 }' tools/vm/programs)")
 
 .PHONY: vmtest
-vmtest: prereqs build $(LINUX) $(GOTESTSUM) ## tests in a virtual machine with an RDMA card and persistent memory
+vmtest: prereqs build $(LINUX) ## tests in a virtual machine with an RDMA card and persistent memory
 	@mkdir -p $(TEST_RESULTS)
 	@status=0; \
 	tools/vm/test $(LINUX) tools/vm/programs $(BIN)/graven 2>$(TEST_RESULTS)/vmtest.log | \
@@ -313,7 +309,7 @@ GUESTARGS = -timeout 0 -guestkernel $(LINUX) -powercuts $(POWERCUTS) -migrations
 
 .PHONY: guesttest
 guesttest: TEST_FORMAT := standard-verbose
-guesttest: prereqs $(LINUX) $(GOTESTSUM) ## volumes under guests and under known contents while all else is killed, POWERCUTS power cuts under SQLite, and MIGRATIONS live migrations
+guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, POWERCUTS power cuts under SQLite, and MIGRATIONS live migrations
 	@$(call gotest,guesttest,$(REQUIRE) $(GUESTSEEDS),$(GUESTARGS),./cmd/graven,$(GUESTEXEC) -count=1 -run '$(GUESTTESTS)')
 
 .PHONY: guesttest-unless-passed
@@ -324,7 +320,7 @@ guesttest-unless-passed: prereqs $(LINUX) $(PASSED) # the shortest guesttest
 DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs tune2fs mkfs.xfs xfs_repair xfs_growfs blkid nbd-client)
 
 .PHONY: disktest
-disktest: prereqs build $(LINUX) $(GOTESTSUM) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure; OTHER is a release's program to upgrade from
+disktest: prereqs build $(LINUX) ## attached volumes and the CSI node in a virtual machine; DISKFLAGS='-kills=25 -whole' for more, -speed to measure; OTHER is a release's program to upgrade from
 	@mkdir -p $(TEST_RESULTS)
 	@VM_LIMIT=1800 VM_FILES='$(DISK_FILES) $(if $(findstring -speed,$(DISKFLAGS)),/usr/bin/fio)' \
 		tools/vm/test $(LINUX) <(echo internal/test/disktest -other=$(notdir $(OTHER)) $(DISKFLAGS)) $(BIN)/graven $(OTHER) | \
@@ -339,7 +335,7 @@ labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$
 
 .PHONY: realtest
 realtest kubelettest: TEST_FORMAT := standard-verbose
-realtest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) $(GOTESTSUM) ## the deb under systemd in a virtual machine; the chart and the CSI controller under Kubernetes' programs
+realtest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## the deb under systemd in a virtual machine; the chart and the CSI controller under Kubernetes' programs
 	@$(call labtest,realtest,-skip '^TestKubelet$$')
 
 .PHONY: realtest-unless-passed
@@ -347,38 +343,18 @@ realtest-unless-passed: $(PASSED)
 	@$(call unless-passed,realtest)
 
 .PHONY: kubelettest
-kubelettest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) $(GOTESTSUM) ## pods on volumes under kubelet and containerd, in a virtual machine
+kubelettest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## pods on volumes under kubelet and containerd, in a virtual machine
 	@$(call labtest,kubelettest,-run '^TestKubelet$$')
 
 ##### Tools
 
 .PHONY: tools
-tools: $(LINT) $(GOFUMPT) $(GOTESTSUM) $(ACTIONLINT) $(REDOCLY) $(TSC) $(LINUX) ## build or fetch every tool
+tools: $(REDOCLY) $(TSC) $(LINUX) ## build or fetch the linters, and the kernel of the virtual machines
+	@$(HASTY) $(LINT) version
 
 .PHONY: $(PASSED)
 $(PASSED):
 	@go build -o $@ ./internal/test/passed/passed
-
-$(LINT): tools/lint/go.mod
-	@mkdir -p $(TOOLS)
-	@echo "building golangci-lint $(LINT_VERSION), once: this takes minutes"
-	cd tools/lint && $(HASTY) go build -o $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
-	@touch $@
-
-$(NFPM): tools/packages/go.mod
-	@mkdir -p $(TOOLS)
-	cd tools/packages && $(HASTY) go build -o $@ github.com/goreleaser/nfpm/v2/cmd/nfpm
-	@touch $@
-
-$(ACTIONLINT): tools/workflows/go.mod
-	@mkdir -p $(TOOLS)
-	cd tools/workflows && go build -o $@ github.com/rhysd/actionlint/cmd/actionlint
-	@touch $@
-
-$(GOFUMPT) $(GOTESTSUM) &: tools/go.mod
-	@mkdir -p $(TOOLS)
-	cd tools && go build -o $(TOOLS)/ mvdan.cc/gofumpt gotest.tools/gotestsum
-	@touch $(GOFUMPT) $(GOTESTSUM)
 
 $(LINUX): tools/vm/kernel
 	@mkdir -p $(TOOLS)
