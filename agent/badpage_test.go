@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -82,7 +83,7 @@ func TestBadPageEndsOneLogOnly(t *testing.T) {
 		}
 		return ""
 	}
-	eventually(t, "the control plane knows of the damage", func() bool {
+	await.Until(t, "the control plane knows of the damage", func() bool {
 		return strings.Contains(reported(), "can't be written, bytes ")
 	})
 }

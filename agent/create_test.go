@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -43,7 +44,7 @@ func (c *cluster) slowly(o Options) (*running, *openapi.Log) {
 	a := start(c.t, o)
 	c.untilState(a.ID(), openapi.DaemonUp)
 	log := c.createLog("l", 1)
-	eventually(c.t, "the replica is being created", func() bool { return a.catalog.unwritten() > 0 })
+	await.Until(c.t, "the replica is being created", func() bool { return a.catalog.unwritten() > 0 })
 	return a, log
 }
 
@@ -54,7 +55,7 @@ func TestReplicaIsCreatedBeforeItIsNeeded(t *testing.T) {
 	a := start(t, c.options("d1"))
 	c.untilState(a.ID(), openapi.DaemonUp)
 	log := c.createLog("l", 1)
-	eventually(t, "the replica is there", func() bool {
+	await.Until(t, "the replica is there", func() bool {
 		r := c.replica(log)
 		return r.Reported != nil && r.Reported.UnwrittenBytes == 0
 	})
@@ -76,14 +77,14 @@ func TestProgressOfACreation(t *testing.T) {
 	defer close(open)
 	c.untilState(a.ID(), openapi.DaemonUp)
 	log := c.createLog("l", 1)
-	eventually(t, "the progress is shown", func() bool {
+	await.Until(t, "the progress is shown", func() bool {
 		r := c.replica(log).Reported
 		return r != nil && r.UnwrittenBytes > 0 && r.UnwrittenBytes <= r.Bytes
 	})
 	unwritten := func(r openapi.ReplicaSummary) bool { return r.UnwrittenBytes > 0 }
 	c.gate.shut.Store(true)
 	defer c.gate.shut.Store(false)
-	eventually(t, "no progress is reported after a heartbeat has failed", func() bool {
+	await.Until(t, "no progress is reported after a heartbeat has failed", func() bool {
 		return !slices.ContainsFunc(a.heartbeat().Replicas, unwritten)
 	})
 }
@@ -104,7 +105,7 @@ func TestRemovalEndsACreation(t *testing.T) {
 	if _, err := c.api.DeleteLogWithResponse(t.Context(), log.LogID, nil); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "its space is free again", func() bool { return c.daemon(a.ID()).ReservedBytes == 0 })
+	await.Until(t, "its space is free again", func() bool { return c.daemon(a.ID()).ReservedBytes == 0 })
 	if free := a.pool.Free(); free.Free != free.Total {
 		t.Errorf("free are %+v", free)
 	}
@@ -133,7 +134,7 @@ func TestRestartDuringACreation(t *testing.T) {
 		t.Fatal(err)
 	}
 	a = start(t, o)
-	eventually(t, "the replica is there", func() bool {
+	await.Until(t, "the replica is there", func() bool {
 		r := c.replica(log).Reported
 		return r != nil && r.UnwrittenBytes == 0
 	})

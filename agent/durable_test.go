@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
@@ -292,8 +293,8 @@ func TestRenewalsGoOnWhileTheMediumHangs(t *testing.T) {
 		hung <- err
 	}()
 	before := c.gate.heartbeats.Load()
-	eventually(t, "the lease was renewed six times", func() bool { return c.gate.heartbeats.Load() >= before+6 })
-	eventually(t, "the daemon calls itself degraded", func() bool {
+	await.Until(t, "the lease was renewed six times", func() bool { return c.gate.heartbeats.Load() >= before+6 })
+	await.Until(t, "the daemon calls itself degraded", func() bool {
 		return c.daemon(a.ID()).Health.State == openapi.HealthDegraded
 	})
 	c.untilState(a.ID(), openapi.DaemonUp)
@@ -304,7 +305,7 @@ func TestRenewalsGoOnWhileTheMediumHangs(t *testing.T) {
 	if err := <-hung; err != nil {
 		t.Error(err)
 	}
-	eventually(t, "the daemon is well again", func() bool { return c.daemon(a.ID()).Health.State == openapi.HealthOK })
+	await.Until(t, "the daemon is well again", func() bool { return c.daemon(a.ID()).Health.State == openapi.HealthOK })
 }
 
 // A medium that fails makes the daemon read-only, at once and for good, and the
@@ -321,7 +322,7 @@ func TestFailedMediumIsReadOnly(t *testing.T) {
 	h := hello(t, c.open(c.createLog("l", 1)), 0)
 	w := write(t, a.Addr(), h, nil)
 	w.commit("kept")
-	eventually(t, "no hint is to be persisted", func() bool {
+	await.Until(t, "no hint is to be persisted", func() bool {
 		r, err := a.pool.Replica(h.Replica)
 		return err == nil && !r.HintLag()
 	})
@@ -330,7 +331,7 @@ func TestFailedMediumIsReadOnly(t *testing.T) {
 	if err := w.until(lsn); !errors.Is(err, rdmaio.ErrMedium) {
 		t.Errorf("the writer got %v, want %v", err, rdmaio.ErrMedium)
 	}
-	eventually(t, "the control plane knows that it is read-only", func() bool {
+	await.Until(t, "the control plane knows that it is read-only", func() bool {
 		return c.daemon(a.ID()).Health.State == openapi.HealthReadOnly
 	})
 	if reason := a.Health().Reason; reason == "" {
@@ -366,5 +367,5 @@ func TestHintCatchesUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := format.Position{Epoch: h.Term.Epoch, LSN: lsn}
-	eventually(t, "the hint is persisted", func() bool { return r.Info().Slot.Hint == want })
+	await.Until(t, "the hint is persisted", func() bool { return r.Info().Slot.Hint == want })
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -46,7 +47,7 @@ func TestMarkOutlivesARestart(t *testing.T) {
 	}
 	a := start(t, o)
 	a.confirmed()
-	eventually(t, "the first mark is on disk", func() bool {
+	await.Until(t, "the first mark is on disk", func() bool {
 		m := newWatermarks(time.Now)
 		return m.load(o.Dir, a.pool.Identity().Cluster.String()) == nil && m.highest().Revision > 0
 	})
@@ -54,7 +55,7 @@ func TestMarkOutlivesARestart(t *testing.T) {
 	if _, err := c.store.RotateKeys(t.Context()); err != nil { // etcd goes on
 		t.Fatal(err)
 	}
-	eventually(t, "a heartbeat shows a higher one", func() bool {
+	await.Until(t, "a heartbeat shows a higher one", func() bool {
 		got := requests()
 		return higher(got[len(got)-1].mark, first)
 	})
@@ -72,7 +73,7 @@ func TestMarkOutlivesARestart(t *testing.T) {
 	}
 	o.ID = "" // as the pool is bound
 	a = start(t, o)
-	eventually(t, "it registers again", func() bool { return len(requests()) > len(before) })
+	await.Until(t, "it registers again", func() bool { return len(requests()) > len(before) })
 	if got := requests()[len(before)]; !got.put || got.mark != told {
 		t.Errorf("after a restart it shows %+v, want %+v", got, told)
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio/tcp"
@@ -116,7 +117,7 @@ func (f *fleet) log(log *openapi.Log) *openapi.Log {
 func (f *fleet) replace(log *openapi.Log) openapi.Replica {
 	f.t.Helper()
 	var learner openapi.Replica
-	eventually(f.t, "a learner can be placed", func() bool { // the view may lag behind the registration
+	await.Until(f.t, "a learner can be placed", func() bool { // the view may lag behind the registration
 		r, err := f.api.StartReplacementWithResponse(context.Background(), log.LogID, nil,
 			openapi.StartReplacementRequest{Replica: log.Replicas[0].ReplicaID})
 		if err != nil {
@@ -140,7 +141,7 @@ func (f *fleet) replace(log *openapi.Log) openapi.Replica {
 func (f *fleet) replaced(log *openapi.Log, learner openapi.Replica) {
 	f.t.Helper()
 	var now *openapi.Log
-	eventually(f.t, log.Name+" is replaced and closed", func() bool {
+	await.Until(f.t, log.Name+" is replaced and closed", func() bool {
 		now = f.log(log)
 		return now.SetVersion == log.SetVersion+1 && now.State == openapi.LogClosed
 	})

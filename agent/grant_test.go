@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
 )
@@ -14,7 +15,7 @@ import (
 func (c *cluster) startReplacement(log *openapi.Log, replica string) openapi.Replica {
 	c.t.Helper()
 	var learner openapi.Replica
-	eventually(c.t, "a learner can be placed", func() bool {
+	await.Until(c.t, "a learner can be placed", func() bool {
 		r, err := c.api.StartReplacementWithResponse(c.t.Context(), log.LogID, nil, openapi.StartReplacementRequest{Replica: replica})
 		if err != nil {
 			c.t.Fatal(err)
@@ -32,7 +33,7 @@ func (c *cluster) startReplacement(log *openapi.Log, replica string) openapi.Rep
 func (c *cluster) renewed(o *openapi.OpenedLog, learner string) *openapi.OpenedLog {
 	c.t.Helper()
 	out := *o
-	eventually(c.t, "a renewal brings a grant for the learner", func() bool {
+	await.Until(c.t, "a renewal brings a grant for the learner", func() bool {
 		r, err := c.api.RenewLogWithResponse(c.t.Context(), o.LogID, openapi.WriterRequest{WriterID: o.WriterID, Epoch: o.Epoch, Nonce: o.Nonce})
 		if err != nil || r.JSON200 == nil {
 			c.t.Fatal(err, string(r.Body))

@@ -22,6 +22,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
@@ -291,7 +292,7 @@ type running struct {
 func start(t *testing.T, o Options) *running {
 	t.Helper()
 	var a *Agent
-	eventually(t, "the pool is free", func() bool { // a child of another test has its lock, too, between fork and exec
+	await.Until(t, "the pool is free", func() bool { // a child of another test has its lock, too, between fork and exec
 		var err error
 		if a, err = New(o); err != nil && !errors.Is(err, pmemlog.ErrLocked) {
 			t.Fatal(err)
@@ -350,18 +351,6 @@ func (r *running) wait() error {
 	return r.err
 }
 
-// eventually waits for a condition.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !cond() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %v in vain until %s", patience, what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
-
 func (c *cluster) daemon(id string) *openapi.Daemon {
 	c.t.Helper()
 	r, err := c.api.GetDaemonWithResponse(context.Background(), id)
@@ -374,7 +363,7 @@ func (c *cluster) daemon(id string) *openapi.Daemon {
 func (c *cluster) untilState(id string, want openapi.DaemonState) *openapi.Daemon {
 	c.t.Helper()
 	var d *openapi.Daemon
-	eventually(c.t, id+" is "+string(want), func() bool {
+	await.Until(c.t, id+" is "+string(want), func() bool {
 		d = c.daemon(id)
 		return d != nil && d.State == want
 	})
@@ -391,7 +380,7 @@ func (c *cluster) createLog(name string, replicas int32) *openapi.Log {
 func (c *cluster) createLogOn(name string, replicas int32, media openapi.Media) *openapi.Log {
 	c.t.Helper()
 	var log *openapi.Log
-	eventually(c.t, "a log can be made", func() bool { // the view may lag behind the registration
+	await.Until(c.t, "a log can be made", func() bool { // the view may lag behind the registration
 		r, err := c.api.CreateLogWithResponse(context.Background(), nil, openapi.CreateLogRequest{
 			Name: c.name + name, Replicas: replicas, CapacityBytes: cmp.Or(c.capacity, ringSize),
 			Placement: openapi.PlacementRules{Labels: map[string]string{"test": c.name}, Media: media},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/softcard"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -73,7 +74,7 @@ func TestWriteByRDMA(t *testing.T) {
 		t.Fatal(err)
 	}
 	for id, a := range f.agents {
-		eventually(t, "the lane of "+id+" is closed", func() bool { return metric(a, "lanes") == 0 })
+		await.Until(t, "the lane of "+id+" is closed", func() bool { return metric(a, "lanes") == 0 })
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -63,7 +64,7 @@ func TestIncarnationIsDurableFirst(t *testing.T) {
 		if got != [2]int64{want, want} {
 			t.Errorf("start %d: told incarnation %d while %d was on disk", want, got[0], got[1])
 		}
-		eventually(t, "this start is registered", func() bool { // the view may still have the one before
+		await.Until(t, "this start is registered", func() bool { // the view may still have the one before
 			d := c.daemon(a.ID())
 			return d != nil && d.State == openapi.DaemonUp && d.Incarnation == want
 		})
@@ -107,7 +108,7 @@ func TestEndpointsFailOver(t *testing.T) {
 	c.gate.shut.Store(true) // and back to the first
 	dead.shut.Store(false)
 	before := dead.heartbeats.Load()
-	eventually(t, "heartbeats go to the other endpoint", func() bool { return dead.heartbeats.Load() > before })
+	await.Until(t, "heartbeats go to the other endpoint", func() bool { return dead.heartbeats.Load() > before })
 	c.untilState(a.ID(), openapi.DaemonUp)
 }
 
@@ -191,7 +192,7 @@ func TestDeletedDaemonStops(t *testing.T) {
 	c.untilState(a.ID(), openapi.DaemonUp)
 	c.gate.shut.Store(true)
 	c.untilState(a.ID(), openapi.DaemonDown)
-	eventually(t, "the daemon can be deleted", func() bool {
+	await.Until(t, "the daemon can be deleted", func() bool {
 		r, err := c.api.DeleteDaemonWithResponse(t.Context(), a.ID(), &openapi.DeleteDaemonParams{})
 		if err != nil {
 			t.Fatal(err)
@@ -210,7 +211,7 @@ func TestOtherClusterIsRefused(t *testing.T) {
 	o := c.options("d1")
 	a := start(t, o)
 	c.untilState(a.ID(), openapi.DaemonUp)
-	eventually(t, "the pool is bound", func() bool { return a.pool.Identity().Daemon != "" })
+	await.Until(t, "the pool is bound", func() bool { return a.pool.Identity().Daemon != "" })
 	a.end()
 
 	other, err := newControlPlane(t.Context())
@@ -335,7 +336,7 @@ func TestUnknownReplicaIsQuarantined(t *testing.T) {
 	o := c.options("d1")
 	a := start(t, o)
 	c.untilState(a.ID(), openapi.DaemonUp)
-	eventually(t, "the pool is bound", func() bool { return a.pool.Identity().Daemon != "" })
+	await.Until(t, "the pool is bound", func() bool { return a.pool.Identity().Daemon != "" })
 	cluster := a.pool.Identity().Cluster
 	a.end()
 
@@ -353,7 +354,7 @@ func TestUnknownReplicaIsQuarantined(t *testing.T) {
 
 	a = start(t, o)
 	var d *openapi.Daemon
-	eventually(t, "the replica is quarantined", func() bool {
+	await.Until(t, "the replica is quarantined", func() bool {
 		d = c.daemon(a.ID())
 		return slices.Contains(d.Quarantined, stray.Replica.String())
 	})
@@ -365,7 +366,7 @@ func TestUnknownReplicaIsQuarantined(t *testing.T) {
 		Replicas: []openapi.Endpoint{{ReplicaID: stray.Replica.String()}},
 	}, 0)
 	h.ReadOnly, h.Create = true, false
-	eventually(t, "a reader of it is refused", func() bool { // the answer may still be on its way to the agent
+	await.Until(t, "a reader of it is refused", func() bool { // the answer may still be on its way to the agent
 		conn, _, err := dial(a.Addr(), h, noEvents())
 		if err == nil {
 			_ = conn.Close()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -74,7 +75,7 @@ func TestRecordsThatArriveInALentRing(t *testing.T) {
 		t.Errorf("counted are %d bytes and %d flushes", written, flushes)
 	}
 	want := format.Position{Epoch: 2, LSN: chain.LSN}
-	eventually(t, "the hint is persisted", func() bool { return h.replica.Info().Slot.Hint == want })
+	await.Until(t, "the hint is persisted", func() bool { return h.replica.Info().Slot.Hint == want })
 	if _, err := s.Arrived(8192); !errors.Is(err, rdmaio.ErrRange) {
 		t.Errorf("a claim of more than the ring holds: %v", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
@@ -79,7 +80,7 @@ func (j *journal) count(text string) int {
 func (c *cluster) untilHealth(id string, want openapi.HealthState) *openapi.Daemon {
 	c.t.Helper()
 	var d *openapi.Daemon
-	eventually(c.t, id+" is said to be "+string(want), func() bool {
+	await.Until(c.t, id+" is said to be "+string(want), func() bool {
 		d = c.daemon(id)
 		return d != nil && d.Health.State == want
 	})
@@ -114,7 +115,7 @@ func TestMediumThatHangs(t *testing.T) {
 			}
 			a := start(t, o)
 			c.untilHealth(a.ID(), openapi.HealthOK)
-			eventually(t, "replicas are placed on it", func() bool { return c.places(a.ID()) })
+			await.Until(t, "replicas are placed on it", func() bool { return c.places(a.ID()) })
 			at := &m.writes
 			if what == "syncs" {
 				at = &m.syncs
@@ -128,13 +129,13 @@ func TestMediumThatHangs(t *testing.T) {
 				t.Errorf("%+v; a replica is placed there: %v", d.Health, c.places(a.ID()))
 			}
 			beats := c.gate.heartbeats.Load()
-			eventually(t, "it goes on for a while", func() bool { return c.gate.heartbeats.Load() > beats+1 })
+			await.Until(t, "it goes on for a while", func() bool { return c.gate.heartbeats.Load() > beats+1 })
 			if n := log.count(warning) - before; n != 1 {
 				t.Errorf("it is logged %d times", n)
 			}
 			release()
 			c.untilHealth(a.ID(), openapi.HealthOK)
-			eventually(t, "replicas are placed on it again", func() bool { return c.places(a.ID()) })
+			await.Until(t, "replicas are placed on it again", func() bool { return c.places(a.ID()) })
 		})
 	}
 }

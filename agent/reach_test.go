@@ -8,6 +8,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/openapi"
 )
@@ -33,7 +34,7 @@ func TestAnAddressThatNobodyCanDial(t *testing.T) {
 	}
 	way.Refuse(false) // now another daemon answers there
 	tried := way.Opened()
-	eventually(t, "the address is tried again", func() bool { return way.Opened() > tried })
+	await.Until(t, "the address is tried again", func() bool { return way.Opened() > tried })
 	if d := c.daemon(a.ID()); d.Health.State != openapi.HealthUnreachable {
 		t.Errorf("another daemon answers, and the health is %+v", d.Health)
 	}

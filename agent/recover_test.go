@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -30,7 +31,7 @@ func TestClosedLogIsRecovered(t *testing.T) {
 	learner := f.replace(log)
 	f.replaced(log, learner)
 
-	eventually(t, "success is reported", func() bool { return told.find(true) != nil })
+	await.Until(t, "success is reported", func() bool { return told.find(true) != nil })
 	if res := told.find(true); res.ReplicaID != learner.ReplicaID {
 		t.Errorf("reported %+v, want learner %s", res, learner.ReplicaID)
 	}
@@ -39,7 +40,7 @@ func TestClosedLogIsRecovered(t *testing.T) {
 	}
 	f.outcomes(spare, 1, 0, 0)
 	old := f.agents[log.Replicas[0].DaemonID]
-	eventually(t, "the replaced region is gone", func() bool {
+	await.Until(t, "the replaced region is gone", func() bool {
 		d := f.daemon(old.ID())
 		return len(old.pool.Replicas()) == 0 && d.ReservedBytes == 0 && d.ReplicaCount == 0
 	})
@@ -73,11 +74,11 @@ func TestARecoveryFillsWhatNeverWas(t *testing.T) {
 	}
 	f.start(late.DaemonID)
 	lacks := func() openapi.ReplicaLacks { return f.log(log).Replicas[2].Lacks }
-	eventually(t, "its daemon is up, and it counts for nothing", func() bool { return lacks() == openapi.LacksAll })
+	await.Until(t, "its daemon is up, and it counts for nothing", func() bool { return lacks() == openapi.LacksAll })
 	worker := f.agents[log.Replicas[0].DaemonID]
 	logID, replica := format.ID(uuid.MustParse(log.LogID)), format.ID(uuid.MustParse(log.Replicas[0].ReplicaID))
 	worker.recoveries.asked([]task{{log: logID, replica: replica}})
-	eventually(t, "it is a copy", func() bool { return lacks() == "" && f.log(log).State == openapi.LogClosed })
+	await.Until(t, "it is a copy", func() bool { return lacks() == "" && f.log(log).State == openapi.LogClosed })
 }
 
 // stalled is a medium that takes no writes while it is held.
@@ -104,18 +105,18 @@ func TestRecoveryYieldsToClient(t *testing.T) {
 	spare := f.spare(func(o *Options) {
 		o.wrap = func(m pmemlog.Medium) pmemlog.Medium { return stalled{m, &gate} }
 	})
-	eventually(t, "the spare's pool is bound", func() bool { return spare.pool.Identity().Daemon != "" })
+	await.Until(t, "the spare's pool is bound", func() bool { return spare.pool.Identity().Daemon != "" })
 	gate.Lock() // the learner can't be filled
 	release := sync.OnceFunc(gate.Unlock)
 	t.Cleanup(release)
 	learner := f.replace(log)
-	eventually(t, "an agent has the log open", func() bool {
+	await.Until(t, "an agent has the log open", func() bool {
 		now := f.log(log)
 		return now.State == openapi.LogRecovering && now.Writer.Name == "agent "+spare.ID()
 	})
 	w := f.client(log, replog.Options{ReplaceAfter: -1})
 	f.readsBack(w, "l")
-	eventually(t, "the agent has yielded", func() bool {
+	await.Until(t, "the agent has yielded", func() bool {
 		return ended(spare, recoveryYielded) == 1
 	})
 	release()
@@ -145,7 +146,7 @@ func TestOpenLogIsLeftToItsWriter(t *testing.T) {
 	w := f.client(log, replog.Options{ReplaceAfter: -1})
 	before := w.Grant()
 	learner := f.replace(log)
-	eventually(t, "the learner is in the set", func() bool { return w.Grant().SetVersion == before.SetVersion+1 })
+	await.Until(t, "the learner is in the set", func() bool { return w.Grant().SetVersion == before.SetVersion+1 })
 	if w.Grant().Token == before.Token {
 		t.Error("the writer has the grant that it was opened with")
 	}
@@ -194,7 +195,7 @@ func TestRecoveriesOneAtATime(t *testing.T) {
 	if most.Load() != 1 {
 		t.Errorf("%d logs were open at once", most.Load())
 	}
-	eventually(t, "all are done", func() bool {
+	await.Until(t, "all are done", func() bool {
 		return ended(spare, recoveryDone) == len(logs)
 	})
 	for i, log := range logs {
@@ -216,7 +217,7 @@ func TestRecoveryWaitsForDaemons(t *testing.T) {
 	}
 	f.spare(func(o *Options) { o.RecoverPatience = 2 * time.Second })
 	learner := f.replace(log)
-	eventually(t, "the failure is reported", func() bool { return told.find(false) != nil })
+	await.Until(t, "the failure is reported", func() bool { return told.find(false) != nil })
 	text := told.find(false).Error
 	for _, want := range append([]string{errNoProgress.Error(), log.LogID}, log.Replicas[0].ReplicaID, log.Replicas[1].ReplicaID) {
 		if !strings.Contains(text, want) {
@@ -244,7 +245,7 @@ func TestRecoveryWithoutProgress(t *testing.T) {
 	f.spare(func(o *Options) { o.RecoverPatience = 2 * time.Second })
 	f.gate.onlyWithout("/replicas") // nobody can be promoted
 	learner := f.replace(log)
-	eventually(t, "the failure is reported", func() bool { return told.find(false) != nil })
+	await.Until(t, "the failure is reported", func() bool { return told.find(false) != nil })
 	if text := told.find(false).Error; !strings.Contains(text, errNoProgress.Error()) || !strings.Contains(text, learner.ReplicaID) {
 		t.Errorf("%q does not say what it waits for", text)
 	}
@@ -263,7 +264,7 @@ func TestRecoverBytes(t *testing.T) {
 	told := f.listen()
 	f.spare(func(o *Options) { o.RecoverBytes = ringSize - 1 })
 	f.replace(log)
-	eventually(t, "the failure is reported", func() bool { return told.find(false) != nil })
+	await.Until(t, "the failure is reported", func() bool { return told.find(false) != nil })
 	if text := told.find(false).Error; !strings.Contains(text, "--recover-bytes") || !strings.Contains(text, fmt.Sprint(ringSize)) {
 		t.Errorf("%q does not say which limit is broken", text)
 	}
@@ -302,7 +303,7 @@ func TestAgentLeavesInRecovery(t *testing.T) {
 			learner := f.replace(log)
 			if without {
 				third := f.agents[log.Replicas[2].DaemonID]
-				eventually(t, "the agent has got as far as it can", func() bool {
+				await.Until(t, "the agent has got as far as it can", func() bool {
 					r, err := third.pool.Replica(id(t, log.Replicas[2].ReplicaID))
 					return err == nil && r.Info().Slot.Fenced.Epoch > uint64(log.Epoch)
 				})

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 )
@@ -74,7 +75,7 @@ func TestPoolComesBackWithRoom(t *testing.T) {
 			}
 			full.Store(false)
 			var after *openapi.Daemon
-			eventually(t, "the pool takes writes again", func() bool {
+			await.Until(t, "the pool takes writes again", func() bool {
 				after = c.untilState(o.ID, openapi.DaemonUp)
 				return after.Incarnation > before.Incarnation && after.Health.State != openapi.HealthReadOnly
 			})

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -94,7 +95,7 @@ func (a *Agent) isAsked(ids ...string) {
 func outcome(t *testing.T, a *Agent) openapi.OperatorResult {
 	t.Helper()
 	var results []openapi.OperatorResult
-	eventually(t, "there is a result", func() bool {
+	await.Until(t, "there is a result", func() bool {
 		results = a.results.unreported()
 		return len(results) > 0
 	})
@@ -160,7 +161,7 @@ func TestAskingForAScrubAgain(t *testing.T) {
 	}
 	close(going)
 	first := outcome(t, a)
-	eventually(t, "nothing is under way", func() bool { return !a.scrubs.busy.Load() })
+	await.Until(t, "nothing is under way", func() bool { return !a.scrubs.busy.Load() })
 	a.isAsked("scrub-d1")
 	if n := len(a.scrubs.asked); n != 0 || a.scrubs.busy.Load() || !first.Ok {
 		t.Errorf("%d wait, though this one has come off: %+v", n, first)
@@ -204,7 +205,7 @@ func TestAScrubIsAskedForWhenDue(t *testing.T) {
 	o := c.options("d1")
 	o.ScrubEvery = -1 // not by itself
 	a := start(t, withRegistry(o))
-	eventually(t, "it is asked for, and done", func() bool {
+	await.Until(t, "it is asked for, and done", func() bool {
 		rsp, err := c.api.GetOperatorWithResponse(t.Context(), "scrub-"+o.ID)
 		if err != nil || rsp.JSON200 == nil {
 			return false

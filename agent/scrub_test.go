@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -124,9 +125,9 @@ func TestDamageUnderALiveWriterIsRepaired(t *testing.T) {
 	}
 	for round := range 2 { // it converges, and does so again
 		f.flip(bad, int64(format.RecordSize(len("l record 0")))+format.HeaderSize+3) // in the second record
-		eventually(t, "the damage is found", func() bool { return metric(hit, "scrub_damage_total") > float64(round) })
+		await.Until(t, "the damage is found", func() bool { return metric(hit, "scrub_damage_total") > float64(round) })
 		appended(1) // whatever happens to that replica
-		eventually(t, "the damage is repaired", func() bool {
+		await.Until(t, "the damage is repaired", func() bool {
 			i := f.replica(bad).Info()
 			return i.Damage == nil && metric(hit, "fences_total") > others[bad.DaemonID]+float64(round)
 		})
@@ -170,7 +171,7 @@ func TestDamageOfAClosedLogIsReportedUntilItIsRepaired(t *testing.T) {
 		}
 		return &openapi.ReplicaSummary{}
 	}
-	eventually(t, "the control plane knows of the damage", func() bool { return reported().Damage != "" })
+	await.Until(t, "the control plane knows of the damage", func() bool { return reported().Damage != "" })
 	if r := reported(); !r.Suspect || r.DamageLSN != lsn || r.Damage != format.ErrCRC.Error() {
 		t.Errorf("reported %+v, want damage at LSN %d: %v", r, lsn, format.ErrCRC)
 	}
@@ -184,7 +185,7 @@ func TestDamageOfAClosedLogIsReportedUntilItIsRepaired(t *testing.T) {
 	if err := errors.Join(w.Settle(ctx), w.Close()); err != nil { // an open needs two of three, and may end before the third is filled
 		t.Fatal(err)
 	}
-	eventually(t, "the report goes away", func() bool { return !reported().Suspect && reported().Damage == "" })
+	await.Until(t, "the report goes away", func() bool { return !reported().Suspect && reported().Damage == "" })
 	f.whole(bad, records)
 	if a := f.alarm(openapi.AlarmReplicaSuspect, bad.DaemonID); a != "" {
 		t.Errorf("alarm %q", a)
@@ -212,7 +213,7 @@ func TestScrubHealsThePool(t *testing.T) {
 	f := newFleet(t)
 	f.scrubbing("d1")
 	a := f.agents[f.name+"d1"]
-	eventually(t, "the start is confirmed, which writes the superblocks", func() bool {
+	await.Until(t, "the start is confirmed, which writes the superblocks", func() bool {
 		return a.pool.Identity().Confirmed == a.Incarnation() && metric(a, "scrub_runs_total") > 0
 	})
 	file, err := os.OpenFile(pathOf(f.opts[a.ID()]), os.O_RDWR, 0)
@@ -223,9 +224,9 @@ func TestScrubHealsThePool(t *testing.T) {
 	if _, err := file.WriteAt([]byte("damage"), 100); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it is healed", func() bool { return metric(a, "scrub_healed_total") == 1 })
+	await.Until(t, "it is healed", func() bool { return metric(a, "scrub_healed_total") == 1 })
 	runs := metric(a, "scrub_runs_total")
-	eventually(t, "another scrub has ended", func() bool { return metric(a, "scrub_runs_total") > runs+1 })
+	await.Until(t, "another scrub has ended", func() bool { return metric(a, "scrub_runs_total") > runs+1 })
 	if n := metric(a, "scrub_healed_total"); n != 1 || metric(a, "scrub_read_bytes_total") == 0 {
 		t.Errorf("healed %v times", n)
 	}
@@ -262,7 +263,7 @@ func TestDamageReportIsBounded(t *testing.T) {
 	o := c.options("d1")
 	o.ScrubEvery = -1
 	a := start(t, withRegistry(o))
-	eventually(t, "the pool is bound", func() bool { return !a.pool.Identity().Cluster.IsZero() })
+	await.Until(t, "the pool is bound", func() bool { return !a.pool.Identity().Cluster.IsZero() })
 	self := a.pool.Identity()
 	file, err := os.OpenFile(o.poolPath(), os.O_RDWR, 0)
 	if err != nil {

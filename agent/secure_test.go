@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -308,7 +309,7 @@ func TestExpiryIsForTheFirstFence(t *testing.T) {
 	c.untilState(a.ID(), openapi.DaemonUp)
 	used, unused := c.open(c.createLog("used", 1)), c.open(c.createLog("unused", 1))
 	write(t, a.Addr(), hello(t, used, 0), nil).commit("one")
-	eventually(t, "the keys are kept", func() bool { return a.trust.keptVersion() > 0 })
+	await.Until(t, "the keys are kept", func() bool { return a.trust.keptVersion() > 0 })
 
 	c.cutOff(a)
 	a.trust.mu.Lock()
@@ -328,7 +329,7 @@ func TestExpiryIsForTheFirstFence(t *testing.T) {
 func (c *cluster) cutOff(a *running) {
 	c.t.Helper()
 	c.gate.shut.Store(true)
-	eventually(c.t, "a heartbeat has failed", func() bool {
+	await.Until(c.t, "a heartbeat has failed", func() bool {
 		var m dto.Metric
 		return a.metrics.renewalFailures.Write(&m) == nil && m.GetCounter().GetValue() > 0
 	})
@@ -338,7 +339,7 @@ func (c *cluster) cutOff(a *running) {
 // cluster's keys, so the new keys get a higher version, which makes the agent ignore these answers.
 func (r *running) believe(ring grant.Ring) {
 	r.t.Helper()
-	eventually(r.t, "the cluster's keys are stored", func() bool { return r.trust.keptVersion() != 0 })
+	await.Until(r.t, "the cluster's keys are stored", func() bool { return r.trust.keptVersion() != 0 })
 	r.trust.mu.Lock()
 	defer r.trust.mu.Unlock()
 	r.trust.ring, r.trust.heard = ring, r.trust.kept+1
@@ -402,7 +403,7 @@ func TestKeysRotate(t *testing.T) {
 	if err != nil || r.JSON200 == nil {
 		t.Fatal(err, string(r.Body))
 	}
-	eventually(t, "the new key signs", func() bool {
+	await.Until(t, "the new key signs", func() bool {
 		now := c.keys()
 		return len(now.Items) == 2 && now.Items[1].State == openapi.KeySigning && now.Items[0].State == openapi.KeyVerifying
 	})
@@ -415,7 +416,7 @@ func TestKeysRotate(t *testing.T) {
 	if err != nil || retired.JSON200 == nil {
 		t.Fatal(err, string(retired.Body))
 	}
-	eventually(t, "the agent knows the old key as a retired one", func() bool {
+	await.Until(t, "the agent knows the old key as a retired one", func() bool {
 		_, ring := a.trust.snapshot()
 		return ring.Retired[id] != nil && ring.Keys[id] == nil
 	})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -34,7 +35,7 @@ func TestOutageStopsNoWriter(t *testing.T) {
 	w := write(t, a.Addr(), hello(t, opened, 0), nil)
 	w.commit("one")
 	next := hello(t, c.open(log), 0) // another writer's grant, not used before the control plane goes away
-	eventually(t, "the grant keys are on disk", func() bool {
+	await.Until(t, "the grant keys are on disk", func() bool {
 		_, ring, err := loadKeys(o.Dir, opened.ClusterID)
 		return err == nil && len(ring.Keys) > 0
 	})
@@ -60,7 +61,7 @@ func TestOutageStopsNoWriter(t *testing.T) {
 		t.Errorf("the gate let a registration through: incarnation %d", d.Incarnation)
 	}
 	c.gate.shut.Store(false)
-	eventually(t, "the new incarnation is registered", func() bool { return c.daemon(a.ID()).Incarnation == 2 })
+	await.Until(t, "the new incarnation is registered", func() bool { return c.daemon(a.ID()).Incarnation == 2 })
 }
 
 // A daemon that is killed has lost nothing that it acknowledged when it comes
@@ -117,7 +118,7 @@ func TestKilledDaemonKeepsWhatItAcknowledged(t *testing.T) {
 		}
 		kill(cmd)
 		cmd, addr = run()
-		eventually(t, "the next incarnation is registered", func() bool { return c.daemon(c.name+"d1").Incarnation == int64(life+2) })
+		await.Until(t, "the next incarnation is registered", func() bool { return c.daemon(c.name+"d1").Incarnation == int64(life+2) })
 	}
 	w := write(t, addr, hello(t, c.open(log), 0), nil)
 	if got := w.payloads(); !slices.Equal(got, want) {
@@ -142,7 +143,7 @@ func TestRemovedLogFreesSpace(t *testing.T) {
 	if got := a.free(); got != empty-ringSize-format.RingOffset {
 		t.Errorf("free are %d bytes, want %d less a replica", got, empty)
 	}
-	eventually(t, "the control plane has heard of the replica", func() bool { return c.daemon(a.ID()).ReplicaCount == 1 })
+	await.Until(t, "the control plane has heard of the replica", func() bool { return c.daemon(a.ID()).ReplicaCount == 1 })
 
 	r, err := c.api.CloseLogWithResponse(t.Context(), log.LogID, openapi.WriterRequest{WriterID: opened.WriterID, Epoch: opened.Epoch, Nonce: opened.Nonce})
 	if err != nil || openapi.Check(r) != nil {
@@ -152,7 +153,7 @@ func TestRemovedLogFreesSpace(t *testing.T) {
 	if err != nil || openapi.Check(d) != nil {
 		t.Fatal(err, openapi.Check(d))
 	}
-	eventually(t, "the space is free again", func() bool {
+	await.Until(t, "the space is free again", func() bool {
 		d := c.daemon(a.ID())
 		return d.FreeBytes == empty && d.ReservedBytes == 0 && d.ReplicaCount == 0
 	})
@@ -337,7 +338,7 @@ func TestFenceEndsOlderSessions(t *testing.T) {
 	if err := older.until(older.chain.LSN + 1); !errors.Is(err, rdmaio.ErrSessionEnded) {
 		t.Errorf("the older writer got %v", err)
 	}
-	eventually(t, "one session is left", func() bool { return a.metrics.sessions.Load() == 1 })
+	await.Until(t, "one session is left", func() bool { return a.metrics.sessions.Load() == 1 })
 	newer.commit("three")
 	if got := newer.payloads(); !slices.Equal(got, []string{"one", "three"}) {
 		t.Errorf("the log holds %q", got)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gravenio/graven/grant"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -71,7 +72,7 @@ func (d *desk) asks(change func(*openapi.StoreTasks)) {
 func (d *desk) until(t *testing.T, what string, is func(*openapi.ReportStoreRequest) bool) openapi.ReportStoreRequest {
 	t.Helper()
 	var last openapi.ReportStoreRequest
-	eventually(t, "a report has "+what, func() bool {
+	await.Until(t, "a report has "+what, func() bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		last = d.last
@@ -255,7 +256,7 @@ func TestOldServerKnowsNoStores(t *testing.T) {
 	desk.old = true
 	withDisk(t, &o)
 	a := start(t, o)
-	eventually(t, "a report is refused", func() bool { desk.mu.Lock(); defer desk.mu.Unlock(); return desk.reports > 0 })
+	await.Until(t, "a report is refused", func() bool { desk.mu.Lock(); defer desk.mu.Unlock(); return desk.reports > 0 })
 	c.untilState(a.ID(), openapi.DaemonUp)
 	desk.mu.Lock()
 	desk.old = false

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -71,13 +72,13 @@ func TestLogForTheStoreDisk(t *testing.T) {
 			}
 		}
 	}()
-	eventually(t, "the agent waits for a replica that is catching up", func() bool {
+	await.Until(t, "the agent waits for a replica that is catching up", func() bool {
 		part := partOf(w, log)
 		part.End += 20 << 10
 		_, err := a.logPart(ctx, part)
 		return err == nil
 	})
-	eventually(t, "the record is gone", func() bool { return read(got, first, 0) != nil })
+	await.Until(t, "the record is gone", func() bool { return read(got, first, 0) != nil })
 	stop()
 	<-ended
 

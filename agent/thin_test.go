@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
@@ -33,7 +34,7 @@ func (c *cluster) closeLog(a *running, w *writer, o *openapi.OpenedLog) {
 	if err != nil || openapi.Check(r) != nil {
 		c.t.Fatal(err, openapi.Check(r))
 	}
-	eventually(c.t, "the log has no writer", func() bool {
+	await.Until(c.t, "the log has no writer", func() bool {
 		open, err := thinner{a.Agent}.hasWriter(c.t.Context(), w.hello.Log)
 		return err == nil && !open
 	})
@@ -44,7 +45,7 @@ func (r *running) hangUp(w *writer) {
 	r.t.Helper()
 	before := r.metrics.sessions.Load()
 	_ = w.Close()
-	eventually(r.t, "the session has ended", func() bool { return r.metrics.sessions.Load() < before })
+	await.Until(r.t, "the session has ended", func() bool { return r.metrics.sessions.Load() < before })
 }
 
 // A thin pool holds more logs than fit into it. A log that has a writer keeps its space, even
@@ -78,7 +79,7 @@ func TestThinPoolThatIsFull(t *testing.T) {
 		t.Fatalf("a third open log: %v", err)
 	}
 	_ = conn.Close()
-	eventually(t, "the refused session has ended", func() bool { return a.metrics.sessions.Load() == 1 })
+	await.Until(t, "the refused session has ended", func() bool { return a.metrics.sessions.Load() == 1 })
 	second.commit("more")
 
 	c.closeLog(a, write(t, a.Addr(), hello(t, opened, 0), nil), opened)
@@ -113,7 +114,7 @@ func TestThinPoolFreesAClosedLog(t *testing.T) {
 		t.Errorf("with an open log the pool takes %d bytes", used)
 	}
 	c.closeLog(a, w, opened)
-	eventually(t, "the ring is a hole", func() bool { return a.pool.Usage().Used < ringSize/2 })
+	await.Until(t, "the ring is a hole", func() bool { return a.pool.Usage().Used < ringSize/2 })
 }
 
 // A pool stays thin without the option, and the store disk leaves room for its size, not for

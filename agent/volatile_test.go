@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
@@ -45,7 +46,7 @@ func TestPoolInMemoryIsVolatile(t *testing.T) {
 				t.Errorf("media %s, %+v", d.Media, d.Health)
 			}
 			lasting := start(t, c.options("d2")) // a cluster that has only volatile media uses them
-			eventually(t, "replicas are placed on the disk", func() bool { return c.places(lasting.ID()) })
+			await.Until(t, "replicas are placed on the disk", func() bool { return c.places(lasting.ID()) })
 			if c.places(a.ID()) {
 				t.Error("a log gets a replica there unasked")
 			}

@@ -1,6 +1,10 @@
 package replog
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/gravenio/graven/internal/test/await"
+)
 
 // Each append is reported once: also those from while the control plane was away, and those since the last renewal.
 func TestActivityIsReported(t *testing.T) {
@@ -19,9 +23,9 @@ func TestActivityIsReported(t *testing.T) {
 	c.set(func(c *cluster) { c.deaf = true })
 	appendRecords(t, w, 0, 10)
 	renews := c.get(func(c *cluster) int { return c.renews })
-	eventually(t, "renewals in vain", func() bool { return c.get(func(c *cluster) int { return c.renews }) > renews+1 })
+	await.Until(t, "renewals in vain", func() bool { return c.get(func(c *cluster) int { return c.renews }) > renews+1 })
 	c.set(func(c *cluster) { c.deaf = false })
-	eventually(t, "a report", func() bool { return sum().Appends > 0 })
+	await.Until(t, "a report", func() bool { return sum().Appends > 0 })
 	appendRecords(t, w, 10, 15)
 	bytes := w.Commit() - begun
 	if err := w.Close(); err != nil {

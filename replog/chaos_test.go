@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -66,7 +67,7 @@ func TestEverythingAtOnce(t *testing.T) {
 			current.Store(c.open(OpenRequest{Takeover: true}))
 		}
 		before := acked.Load()
-		eventually(t, fmt.Sprintf("progress after step %d: %s", step, current.Load().Waiting()), func() bool {
+		await.Until(t, fmt.Sprintf("progress after step %d: %s", step, current.Load().Waiting()), func() bool {
 			return acked.Load() >= before+10 || t.Failed()
 		})
 	}
@@ -116,7 +117,7 @@ func TestReplicaOfAnotherSize(t *testing.T) {
 	}
 	w := c.open(OpenRequest{})
 	appendRecords(t, w, 0, 5)
-	eventually(t, "a reason", func() bool {
+	await.Until(t, "a reason", func() bool {
 		r := w.Status()[2].Reason
 		return r != nil && strings.Contains(r.Error(), "capacity is 4096 bytes, the log's 65536")
 	})

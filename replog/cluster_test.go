@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
@@ -382,25 +383,13 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-// eventually polls for a condition that no event announces.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(time.Minute); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited a minute for: %s", what)
-		}
-	}
-}
-
 // awaitRenewals waits until the writer has renewed its lease n more times. The writer looks at
 // its replicas' health after each renewal.
 func (c *cluster) awaitRenewals(n int) {
 	c.t.Helper()
 	renews := func(c *cluster) int { return c.renews }
 	before := c.get(renews)
-	eventually(c.t, "the lease is renewed", func() bool { return c.get(renews) >= before+n })
+	await.Until(c.t, "the lease is renewed", func() bool { return c.get(renews) >= before+n })
 }
 
 // payload returns the payload of a numbered record; sizes vary.
@@ -437,7 +426,7 @@ func wantRecords(t *testing.T, w *Writer, from, to int) {
 // settle waits until all replicas count.
 func settle(t *testing.T, w *Writer) {
 	t.Helper()
-	eventually(t, "all replicas take part", func() bool {
+	await.Until(t, "all replicas take part", func() bool {
 		if err := w.Settle(testContext(t)); err != nil {
 			t.Fatal(err)
 		}

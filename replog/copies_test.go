@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
@@ -16,7 +17,7 @@ func (c *cluster) says(w *Writer, replicas ...int) {
 	for _, i := range replicas {
 		want = append(want, c.log.Replicas[i].ID)
 	}
-	eventually(c.t, "the writer's word on its copies", func() bool {
+	await.Until(c.t, "the writer's word on its copies", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return slices.Equal(c.copies, want)
@@ -98,7 +99,7 @@ func TestAReplicaThatIsFilledIsNotBehindAtOnce(t *testing.T) {
 	says(3)
 	c.daemons[2].stop()
 	appendRecords(t, w, 3, 6)
-	eventually(t, "the replica is away", func() bool { return w.Status()[2].Stage == "away" })
+	await.Until(t, "the replica is away", func() bool { return w.Status()[2].Stage == "away" })
 	says(3)
 	says(2)
 }

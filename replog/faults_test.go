@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -25,7 +26,7 @@ func TestOneDaemonDies(t *testing.T) {
 			appendRecords(t, w, 0, 20)
 			c.daemons[2].stop()
 			appendRecords(t, w, 20, 40)
-			eventually(t, "r2 is away", func() bool { return w.Status()[2].Stage == "away" })
+			await.Until(t, "r2 is away", func() bool { return w.Status()[2].Stage == "away" })
 			if s := w.Status()[2]; s.Counts || s.Reason == nil {
 				t.Fatalf("%+v", s)
 			}
@@ -109,7 +110,7 @@ func TestQuorumLost(t *testing.T) {
 	if err := ticket.Wait(ctx); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "outcome unknown") {
 		t.Fatalf("an append that was given up: %v", err)
 	}
-	eventually(t, "the writer knows what is wrong", func() bool {
+	await.Until(t, "the writer knows what is wrong", func() bool {
 		s := w.Waiting()
 		return strings.Contains(s, c.log.Replicas[1].ID.String()) && strings.Contains(s, c.log.Replicas[2].ID.String()) &&
 			strings.Count(s, "refused") == 2
@@ -156,7 +157,7 @@ func TestCloseRaces(t *testing.T) {
 				}
 			})
 		}
-		eventually(t, "some appends", func() bool { return w.Commit() > 20<<10 })
+		await.Until(t, "some appends", func() bool { return w.Commit() > 20<<10 })
 		if err := w.Close(); err != nil {
 			t.Error(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
@@ -63,7 +64,7 @@ func TestFollower(t *testing.T) {
 	if err := w.Settle(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the replicas are trimmed", func() bool {
+	await.Until(t, "the replicas are trimmed", func() bool {
 		probe := *f
 		_, err := probe.Next(t.Context(), c.view(), c.options(), func(format.Header, []byte) error { return nil })
 		return errors.Is(err, ErrTrimmed)

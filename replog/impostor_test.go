@@ -3,6 +3,8 @@ package replog
 import (
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // TestAnotherDaemonAtTheAddress: a daemon's address can be given to another process. Its answers
@@ -17,7 +19,7 @@ func TestAnotherDaemonAtTheAddress(t *testing.T) {
 
 	w := c.open(OpenRequest{})
 	appendRecords(t, w, 0, 3)
-	eventually(t, "the writer names the daemon that answered", func() bool {
+	await.Until(t, "the writer names the daemon that answered", func() bool {
 		for _, s := range w.Status() {
 			if s.Reason != nil && strings.Contains(s.Reason.Error(), "daemon d3 answers there, not d2") {
 				return true

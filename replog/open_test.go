@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -29,7 +30,7 @@ func (c *cluster) openInVain(control Control, o Options, stuck func() bool) erro
 		}
 		ended <- err
 	}()
-	eventually(c.t, "the open is stuck", func() bool { return stuck() || len(ended) > 0 })
+	await.Until(c.t, "the open is stuck", func() bool { return stuck() || len(ended) > 0 })
 	if len(ended) == 0 {
 		c.awaitRenewals(4) // the writer acts on what it has heard
 	}
@@ -204,12 +205,12 @@ func TestNothingMoreToRecord(t *testing.T) {
 	c := newCluster(t, setup{})
 	c.daemons[2].stop()
 	w := c.open(OpenRequest{})
-	eventually(t, "two replicas are recorded", func() bool {
+	await.Until(t, "two replicas are recorded", func() bool {
 		v := c.view()
 		return v.Replicas[0].State == core.Present && v.Replicas[1].State == core.Present && len(w.record) == 0
 	})
 	w.record <- struct{}{}
-	eventually(t, "the recorder has woken", func() bool { return len(w.record) == 0 })
+	await.Until(t, "the recorder has woken", func() bool { return len(w.record) == 0 })
 	c.daemons[2].start()
 	settle(t, w)
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -98,7 +99,7 @@ func TestReadProvenOfATrimmedLog(t *testing.T) {
 	if err := w.Trim(w.Commit()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "all have trimmed", func() bool {
+	await.Until(t, "all have trimmed", func() bool {
 		for _, s := range w.Status() {
 			if s.Trimmed != w.Commit() {
 				return false
@@ -163,7 +164,7 @@ func TestVerifyCleanAndLive(t *testing.T) {
 	if !rep.Agree || rep.Live || !rep.Recovered {
 		t.Fatalf("taken over: %+v", rep)
 	}
-	eventually(t, "the writer is fenced", func() bool { return errors.Is(w.Err(), ErrFenced) })
+	await.Until(t, "the writer is fenced", func() bool { return errors.Is(w.Err(), ErrFenced) })
 }
 
 // TestVerifyYieldsToAWriter: Verify keeps no writer out of the log, even while its recovery

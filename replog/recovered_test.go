@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -41,7 +42,7 @@ func TestRecoveryIsTold(t *testing.T) {
 	c.daemons[2].start()
 	w = c.open(OpenRequest{Takeover: true})
 	settle(t, w)
-	eventually(t, "the recovery is told", func() bool { return len(c.told()) > 0 })
+	await.Until(t, "the recovery is told", func() bool { return len(c.told()) > 0 })
 	got := c.told()[0]
 	if got.T != end || len(got.Repaired) != 1 || len(got.Away) != 0 {
 		t.Fatalf("told of %+v, want the end at %d", got, end)
@@ -101,7 +102,7 @@ func TestRecoveryWaitsForNobody(t *testing.T) {
 	c.set(func(c *cluster) { c.recoveryErr, c.recoveryHit = errors.New("the answer was lost"), true })
 	w = c.open(OpenRequest{Takeover: true})
 	appendRecords(t, w, 20, 30)
-	eventually(t, "it is told again", func() bool { return len(c.told()) > 2 })
+	await.Until(t, "it is told again", func() bool { return len(c.told()) > 2 })
 	c.set(func(c *cluster) { c.recoveryErr = nil })
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
@@ -123,7 +124,7 @@ func TestRecoveryIsToldAtTheClose(t *testing.T) {
 	c.set(func(c *cluster) { c.hangs = 1 })
 	w = c.open(OpenRequest{Takeover: true})
 	settle(t, w)
-	eventually(t, "it is being told", func() bool { return c.get(func(c *cluster) int { return c.hangs }) == 0 })
+	await.Until(t, "it is being told", func() bool { return c.get(func(c *cluster) int { return c.hangs }) == 0 })
 	for range 2 {
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
@@ -167,7 +168,7 @@ func TestRecoveryOfAnotherWriter(t *testing.T) {
 	first := c.open(OpenRequest{Takeover: true})
 	settle(t, first)
 	c.set(func(c *cluster) { c.state.term = format.Term{Epoch: 99, Nonce: 99} })
-	eventually(t, "it is superseded", func() bool { return first.Err() != nil })
+	await.Until(t, "it is superseded", func() bool { return first.Err() != nil })
 	c.set(func(c *cluster) { c.recoveryErr = nil })
 	if err := first.Close(); err != nil {
 		t.Error(err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -56,7 +57,7 @@ func appending(t *testing.T, w *Writer, from, depth int) (stop func() int) {
 
 func awaitReplaced(t *testing.T, w *Writer, learner format.ID) {
 	t.Helper()
-	eventually(t, "the learner is in the set", func() bool {
+	await.Until(t, "the learner is in the set", func() bool {
 		for _, s := range w.Status() {
 			if s.ID == learner && s.State == core.Present && s.Counts {
 				return true
@@ -115,19 +116,19 @@ func TestReplaceOutcomeUnknown(t *testing.T) {
 			appendRecords(t, w, 0, 20)
 			c.set(func(c *cluster) { c.lose = 1 << 30; c.refuse = !applied })
 			learner := c.replace(c.log.Replicas[2].ID, 3)
-			eventually(t, "the learner is known", func() bool {
+			await.Until(t, "the learner is known", func() bool {
 				_, ok := w.Replacing()
 				return ok
 			})
 			c.set(func(c *cluster) { c.deaf = true })
-			eventually(t, "the change is joint", func() bool {
+			await.Until(t, "the change is joint", func() bool {
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				return w.core.Joint() || w.core.SetVersion() == 2 // or a renewal was quicker
 			})
 			appendRecords(t, w, 20, 40)
 			if applied {
-				eventually(t, "the set is changed", func() bool { return c.get(func(c *cluster) int { return int(c.state.version) }) == 2 })
+				await.Until(t, "the set is changed", func() bool { return c.get(func(c *cluster) int { return int(c.state.version) }) == 2 })
 			}
 			appendRecords(t, w, 40, 60)
 			c.set(func(c *cluster) { c.lose, c.refuse, c.deaf = 0, false, false })
@@ -145,7 +146,7 @@ func TestReplaceAbandoned(t *testing.T) {
 	appendRecords(t, w, 0, 10)
 	c.set(func(c *cluster) { c.refuse = true })
 	c.replace(c.log.Replicas[0].ID, 3)
-	eventually(t, "the change is joint", func() bool {
+	await.Until(t, "the change is joint", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.core.Joint()
@@ -169,7 +170,7 @@ func TestReplaceGoesOnWithTheNextWriter(t *testing.T) {
 	appendRecords(t, w, 0, 30)
 	c.daemons[3].stop()
 	learner := c.replace(c.log.Replicas[1].ID, 3)
-	eventually(t, "the learner is tried", func() bool {
+	await.Until(t, "the learner is tried", func() bool {
 		_, ok := w.Replacing()
 		return ok
 	})
@@ -204,7 +205,7 @@ func TestAsksForReplacement(t *testing.T) {
 		t.Fatalf("asked %d times for a replacement of what is well", n)
 	}
 	c.daemons[1].stop()
-	eventually(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
+	await.Until(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.asked[0] != c.log.Replicas[1].ID {
@@ -219,7 +220,7 @@ func TestAsksForReplacementOfWhatWasNeverFilled(t *testing.T) {
 	c.daemons[2].stop()
 	w := c.open(OpenRequest{}, func(o *Options) { o.ReplaceAfter = 30 * time.Millisecond })
 	appendRecords(t, w, 0, 3)
-	eventually(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
+	await.Until(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.asked[0] != c.log.Replicas[2].ID {
@@ -258,7 +259,7 @@ func TestGivesUpALearnerThatIsAway(t *testing.T) {
 	appendRecords(t, w, 0, 3)
 	c.daemons[3].stop()
 	first := c.replace(c.log.Replicas[1].ID, 3)
-	eventually(t, "the learner is given up", func() bool {
+	await.Until(t, "the learner is given up", func() bool {
 		return c.get(func(c *cluster) int { return len(c.given) }) > 0
 	})
 	if c.given[0] != first {
@@ -290,7 +291,7 @@ func TestQuorumTimeout(t *testing.T) {
 		t.Errorf("the next append: %v", err)
 	}
 	c.daemons[0].start()
-	eventually(t, "appends go on", func() bool {
+	await.Until(t, "appends go on", func() bool {
 		_, err := w.Append(testContext(t), format.Record{Payload: payload(11)})
 		return err == nil
 	})
@@ -308,7 +309,7 @@ func TestAwaitQuorum(t *testing.T) {
 	}
 	c.daemons[0].stop()
 	c.daemons[1].stop()
-	eventually(t, "it waits", func() bool {
+	await.Until(t, "it waits", func() bool {
 		ctx, cancel := context.WithTimeout(testContext(t), time.Millisecond)
 		defer cancel()
 		return w.AwaitQuorum(ctx) != nil
@@ -319,7 +320,7 @@ func TestAwaitQuorum(t *testing.T) {
 	}
 	c.daemons[0].stop()
 	ended := make(chan error, 1)
-	eventually(t, "it waits again", func() bool {
+	await.Until(t, "it waits again", func() bool {
 		ctx, cancel := context.WithTimeout(testContext(t), time.Millisecond)
 		defer cancel()
 		return w.AwaitQuorum(ctx) != nil
@@ -373,9 +374,9 @@ func TestAwaitQuorumWhileOneHangs(t *testing.T) {
 	}))
 	settle(t, w)
 	c.daemons[2].stop()
-	eventually(t, "the third replica is away", func() bool { return w.Status()[2].Stage == "away" })
+	await.Until(t, "the third replica is away", func() bool { return w.Status()[2].Stage == "away" })
 	hangs.Store(true)
-	eventually(t, "it waits for the one that hangs", func() bool {
+	await.Until(t, "it waits for the one that hangs", func() bool {
 		ctx, cancel := context.WithTimeout(testContext(t), time.Millisecond)
 		defer cancel()
 		return w.AwaitQuorum(ctx) != nil
@@ -446,7 +447,7 @@ func TestAwaitQuorumWithOneReplica(t *testing.T) {
 		}
 	})
 	appendRecords(t, next, 0, 1)
-	eventually(t, "the old writer waits", func() bool {
+	await.Until(t, "the old writer waits", func() bool {
 		ctx, cancel := context.WithTimeout(testContext(t), time.Millisecond)
 		defer cancel()
 		return w.AwaitQuorum(ctx) != nil
@@ -468,7 +469,7 @@ func TestAwaitQuorumUnheard(t *testing.T) {
 	}
 	c.set(func(c *cluster) { c.proxies, c.deaf = nil, true }) // the next writer reaches the daemons
 	appendRecords(t, c.open(OpenRequest{Takeover: true}), 0, 1)
-	eventually(t, "the old writer waits", func() bool {
+	await.Until(t, "the old writer waits", func() bool {
 		ctx, cancel := context.WithTimeout(testContext(t), time.Millisecond)
 		defer cancel()
 		return w.AwaitQuorum(ctx) != nil
@@ -540,7 +541,7 @@ func TestAcceptLoss(t *testing.T) {
 	o.AcceptLoss = func(context.Context, core.Loss) bool { return true }
 	go func() { // what the control plane does when it is asked
 		for i := range 2 {
-			eventually(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
+			await.Until(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
 			c.mu.Lock()
 			id := c.asked[0]
 			c.mu.Unlock()
@@ -610,7 +611,7 @@ func TestTheChosenIsNotReplaced(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	go func() {
-		eventually(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
+		await.Until(t, "a replacement is asked for", func() bool { return c.get(func(c *cluster) int { return len(c.asked) }) > 0 })
 		cancel()
 	}()
 	if _, err := Open(ctx, c, OpenRequest{Log: "vm-1"}, o); err == nil {

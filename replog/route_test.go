@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 )
@@ -133,7 +134,7 @@ func TestLanesAreLost(t *testing.T) {
 	for _, p := range c.proxies {
 		p.Cut()
 	}
-	eventually(t, "an append fails for want of lanes", func() bool {
+	await.Until(t, "an append fails for want of lanes", func() bool {
 		_, err := w.Append(testContext(t), format.Record{Payload: payload(0)})
 		return errors.Is(err, rdmaio.ErrLane)
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -134,7 +135,7 @@ func TestPausesGrow(t *testing.T) {
 	begun := time.Now()
 	w := c.open(OpenRequest{}, c.wrapped(c.daemons[2].address(), func(s rdmaio.Session) rdmaio.Session { return unsealable{s, &tries} }),
 		func(o *Options) { o.RetryFirst, o.RetryMax = time.Millisecond, time.Hour })
-	eventually(t, "ten tries", func() bool { return tries.Load() >= 10 })
+	await.Until(t, "ten tries", func() bool { return tries.Load() >= 10 })
 	// 1, 2, 4 .. 256 ms, less the random 30 %.
 	if took := time.Since(begun); took < 350*time.Millisecond {
 		t.Fatalf("ten tries in %v", took)
@@ -183,7 +184,7 @@ func TestMovedWhileAway(t *testing.T) {
 	w := c.open(OpenRequest{}, func(o *Options) { o.RetryFirst, o.RetryMax = time.Hour, time.Hour })
 	settle(t, w)
 	c.daemons[0].stop()
-	eventually(t, "r0 is away", func() bool { return w.Status()[0].Stage == "away" })
+	await.Until(t, "r0 is away", func() bool { return w.Status()[0].Stage == "away" })
 	c.daemons[0].start()
 	settle(t, w)
 	if s := w.Status()[0]; !s.Counts || s.State != core.Present {

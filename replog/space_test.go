@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog/core"
@@ -229,7 +230,7 @@ func TestCloseWithWaiters(t *testing.T) {
 			got <- err
 		}()
 	}
-	eventually(t, "a full ring", func() bool { return w.Free() == 0 })
+	await.Until(t, "a full ring", func() bool { return w.Free() == 0 })
 	settled := make(chan error)
 	go func() { settled <- w.Settle(testContext(t)) }()
 	var closed sync.WaitGroup

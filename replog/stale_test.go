@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog/core"
 )
@@ -63,7 +64,7 @@ func TestOldRenewalDoesNotEndJoint(t *testing.T) {
 	c.replace(c.log.Replicas[2].ID, 3)
 	<-d.applied
 	renewed := c.get(func(c *cluster) int { return c.renews })
-	eventually(t, "old renewals come", func() bool { return c.get(func(c *cluster) int { return c.renews }) > renewed+2 })
+	await.Until(t, "old renewals come", func() bool { return c.get(func(c *cluster) int { return c.renews }) > renewed+2 })
 	c.daemons[1].stop()
 	c.daemons[3].stop()
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
@@ -94,11 +95,11 @@ func TestLearnerThatComesAndGoes(t *testing.T) {
 	known := func(want bool) func() bool {
 		return func() bool { _, ok := w.Replacing(); return ok == want }
 	}
-	eventually(t, "the learner is known", known(true))
+	await.Until(t, "the learner is known", known(true))
 	b.stale.Store(true)
-	eventually(t, "the learner is gone", known(false))
+	await.Until(t, "the learner is gone", known(false))
 	b.stale.Store(false)
-	eventually(t, "the learner is back", known(true))
+	await.Until(t, "the learner is back", known(true))
 	c.daemons[3].start()
 	awaitReplaced(t, w, learner)
 	wantRecords(t, w, 0, 3)
@@ -117,7 +118,7 @@ func TestOneLearnerAfterTheOther(t *testing.T) {
 			c.daemons[3].stop()
 		}
 		first := c.replace(c.log.Replicas[1].ID, 3)
-		eventually(t, "the first one is filled, or tried", func() bool {
+		await.Until(t, "the first one is filled, or tried", func() bool {
 			for _, s := range w.Status() {
 				if s.ID == first && (s.Stage == "member" || away && s.Reason != nil) {
 					return true

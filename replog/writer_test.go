@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 )
 
@@ -130,7 +131,7 @@ func TestLeaseTellsOfTheTakeover(t *testing.T) {
 	c := newCluster(t, setup{})
 	w := c.open(OpenRequest{})
 	c.set(func(c *cluster) { c.state.term.Epoch++ })
-	eventually(t, "the lease's word", func() bool { return errors.Is(w.Err(), ErrFenced) })
+	await.Until(t, "the lease's word", func() bool { return errors.Is(w.Err(), ErrFenced) })
 	renews := c.get(func(c *cluster) int { return c.renews })
 	if err := w.Close(); err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )
@@ -394,7 +395,7 @@ func TestSlowClientsAreLeft(t *testing.T) {
 			if name == "answer" {
 				// Nothing is read until the server has given up: its end of the
 				// connection is closed then, and writing to it fails.
-				eventually(t, "the server leaves a client that does not read", func() bool {
+				await.Until(t, "the server leaves a client that does not read", func() bool {
 					_, err := conn.Write([]byte("\r\n"))
 					return err != nil
 				})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )
@@ -182,7 +183,7 @@ func TestWithoutEtcd(t *testing.T) {
 	if err := c.etcd.Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the server is not ready", func() bool {
+	await.Until(t, "the server is not ready", func() bool {
 		return c.do(http.MethodGet, "/readyz", "").status == http.StatusServiceUnavailable
 	})
 	if a := c.do(http.MethodOptions, "/readyz", ""); a.status != http.StatusServiceUnavailable {
@@ -238,7 +239,7 @@ func TestClientGoesAway(t *testing.T) {
 	}
 	cancel()
 	_ = rsp.Body.Close()
-	eventually(t, "the stream has ended", func() bool {
+	await.Until(t, "the stream has ended", func() bool {
 		return strings.Contains(string(c.do(http.MethodGet, "/metrics", "").body), "graven_event_streams 0")
 	})
 }

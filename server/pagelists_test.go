@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
@@ -113,7 +114,7 @@ func TestHistory(t *testing.T) {
 	c.tell("/v1/volumes/v1/report", ref+`,"used_bytes":0,"stored_bytes":0,"unstored_bytes":1,"unstored_seconds":7}`)
 	c.tell("/v1/logs/"+v.Log.LogID+"/renew", ref+`,"activity":{"appends":1000,"bytes":4096000,"append_seconds":0.5,"seconds":0.001}}`)
 	for _, query := range []string{"", "?volume=v1", "?log=" + v.Log.LogID, "?daemon=d2"} {
-		eventually(t, "the appends in the history"+query, func() bool {
+		await.Until(t, "the appends in the history"+query, func() bool {
 			h, appends, seen := get[openapi.History](c, "/v1/history"+query), 0.0, false
 			for _, p := range h.Points {
 				appends += p.AppendsPerSecond * h.StepSeconds

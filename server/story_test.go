@@ -6,21 +6,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
-
-// eventually polls a condition that no event announces.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 30 s: %s", what)
-		}
-	}
-}
 
 // follow opens the event stream behind a revision.
 func (c *cluster) follow(after int64) *openapi.EventReader {
@@ -168,7 +158,7 @@ func TestDaemonLeaves(t *testing.T) {
 	if a := c.do(http.MethodDelete, "/v1/daemons/d1", "", "If-Match", `"1"`); a.status != http.StatusPreconditionFailed {
 		t.Errorf("delete of another version: %d %s", a.status, a.body)
 	}
-	eventually(t, "the delete is let through", func() bool {
+	await.Until(t, "the delete is let through", func() bool {
 		// down_since is written a moment after the lease has gone.
 		tag = c.do(http.MethodGet, "/v1/daemons/d1", "").header.Get("ETag")
 		return c.do(http.MethodDelete, "/v1/daemons/d1", "", "If-Match", tag).status == http.StatusNoContent
@@ -298,7 +288,7 @@ func (c *cluster) removeCondemned(l openapi.Log) {
 		c.do(http.MethodPost, beat, fmt.Sprintf(`{"incarnation":1,"free_bytes":4294967296,"results":[{"operator_id":%q,"kind":%q,"replica_id":%q,"ok":true}]}`,
 			h.Operators[0].OperatorID, h.Operators[0].Kind, r.ReplicaID))
 	}
-	eventually(t, "the space is free again", func() bool {
+	await.Until(t, "the space is free again", func() bool {
 		return get[openapi.Status](c, "/v1/status").Bytes.Reserved == 0
 	})
 }

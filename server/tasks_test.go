@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -12,7 +13,7 @@ import (
 func (c *cluster) awaitTask(id string, want openapi.OperatorState) openapi.OperatorStatus {
 	c.t.Helper()
 	var o openapi.OperatorStatus
-	eventually(c.t, "operator "+id+" is "+string(want), func() bool {
+	await.Until(c.t, "operator "+id+" is "+string(want), func() bool {
 		if c.do(http.MethodGet, "/v1/operators/"+id, "").status != http.StatusOK {
 			return false
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 
@@ -43,7 +44,7 @@ func TestHeartbeatsKeepTheLeaseAlive(t *testing.T) {
 	r := daemon(t, s, func(r *RegisterRequest) { r.LeaseTTL = MinLeaseTTL })
 	idle := daemon(t, s, func(r *RegisterRequest) { r.LeaseTTL = MinLeaseTTL })
 	// The idle daemon's lease, made later, runs out while this one is renewed.
-	eventually(t, "the idle daemon is down", func() bool {
+	await.Until(t, "the idle daemon is down", func() bool {
 		if _, err := s.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free}); err != nil {
 			t.Fatal(err)
 		}

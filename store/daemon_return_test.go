@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
@@ -240,7 +241,7 @@ func (p *plans) add(plan *planner.Plan) {
 func (p *plans) braked(t *testing.T, grace time.Duration) {
 	t.Helper()
 	now := time.Now()
-	eventually(t, "the brake is on for longer than the grace time", func() bool {
+	await.Until(t, "the brake is on for longer than the grace time", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.brake != "" && p.until.Sub(latest(p.since, now)) > 2*grace
@@ -250,7 +251,7 @@ func (p *plans) braked(t *testing.T, grace time.Duration) {
 // free waits until the leader has planned without the brake.
 func (p *plans) free(t *testing.T) {
 	t.Helper()
-	eventually(t, "the brake is off", func() bool {
+	await.Until(t, "the brake is off", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return !p.until.IsZero() && p.brake == ""
@@ -384,7 +385,7 @@ func TestHeartbeatsWriteNothing(t *testing.T) {
 	register(t, fleet, s)
 	writer := open(t, s, makeLog(t, s).Name)
 	var applied, committed uint64
-	eventually(t, "etcd has applied all that it has committed", func() bool { // its answers may come before it counts them
+	await.Until(t, "etcd has applied all that it has committed", func() bool { // its answers may come before it counts them
 		applied, committed = etcd.ServerOf(e).Server.AppliedIndex(), etcd.ServerOf(e).Server.CommittedIndex()
 		return applied == committed
 	})

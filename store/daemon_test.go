@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -19,7 +20,7 @@ func TestDownSinceOutlivesTheServer(t *testing.T) {
 	other := second(t, Options{})
 	r := daemon(t, s)
 	expire(t, s, schema.PrefixLive+r.DaemonID)
-	eventually(t, "down_since is in the record", func() bool {
+	await.Until(t, "down_since is in the record", func() bool {
 		es, _, err := s.read(t.Context(), schema.PrefixDaemons+r.DaemonID)
 		if err != nil {
 			t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func TestFullEtcdIsAWarning(t *testing.T) {
@@ -28,7 +29,7 @@ func TestFullEtcdIsAWarning(t *testing.T) {
 // A running store knows how large etcd's database is.
 func TestHealthIsAskedFor(t *testing.T) {
 	t.Parallel()
-	eventually(t, "the store has asked", func() bool { return shared.store.Health().DBBytes > 0 })
+	await.Until(t, "the store has asked", func() bool { return shared.store.Health().DBBytes > 0 })
 	if h := shared.store.Health(); h.QuotaBytes <= h.DBBytes || h.NoSpace || h.Corrupt {
 		t.Errorf("%+v", h)
 	}

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 
@@ -52,7 +53,7 @@ func newThreeMembers(t *testing.T) *threeMembers {
 	o.LeaderCheckInterval = 20 * time.Millisecond
 	c.s.connect(o)
 	t.Cleanup(runOnly(t, c.s.Run))
-	eventually(t, "ready", func() bool { return c.s.Ready() == nil })
+	await.Until(t, "ready", func() bool { return c.s.Ready() == nil })
 	return c
 }
 
@@ -70,7 +71,7 @@ func (c *threeMembers) leader() int {
 func (c *threeMembers) move(t *testing.T) {
 	t.Helper()
 	to := -1
-	eventually(t, "a leader hands over", func() bool {
+	await.Until(t, "a leader hands over", func() bool {
 		from := c.leader()
 		if from < 0 {
 			return false
@@ -79,7 +80,7 @@ func (c *threeMembers) move(t *testing.T) {
 		leader := c.members[from].Server
 		return leader.MoveLeader(t.Context(), uint64(leader.MemberID()), uint64(c.members[to].Server.MemberID())) == nil
 	})
-	eventually(t, "the leader has moved", func() bool { return c.leader() == to })
+	await.Until(t, "the leader has moved", func() bool { return c.leader() == to })
 }
 
 // TestEtcdsLeaderMoves: one stream carries all renewals and goes where the leader
@@ -92,7 +93,7 @@ func TestEtcdsLeaderMoves(t *testing.T) {
 	t.Run("and dies", func(t *testing.T) {
 		r := daemon(t, c.s)
 		c.closers[c.leader()]()
-		eventually(t, "heartbeats go through again", func() bool {
+		await.Until(t, "heartbeats go through again", func() bool {
 			_, err := c.s.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: r.DaemonID, Incarnation: 1, Free: r.Free})
 			return err == nil
 		})
@@ -114,7 +115,7 @@ func (c *threeMembers) renewalsFollow(t *testing.T) {
 	}
 	streams := c.lease.streams.Load()
 	c.move(t)
-	eventually(t, "the stream has followed", func() bool {
+	await.Until(t, "the stream has followed", func() bool {
 		beat()
 		return c.lease.Endpoint() == c.endpoints[c.leader()] && c.lease.streams.Load() > streams
 	})
@@ -170,7 +171,7 @@ func (c *threeMembers) movedInTheMiddle(t *testing.T) {
 // once, in the first attempt that gets so far.
 func settle(t *testing.T, p *plan, call func(ctx context.Context) error) {
 	t.Helper()
-	eventually(t, "the call is answered", func() bool {
+	await.Until(t, "the call is answered", func() bool {
 		err := call(p.in(t.Context()))
 		if err != nil && !errors.Is(err, ErrUnavailable) {
 			t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/store/internal/etcd"
 )
@@ -36,7 +37,7 @@ func TestAllRenewalsShareOneStream(t *testing.T) {
 	}
 	stop := runOnly(t, s.Run)
 	t.Cleanup(stop)
-	eventually(t, "ready", func() bool { return s.Ready() == nil })
+	await.Until(t, "ready", func() bool { return s.Ready() == nil })
 	var wg sync.WaitGroup
 	for range 10 {
 		r := daemon(t, s)

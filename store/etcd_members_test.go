@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // storeOn runs a store that knows only these endpoints of etcd.
@@ -25,7 +27,7 @@ func storeOn(t *testing.T, o DialOptions, endpoints ...string) *Store {
 
 func awaitMembers(t *testing.T, s *Store, want ...EtcdMemberState) {
 	t.Helper()
-	eventually(t, "the members have their states", func() bool {
+	await.Until(t, "the members have their states", func() bool {
 		return slices.EqualFunc(s.EtcdMembers(), want, func(m EtcdMember, state EtcdMemberState) bool { return m.State == state })
 	})
 }
@@ -39,7 +41,7 @@ func TestServerFollowsMembers(t *testing.T) {
 	awaitMembers(t, following, EtcdMemberUp, EtcdMemberUp, EtcdMemberUp)
 	closers[0]()
 	awaitMembers(t, following, EtcdMemberDown, EtcdMemberUp, EtcdMemberUp)
-	eventually(t, "the server is ready", func() bool { return following.Ready() == nil })
+	await.Until(t, "the server is ready", func() bool { return following.Ready() == nil })
 }
 
 func TestMembersWithoutAMajority(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 )
 
@@ -47,7 +48,7 @@ func newBehindProxies(t *testing.T) *behindProxies {
 		t.Fatal(err)
 	}
 	t.Cleanup(runOnly(t, c.s.Run))
-	eventually(t, "ready", func() bool { return c.s.Ready() == nil })
+	await.Until(t, "ready", func() bool { return c.s.Ready() == nil })
 	return c
 }
 
@@ -66,7 +67,7 @@ func (c *behindProxies) isolate(t *testing.T, i int, cut bool) {
 			m.Server.MendPeer(alone.MemberID())
 		}
 	}
-	eventually(t, "the others have a leader", func() bool {
+	await.Until(t, "the others have a leader", func() bool {
 		for j, m := range c.members {
 			if j != i && m.Server.Leader() == m.Server.MemberID() {
 				return true
@@ -95,7 +96,7 @@ func TestOneMemberIsCutOff(t *testing.T) {
 			t.Run(who+" "+cut.name, func(t *testing.T) {
 				l := makeLog(t, c.s)
 				i := -1
-				eventually(t, "there is a leader", func() bool { i = c.leader(); return i >= 0 })
+				await.Until(t, "there is a leader", func() bool { i = c.leader(); return i >= 0 })
 				if who != "the leader" {
 					i = (i + 1) % len(c.members)
 				}
@@ -118,7 +119,7 @@ func TestOneMemberIsCutOff(t *testing.T) {
 				for ev := next(t, sub, l.LogID); ev.Log == nil || ev.Log.Epoch < 12; {
 					ev = next(t, sub, l.LogID)
 				}
-				eventually(t, "the view follows", func() bool { return c.s.Ready() == nil })
+				await.Until(t, "the view follows", func() bool { return c.s.Ready() == nil })
 			})
 		}
 	}

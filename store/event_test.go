@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -148,7 +149,7 @@ func TestASlowSubscriberIsToldSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	daemons(t, s, 4)
-	eventually(t, "the stream ends", func() bool { return sub.Err() != nil })
+	await.Until(t, "the stream ends", func() bool { return sub.Err() != nil })
 	n, last := 0, Event{}
 	for ev := range sub.C {
 		n, last = n+1, ev
@@ -280,7 +281,7 @@ func TestEventsOfAllLogsOfADaemon(t *testing.T) {
 	}
 	after := s.View().Revision()
 	expire(t, s, schema.PrefixLive+r.DaemonID)
-	eventually(t, "it is down", func() bool { d, _ := s.View().Daemon(r.DaemonID); return d.State == DaemonDown })
+	await.Until(t, "it is down", func() bool { d, _ := s.View().Daemon(r.DaemonID); return d.State == DaemonDown })
 	for range 2 { // they come again, whoever has read a part of them
 		sub, err := s.Events(t.Context(), after)
 		if err != nil {

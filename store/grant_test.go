@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -241,7 +242,7 @@ func TestPeriodsGoOn(t *testing.T) {
 	old := claimsIn(t, s, open(t, s, l.Name).Grant)
 	d := daemon(t, s)
 	var now uint64
-	eventually(t, "two periods have gone", func() bool {
+	await.Until(t, "two periods have gone", func() bool {
 		a, err := s.Heartbeat(t.Context(), HeartbeatRequest{DaemonID: d.DaemonID, Incarnation: 1, Free: d.Free})
 		if err != nil {
 			t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -24,7 +25,7 @@ func jobStore(t *testing.T) *Store {
 // knowingServers waits until a store knows the levels of so many servers.
 func knowingServers(t *testing.T, s *Store, servers int) *Store {
 	t.Helper()
-	eventually(t, "the servers' levels", func() bool {
+	await.Until(t, "the servers' levels", func() bool {
 		s.view.mu.RLock()
 		defer s.view.mu.RUnlock()
 		return len(s.view.t.servers) == servers && len(s.view.t.candidates) == servers
@@ -185,7 +186,7 @@ func TestGuestWaitsForARollback(t *testing.T) {
 	done := JobReport{ClaimID: claim, State: JobDone, Result: json.RawMessage(`{"n":1}`)}
 	check(t, s.CloseLog(ctx, ref(a)), posted(s.ReportJob(t.Context(), job.JobID, done)), posted(s.ReportJob(t.Context(), job.JobID, done)))
 	check(t, openOn(t.Context(), s, v, asGateway), answered(openOn(ctx, s, v, func(r *OpenLogRequest) { r.Volume, r.Takeover = true, true }), ErrJobLost))
-	eventually(t, "older servers are admitted again", func() bool { return recordedCluster(t, s).V == schema.GuardedVersion })
+	await.Until(t, "older servers are admitted again", func() bool { return recordedCluster(t, s).V == schema.GuardedVersion })
 }
 
 func TestExclusiveJobsSpareGuests(t *testing.T) {
@@ -395,7 +396,7 @@ func TestIdleGatewayGetsAJob(t *testing.T) {
 		}
 		claimed <- c
 	}()
-	eventually(t, "the gateway waits", func() bool {
+	await.Until(t, "the gateway waits", func() bool {
 		s.view.mu.RLock()
 		defer s.view.mu.RUnlock()
 		return s.view.t.snapshotWaits[v.VolumeID] != nil
@@ -446,7 +447,7 @@ func TestJobsNeedNewServers(t *testing.T) {
 	check(t, answered(posted(s.CreateJob(t.Context(), jobReq("snapshot", makeVolume(t, s)))), ErrJobsUnavailable))
 	check(t, s.changeSchema(t.Context()), equal("schema version under a lock", recordedCluster(t, s).V, schema.LockedVersion))
 	finish(t, s, job)
-	eventually(t, "the older server is admitted", func() bool { return recordedCluster(t, s).V == schema.Version })
+	await.Until(t, "the older server is admitted", func() bool { return recordedCluster(t, s).V == schema.Version })
 }
 
 func TestLimitsOfJobs(t *testing.T) {

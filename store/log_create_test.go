@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -314,10 +315,10 @@ func TestNewReplicasAreAskedFor(t *testing.T) {
 	}
 	want := NewReplica{ReplicaID: r.ReplicaID, LogID: l.LogID, CapacityBytes: l.CapacityBytes}
 	asked := func(replicas []NewReplica) bool { return len(replicas) == 1 && replicas[0] == want }
-	eventually(t, "the daemon is asked for the replica", func() bool { return asked(ask()) })
+	await.Until(t, "the daemon is asked for the replica", func() bool { return asked(ask()) })
 	partly := ReplicaSummary{ReplicaID: r.ReplicaID, LogID: l.LogID, Bytes: l.ReplicaBytes, Unwritten: 1}
 	ask(partly)
-	eventually(t, "the progress is shown", func() bool {
+	await.Until(t, "the progress is shown", func() bool {
 		now, ok := s.View().Log(l.LogID)
 		return ok && now.Replicas[0].Reported != nil && now.Replicas[0].Reported.Unwritten == 1
 	})
@@ -326,5 +327,5 @@ func TestNewReplicasAreAskedFor(t *testing.T) {
 	}
 	whole := partly
 	whole.Unwritten = 0
-	eventually(t, "the daemon is asked no more", func() bool { return len(ask(whole)) == 0 })
+	await.Until(t, "the daemon is asked no more", func() bool { return len(ask(whole)) == 0 })
 }

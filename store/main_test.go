@@ -150,18 +150,6 @@ func own(t *testing.T, dir string) *Embedded {
 	return e
 }
 
-// eventually polls a condition that no event announces to the test.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for !cond() {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within 30 s: %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
-
 // planning is the name of a server of a test that plans operators.
 const planning = "planning"
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/history"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -44,7 +45,7 @@ func leading(t *testing.T, e *Embedded, gather time.Duration) (*Store, func()) {
 func awaitEntry(t *testing.T, s *Store, kind JournalKind, n int, pattern string) JournalEntry {
 	t.Helper()
 	var all []JournalEntry
-	eventually(t, string(kind), func() bool {
+	await.Until(t, string(kind), func() bool {
 		all, _ = s.view.Journal(JournalFilter{Kinds: []JournalKind{kind}})
 		return len(all) >= n
 	})
@@ -56,7 +57,7 @@ func awaitEntry(t *testing.T, s *Store, kind JournalKind, n int, pattern string)
 
 func awaitNoOutages(t *testing.T, s *Store) {
 	t.Helper()
-	eventually(t, "no outage on record", func() bool {
+	await.Until(t, "no outage on record", func() bool {
 		s.view.mu.RLock()
 		defer s.view.mu.RUnlock()
 		return len(s.view.t.outages.rows)+len(s.view.t.outages.since) == 0
@@ -290,7 +291,7 @@ func TestActivityIsShared(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range servers {
-		eventually(t, "200 appends of 10 ms", func() bool {
+		await.Until(t, "200 appends of 10 ms", func() bool {
 			points, _ := s.view.History(s.view.LogIDs(l.Replicas[0].DaemonID), history.Steps)
 			sum := 0.0
 			for _, p := range points {

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -94,7 +95,7 @@ func TestPublicationWaitsForAgentsThatHaveJustStarted(t *testing.T) {
 	case <-time.After(3 * tendPublicationsEvery):
 	}
 	offerProxy(t, s, v)
-	eventually(t, "the volume is published", func() bool { return s.view.route(v.VolumeID).EntryID != "" })
+	await.Until(t, "the volume is published", func() bool { return s.view.route(v.VolumeID).EntryID != "" })
 	stop()
 	check(t, <-published)
 }
@@ -179,7 +180,7 @@ func publicationRaces() []race {
 		jobRace("change publication", "another writer before a report", schema.TableLogs, func(x *jobScene) error {
 			r := hostGateway(x.T, x.s, x.v)
 			expire(x.T, x.s, schema.PrefixWriters+x.v.Log.LogID)
-			eventually(x.T, "the agent is known", func() bool { return x.edge.view.route(x.v.VolumeID).EntryID != "" })
+			await.Until(x.T, "the agent is known", func() bool { return x.edge.view.route(x.v.VolumeID).EntryID != "" })
 			x.p.at, x.p.before = schema.TableHosts, func() error {
 				return openOn(x.Context(), x.s, x.v, func(r *OpenLogRequest) { r.Recovering = true })
 			}

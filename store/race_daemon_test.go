@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -235,7 +236,7 @@ func away(t *testing.T) RegisterRequest {
 	t.Helper()
 	r := daemon(t, shared.store)
 	expire(t, shared.store, schema.PrefixLive+r.DaemonID)
-	eventually(t, "it is marked as down", func() bool {
+	await.Until(t, "it is marked as down", func() bool {
 		rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+r.DaemonID)
 		return !rec.DownSince.IsZero()
 	})

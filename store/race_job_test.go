@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -38,7 +39,7 @@ func jobRace(action, name, guard string, play func(x *jobScene) error) race {
 		x := &jobScene{T: t, p: p}
 		x.edge, x.s = jobPair(t)
 		x.v = idleWithSnapshot(t, x.s)
-		eventually(t, "the snapshot's guard", func() bool { return recordedCluster(t, x.s).V == schema.GuardedVersion })
+		await.Until(t, "the snapshot's guard", func() bool { return recordedCluster(t, x.s).V == schema.GuardedVersion })
 		if p.at = schema.TableJobs; action == "OpenLog" || action == "Renew" {
 			p.at = schema.TableWriters
 		}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // restartable is an etcd whose server can't tell one process from the next.
@@ -118,12 +120,12 @@ func TestACopiedFolderBeginsALife(t *testing.T) {
 	d := daemon(t, first)
 
 	yesterday := r.copied()
-	eventually(t, "the servers are back", func() bool { return first.Ready() == nil && second.Ready() == nil })
+	await.Until(t, "the servers are back", func() bool { return first.Ready() == nil && second.Ready() == nil })
 	for range 3 {
 		open(t, first, old.Name, func(o *OpenLogRequest) { o.Takeover = true })
 	}
 	lost := makeLog(t, second) // after the backup
-	eventually(t, "both views have it", func() bool {
+	await.Until(t, "both views have it", func() bool {
 		_, a := first.View().Log(lost.Name)
 		_, b := second.View().Log(lost.Name)
 		return a && b
@@ -136,7 +138,7 @@ func TestACopiedFolderBeginsALife(t *testing.T) {
 	r.stop()
 	r.putBack(yesterday)
 	for i, s := range []*Store{first, second} {
-		eventually(t, "the server notices and shows what there is", func() bool {
+		await.Until(t, "the server notices and shows what there is", func() bool {
 			_, shown := s.View().Log(lost.Name)
 			return !shown && s.knownIdentity().generation == 1 && s.Ready() == nil
 		})
@@ -168,7 +170,7 @@ func TestACopiedFolderBeginsALife(t *testing.T) {
 		t.Errorf("a stream of events went on into another past: %v", err)
 	}
 	made := makeLog(t, second)
-	eventually(t, "the first server sees what the second one makes", func() bool {
+	await.Until(t, "the first server sees what the second one makes", func() bool {
 		_, shown := first.View().Log(made.Name)
 		return shown
 	})

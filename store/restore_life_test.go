@@ -4,6 +4,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -180,11 +181,11 @@ func TestNoReplicaIsCreatedForALogOfAnEarlierLife(t *testing.T) {
 		return len(a.NewReplicas) == 1 && a.NewReplicas[0].LogID == l.LogID
 	}
 	old := create()
-	eventually(t, "the daemon is asked for the replica", func() bool { return isAskedFor(old) })
+	await.Until(t, "the daemon is asked for the replica", func() bool { return isAskedFor(old) })
 	setBack(t, "other", s)
 	if _, err := s.Register(t.Context(), d); err != nil {
 		t.Fatal(err)
 	}
 	fresh := create()
-	eventually(t, "the daemon is asked only for the replica of the log created since", func() bool { return isAskedFor(fresh) })
+	await.Until(t, "the daemon is asked only for the replica of the log created since", func() bool { return isAskedFor(fresh) })
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -60,7 +61,7 @@ func TestADaemonKnowsThatEtcdWasSetBack(t *testing.T) {
 			l := makeLog(t, s)
 			open(t, s, l.Name)
 			yesterday := r.copied()
-			eventually(t, "the server is back", func() bool { return s.Ready() == nil })
+			await.Until(t, "the server is back", func() bool { return s.Ready() == nil })
 			for range 6 { // more changes than the start of two servers makes
 				open(t, s, l.Name, func(o *OpenLogRequest) { o.Takeover = true })
 			}
@@ -119,7 +120,7 @@ func TestMarksThatProveNothing(t *testing.T) {
 	if _, err := s.reloadIdentity(t.Context(), newGeneration{least: 1}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the life has begun", func() bool { return s.Ready() == nil })
+	await.Until(t, "the life has begun", func() bool { return s.Ready() == nil })
 	d := daemon(t, s)
 	ahead := s.knownIdentity().highestRevision.Load() + 1000
 	other := *s.knownIdentity()
@@ -170,7 +171,7 @@ func TestAMarkOfALifeThatWasForgotten(t *testing.T) {
 	if err != nil || a.Mark.Life != 3 {
 		t.Errorf("registered: %+v, %v", a, err)
 	}
-	eventually(t, "the other server hears of it without being asked", func() bool { return other.knownIdentity().generation == 3 })
+	await.Until(t, "the other server hears of it without being asked", func() bool { return other.knownIdentity().generation == 3 })
 	if a := open(t, other, l.Name); a.Epoch != 3<<generationShift {
 		t.Errorf("epoch %d", a.Epoch)
 	}

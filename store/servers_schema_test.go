@@ -8,6 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
@@ -78,7 +79,7 @@ func TestSchemaFollowsServers(t *testing.T) {
 	s, _ := run(Options{})
 	becomes := func(when string, want int) {
 		t.Helper()
-		eventually(t, when, func() bool { return recordedCluster(t, s).V == want })
+		await.Until(t, when, func() bool { return recordedCluster(t, s).V == want })
 	}
 	becomes("after the upgrade", schema.GuardedVersion)
 	do(put(schema.PrefixServers+"previous", schema.ServerRecord{Header: schema.NewHeader(), Level: clonesLevel}))

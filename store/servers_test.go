@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -16,7 +17,7 @@ import (
 // none can be created meanwhile; other tests, which clone volumes, have to wait.
 func TestOlderServers(t *testing.T) { //nolint:paralleltest // see above
 	s := shared.store
-	eventually(t, "the newest servers have announced themselves", func() bool {
+	await.Until(t, "the newest servers have announced themselves", func() bool {
 		return s.View().Leader() != "" && !slices.Contains(s.View().OlderServers(), s.opts.ServerName)
 	})
 	lease, err := shared.etcd.Client.Grant(t.Context(), 60)
@@ -26,7 +27,7 @@ func TestOlderServers(t *testing.T) { //nolint:paralleltest // see above
 	if _, err := shared.etcd.Client.Put(t.Context(), fmt.Sprintf("%s/%x", schema.KeyElection, int64(lease.ID)), "h2:4711", clientv3.WithLease(lease.ID)); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the older server is seen", func() bool { return slices.Contains(s.View().OlderServers(), "h2:4711") })
+	await.Until(t, "the older server is seen", func() bool { return slices.Contains(s.View().OlderServers(), "h2:4711") })
 	v, _ := withSnapshot(t, s)
 	if _, err := s.CreateVolume(t.Context(), cloneReq(t, s, v)); !errors.Is(err, ErrOlderServers) || !strings.Contains(err.Error(), "h2:4711") {
 		t.Errorf("cloned beside an older server: %v", err)
@@ -38,6 +39,6 @@ func TestOlderServers(t *testing.T) { //nolint:paralleltest // see above
 	if _, err := shared.etcd.Client.Revoke(t.Context(), lease.ID); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it has gone", func() bool { return !slices.Contains(s.View().OlderServers(), "h2:4711") })
+	await.Until(t, "it has gone", func() bool { return !slices.Contains(s.View().OlderServers(), "h2:4711") })
 	makeClone(t, s, v)
 }

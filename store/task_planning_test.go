@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/store/planner"
 )
@@ -69,7 +70,7 @@ func (c *plannedCluster) log() *Log {
 func (c *plannedCluster) operator(id string, want planner.State) Operator {
 	c.Helper()
 	var o Operator
-	eventually(c.T, "operator "+id+" is "+string(want), func() bool {
+	await.Until(c.T, "operator "+id+" is "+string(want), func() bool {
 		o, _ = c.s.View().Operator(id)
 		return o.State == want
 	})
@@ -355,7 +356,7 @@ func TestTasksOfDaemons(t *testing.T) {
 		t.Fatalf("the recovery: %+v", o)
 	}
 	var step Step
-	eventually(t, "the daemon is asked to recover", func() bool {
+	await.Until(t, "the daemon is asked to recover", func() bool {
 		steps := c.beat(0)
 		i := slices.IndexFunc(steps, func(s Step) bool { return s.OperatorID == id })
 		if i >= 0 {
@@ -378,7 +379,7 @@ func TestTasksOfDaemons(t *testing.T) {
 	scrub := "scrub-" + c.daemons[2].DaemonID
 	for i := range c.daemons { // one after the other; which comes first is the IDs'
 		id := "scrub-" + c.daemons[i].DaemonID
-		eventually(t, "a scrub is asked for", func() bool {
+		await.Until(t, "a scrub is asked for", func() bool {
 			return slices.ContainsFunc(c.beat(i), func(s Step) bool { return s == Step{OperatorID: id, Kind: StepScrub} })
 		})
 		word(i, StepResult{OperatorID: id, Kind: StepScrub, Done: true})
@@ -401,13 +402,13 @@ func TestOneLeads(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(stops[i])
-		eventually(t, "a leads", func() bool { return stores[i].View().Leader() == "a" })
+		await.Until(t, "a leads", func() bool { return stores[i].View().Leader() == "a" })
 	}
 	stops[0]()
-	eventually(t, "b follows at once, though a's lease has time left", func() bool { return stores[1].View().Leader() == "b" })
+	await.Until(t, "b follows at once, though a's lease has time left", func() bool { return stores[1].View().Leader() == "b" })
 	r := daemon(t, stores[1])
 	expire(t, stores[1], schema.PrefixLive+r.DaemonID)
-	eventually(t, "it marks a daemon that is down", func() bool {
+	await.Until(t, "it marks a daemon that is down", func() bool {
 		es, _, err := stores[1].read(context.WithoutCancel(t.Context()), schema.PrefixDaemons+r.DaemonID)
 		if err != nil {
 			return false
@@ -433,7 +434,7 @@ func TestACandidateEndsWithoutEtcd(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "both stand", func() bool {
+	await.Until(t, "both stand", func() bool {
 		resp, err := e.Client.Get(t.Context(), schema.KeyElection, clientv3.WithPrefix(), clientv3.WithCountOnly())
 		return err == nil && resp.Count == 2
 	})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -90,7 +91,7 @@ func TestALaggingServerRegistersByEtcdsWord(t *testing.T) {
 		t.Error("a registration that was not answered changed the record")
 	}
 	g.open()
-	eventually(t, "the view comes up, and the registration is taken", func() bool {
+	await.Until(t, "the view comes up, and the registration is taken", func() bool {
 		_, err := late.Register(t.Context(), next)
 		if err != nil && !errors.Is(err, ErrUnavailable) {
 			t.Fatal(err)

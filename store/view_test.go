@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -201,7 +202,7 @@ func TestViewsAgree(t *testing.T) {
 		expire(t, s, schema.PrefixLive+l.Replicas[1].DaemonID)
 	}
 	fresh := startOwn(t, e, Options{})
-	eventually(t, "both views show the same", func() bool {
+	await.Until(t, "both views show the same", func() bool {
 		da, ra := s.View().Daemons()
 		db, rb := fresh.View().Daemons()
 		la, _ := s.View().Logs()
@@ -242,14 +243,14 @@ func TestAValueOfALaterSchemaIsNotGuessedAt(t *testing.T) {
 	if _, err := s.Register(t.Context(), r); err == nil || !strings.Contains(err.Error(), "schema version 2") {
 		t.Errorf("Register: %v", err)
 	}
-	eventually(t, "not ready, and why", func() bool {
+	await.Until(t, "not ready, and why", func() bool {
 		err := s.Ready()
 		return errors.Is(err, ErrUnavailable) && strings.Contains(err.Error(), "schema version 2")
 	})
 	if _, err := e.Client.Delete(t.Context(), schema.PrefixDaemons+"d1"); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "ready again", func() bool { return s.Ready() == nil })
+	await.Until(t, "ready again", func() bool { return s.Ready() == nil })
 }
 
 func TestWithoutEtcdNothingHangs(t *testing.T) {
@@ -266,7 +267,7 @@ func TestWithoutEtcdNothingHangs(t *testing.T) {
 	}
 	stop := runOnly(t, s.Run)
 	t.Cleanup(stop)
-	eventually(t, "ready over a socket", func() bool { return s.Ready() == nil })
+	await.Until(t, "ready over a socket", func() bool { return s.Ready() == nil })
 	r := daemon(t, s)
 	l, err := s.CreateLog(t.Context(), CreateLogRequest{Name: "l", Daemons: []string{r.DaemonID}, AckQuorum: 1, CapacityBytes: 4096})
 	if err != nil {
@@ -310,7 +311,7 @@ func TestWithoutEtcdNothingHangs(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	eventually(t, "not ready any more", func() bool { return errors.Is(s.Ready(), ErrUnavailable) })
+	await.Until(t, "not ready any more", func() bool { return errors.Is(s.Ready(), ErrUnavailable) })
 	if _, ok := s.View().Log(l.Name); !ok {
 		t.Error("the last picture is gone")
 	}

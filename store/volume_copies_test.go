@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -277,7 +278,7 @@ func copyRaces() []race {
 			v, r := diskVolume(t, s, ds[:2]...)
 			id := found(t, s, v, ds[2])
 			expire(t, s, schema.PrefixLive+ds[2].DaemonID)
-			eventually(t, "the leading server notes that the daemon is down, which would be another change", func() bool {
+			await.Until(t, "the leading server notes that the daemon is down, which would be another change", func() bool {
 				rec, _ := recordOf[schema.DaemonRecord](t, schema.PrefixDaemons+ds[2].DaemonID)
 				return rec != nil && !rec.DownSince.IsZero()
 			})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
@@ -351,7 +352,7 @@ func TestALaggingServerRetiresVolumes(t *testing.T) {
 		t.Errorf("its objects are kept for %v, of which %s is gone", left.Clones, clones[0].VolumeID)
 	}
 	g.open()
-	eventually(t, "the view comes up, and the volume is retired", func() bool {
+	await.Until(t, "the view comes up, and the volume is retired", func() bool {
 		left, err := late.RetireVolume(ctx, v.VolumeID, 0)
 		return err == nil && slices.Equal(left.Clones, []string{clones[1].VolumeID})
 	})

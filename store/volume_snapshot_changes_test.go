@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -123,7 +124,7 @@ func guardedStore(t *testing.T) (s *Store, e *Embedded, previous func(runs bool)
 		if err := handed(e.Client.Do(t.Context(), op)); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the schema changes", func() bool { return recordedCluster(t, s).V == want })
+		await.Until(t, "the schema changes", func() bool { return recordedCluster(t, s).V == want })
 	}
 	if err := handed(e.Client.Do(t.Context(), put(schema.PrefixRetired+"v", schema.RetiredRecord{Header: schema.NewHeader()}))); err != nil {
 		t.Fatal(err)

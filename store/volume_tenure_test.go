@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/schema"
 	"github.com/gravenio/graven/volume/hostlist"
 )
@@ -76,7 +77,7 @@ func (c *servedOnH1) restore() {
 	c.t.Helper()
 	setBack(c.t, "other", c.s)
 	c.must(hasHosts(c.t, c.s, c.v, ""))
-	eventually(c.t, "the view has the new generation", func() bool {
+	await.Until(c.t, "the view has the new generation", func() bool {
 		c.s.view.mu.RLock()
 		defer c.s.view.mu.RUnlock()
 		return c.s.view.t.generation == 1

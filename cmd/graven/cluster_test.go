@@ -22,6 +22,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/subprocess"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -331,30 +332,13 @@ func (c *cluster) awaitState(id string, want openapi.DaemonState) {
 	defer client.Close()
 	api := client.API()
 	var last openapi.DaemonState
-	eventually(c.t, func() string { return fmt.Sprintf("%s is %s, not %s", id, last, want) }, func() bool {
+	await.Until(c.t, func() string { return fmt.Sprintf("%s is %s, not %s", id, last, want) }, func() bool {
 		rsp, err := api.GetDaemonWithResponse(context.Background(), id)
 		if err == nil && rsp.JSON200 != nil {
 			last = rsp.JSON200.State
 		}
 		return last == want
 	})
-}
-
-// eventually polls until ok; there is no event to wait for across processes.
-func eventually(t tester, what func() string, ok func() bool) {
-	t.Helper()
-	eventuallyWithin(t, patience, what, ok)
-}
-
-// eventuallyWithin is eventually for what may take longer.
-func eventuallyWithin(t tester, limit time.Duration, what func() string, ok func() bool) {
-	t.Helper()
-	for begun := time.Now(); !ok(); {
-		if time.Since(begun) > limit {
-			t.Fatalf("waited in vain: %s", what())
-		}
-		time.Sleep(min(20*time.Millisecond+time.Since(begun)/20, time.Second)) // a look often starts a process, which others then wait for
-	}
 }
 
 // randomBytes is the same for the same seed.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -63,7 +64,7 @@ func TestDisksWithCurl(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _ = pipe.Write(image)
-	eventually(t, func() string { return "the volume is not marked" }, func() bool { return bytes.Contains(curl("alice", "", "volumes/v1"), []byte("unfinished_import")) })
+	await.Until(t, func() string { return "the volume is not marked" }, func() bool { return bytes.Contains(curl("alice", "", "volumes/v1"), []byte("unfinished_import")) })
 	var jobs openapi.JobList
 	if err := json.Unmarshal(curl("alice", "running", "jobs?unfinished=true"), &jobs); err != nil {
 		t.Fatal(err)
@@ -78,7 +79,7 @@ func TestDisksWithCurl(t *testing.T) {
 	if !bytes.Equal(curl("alice", "", content, "-f"), image) {
 		t.Error("the snapshot differs after the failed upload")
 	}
-	eventually(t, func() string { return "the upload is still refused" }, func() bool { // until the dead agent's lease of the log has ended
+	await.Until(t, func() string { return "the upload is still refused" }, func() bool { // until the dead agent's lease of the log has ended
 		return bytes.Contains(curl("alice", "", "volumes/v1/content?replace=true", "-T", file), []byte(done))
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -13,7 +14,7 @@ import (
 func (c *cluster) awaitLog(name string, want openapi.LogState) {
 	c.t.Helper()
 	var last openapi.Log
-	eventually(c.t, func() string { return name + " is " + string(last.State) + ", not " + string(want) }, func() bool {
+	await.Until(c.t, func() string { return name + " is " + string(last.State) + ", not " + string(want) }, func() bool {
 		last = c.log(name)
 		return last.State == want
 	})

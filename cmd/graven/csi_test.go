@@ -26,6 +26,7 @@ import (
 
 	"github.com/gravenio/graven/csi"
 	gatewaysocket "github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -98,7 +99,7 @@ func newCSIHost(t *testing.T) *csiHost {
 
 func (h *csiHost) startController() {
 	h.process = start(h.t, nil, "csi", "controller", "--api", h.api, "--endpoint", h.endpoint)
-	eventually(h.t, h.process.stderr, func() bool { return strings.Contains(h.process.stderr(), "is ready") })
+	await.Until(h.t, h.process.stderr, func() bool { return strings.Contains(h.process.stderr(), "is ready") })
 }
 
 // csiSanity is csi-sanity for a controller and a node. It is a program, since it leaves goroutines, and runs once in a process.
@@ -242,7 +243,7 @@ func TestCSIData(t *testing.T) {
 	}
 	ok(h.publish("pvc-1", "h1", many)) // a live migration
 	refused(h.publish("pvc-1", "h3", many))
-	eventually(t, first.stderr, func() bool { return onFirst("read -P 3 0 4k", "write -P 5 0 4k") == nil })
+	await.Until(t, first.stderr, func() bool { return onFirst("read -P 3 0 4k", "write -P 5 0 4k") == nil })
 	ok(h.CreateVolume(ctx, h.request("pvc-2", 2<<30, &spec.VolumeContentSource{Type: &spec.VolumeContentSource_Volume{Volume: &spec.VolumeContentSource_VolumeSource{VolumeId: "pvc-1"}}})))
 	for _, p := range []*process{second, first} {
 		p.signal(t, syscall.SIGTERM)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -107,7 +108,7 @@ func TestE2EDrainAndLose(t *testing.T) {
 		d5.exit(t)
 	}()
 	for _, log := range []string{"written", "closed"} {
-		eventually(t, func() string {
+		await.Until(t, func() string {
 			return log + ": " + on(log) + "\n" + admin("operator", "ls")
 		}, func() bool {
 			ids := on(log)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -61,7 +62,7 @@ func pour(t *testing.T, p *process, w *os.File, data []byte, before int) {
 		t.Fatalf("feed the append: %v\n%s", err, p.stderr())
 	}
 	want := int64(before + len(data))
-	eventually(t, func() string {
+	await.Until(t, func() string {
 		return fmt.Sprintf("committed %d of %d bytes: %s", committed(t, p).Bytes, want, p.stderr())
 	},
 		func() bool { return committed(t, p).Bytes >= want })
@@ -198,7 +199,7 @@ func TestEverythingKilledDuringAppend(t *testing.T) {
 	must(t, "log", "create", "l1", "--capacity", smallLog, "--api", c.api)
 	data := randomBytes(4, 6000*testBlock)
 	p := start(t, bytes.NewReader(data), "log", "append", "l1", "--api", c.api, "--progress", "json")
-	eventually(t, func() string { return "no progress: " + p.stderr() }, func() bool { return committed(t, p).Records >= 500 })
+	await.Until(t, func() string { return "no progress: " + p.stderr() }, func() bool { return committed(t, p).Records >= 500 })
 	c.killAll("d1", "d2", "d3")
 	_ = p.Signal(syscall.SIGKILL)
 	p.exit(t)
@@ -296,7 +297,7 @@ func TestAppendGoesOnWithoutAPI(t *testing.T) {
 	p, in := feed(t, api, "l1")
 	pour(t, p, in, data[:third1], 0)
 	// A replica that joins late counts only once the control plane has recorded it.
-	eventually(t, func() string { return fmt.Sprintf("replicas: %+v", c.log("l1").Replicas) }, func() bool {
+	await.Until(t, func() string { return fmt.Sprintf("replicas: %+v", c.log("l1").Replicas) }, func() bool {
 		return !slices.ContainsFunc(c.log("l1").Replicas, func(r openapi.Replica) bool { return r.State != openapi.ReplicaPresent })
 	})
 	srv.signal(t, syscall.SIGKILL)

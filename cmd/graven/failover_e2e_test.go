@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -39,7 +40,7 @@ func TestServerKilled(t *testing.T) {
 	servers[0].signal(t, syscall.SIGKILL)
 	servers[0].exit(t)
 	for _, route := range []string{"/v1/daemons/{daemon_id}/heartbeat", "/v1/logs/{log}/renew"} {
-		eventually(t, func() string { return route + " is not asked of the other server" }, func() bool {
+		await.Until(t, func() string { return route + " is not asked of the other server" }, func() bool {
 			return answered(t, urls[1], route) > 1
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -43,9 +44,9 @@ func TestJobCommands(t *testing.T) {
 
 	id := m.leave("rm left --yes")
 	gateway := start(t, nil, m.args("serve left")...)
-	eventually(t, gateway.stderr, func() bool { return strings.Contains(gateway.stderr(), "`graven job wait "+id+"`") })
+	await.Until(t, gateway.stderr, func() bool { return strings.Contains(gateway.stderr(), "`graven job wait "+id+"`") })
 	must(t, "job", "cancel", id[:30], "--api", m.api)
-	eventually(t, gateway.stderr, func() bool { return strings.Contains(gateway.stdout(), "is ready") })
+	await.Until(t, gateway.stderr, func() bool { return strings.Contains(gateway.stdout(), "is ready") })
 }
 
 // An agent completes the rollback of a command that was killed.
@@ -59,7 +60,7 @@ func TestJobOutlivesItsCommand(t *testing.T) {
 		h.ok(a.Stop())
 	}
 	p := start(t, nil, "volume", "snapshot", "rollback", "outlives@a", "--yes", "--api", h.api)
-	eventually(t, p.stderr, func() bool { return strings.Contains(p.stderr(), "waiting for them") })
+	await.Until(t, p.stderr, func() bool { return strings.Contains(p.stderr(), "waiting for them") })
 	p.signal(t, syscall.SIGKILL)
 	p.exit(t)
 	for _, a := range h.Agents() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // podSpec is what the tests need to know of a Deployment or StatefulSet.
@@ -117,14 +118,14 @@ func TestKubernetesAgent(t *testing.T) {
 			).Replace(env[i])
 		}
 		agent := startProgram(t, nil, "env", append(append(env, "graven"), container.Args...)...)
-		eventually(t, func() string { return node + ": " + agent.stderr() }, func() bool {
+		await.Until(t, func() string { return node + ": " + agent.stderr() }, func() bool {
 			out := admin("daemon", "ls")
 			return strings.Contains(out, "graven-agent-0") && strings.Contains(out, "host="+node)
 		})
 		if node == "node-1" {
 			admin("log", "create", "l1", "--replicas", "2", "--capacity", smallLog)
 		}
-		eventually(t, func() string { return agent.stderr() }, func() bool {
+		await.Until(t, func() string { return agent.stderr() }, func() bool {
 			out, _, status := graven(t, strings.NewReader(node+"\n"), append([]string{"log", "append", "l1", "-"}, c.as("admin")...)...)
 			return status == 0 && strings.Contains(out, "graven-agent-0")
 		})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -322,7 +323,7 @@ func TestLibvirtHookAfterLostHost(t *testing.T) {
 	h1.units["v1"].gateway.signal(t, syscall.SIGSTOP)
 	lose := func(h *hookHost) {
 		h.units["v1"].gateway.signal(t, syscall.SIGKILL)
-		eventually(t, func() string { return "the lease does not end" }, func() bool { return c.volume("v1").State != openapi.VolumeServed })
+		await.Until(t, func() string { return "the lease does not end" }, func() bool { return c.volume("v1").State != openapi.VolumeServed })
 	}
 	h2.refuses("vm1", vm, "it is on host h1")
 	must(t, "volume", "takeover", "v1", "--hostname", "h2", "--api", c.api)

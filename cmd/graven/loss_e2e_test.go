@@ -18,6 +18,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -118,7 +119,7 @@ func TestReplaceDuringAppend(t *testing.T) {
 	}
 	more()
 	replace := start(t, nil, "log", "replace", "l1", "--from", from, "--to", to, "--api", c.api)
-	eventually(t, func() string { return "the replacement is not done: " + replace.stderr() }, func() bool {
+	await.Until(t, func() string { return "the replacement is not done: " + replace.stderr() }, func() bool {
 		more()
 		select {
 		case <-replace.Done():

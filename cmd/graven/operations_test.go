@@ -14,6 +14,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -175,7 +176,7 @@ func TestOperations(t *testing.T) {
 		}
 		want := regexp.MustCompile(c.until)
 		var out string
-		eventually(t, func() string {
+		await.Until(t, func() string {
 			return fmt.Sprintf("%s:%d: %s prints %q:\n%s", c.page, c.line, c.text, c.until, out)
 		}, func() bool {
 			out, _ = run()

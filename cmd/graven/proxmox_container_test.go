@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -183,7 +184,7 @@ func TestProxmoxContainerBackup(t *testing.T) {
 	}
 	p.check(os.RemoveAll(filepath.Join(n.root, "run")))
 	p.check(os.Mkdir(filepath.Join(n.root, "run"), 0o700))
-	eventually(t, func() string { return "the view stays" }, func() bool { // its lease has to expire
+	await.Until(t, func() string { return "the view stays" }, func() bool { // its lease has to expire
 		_, said := n.try("status", "gv", p.storages["gv"])
 		return said == ""
 	})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/attach"
 	"github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/kernel"
 )
@@ -113,7 +114,7 @@ func (n *proxmoxNode) newDevice(volume, gateway string, size uint64) *playedDevi
 	d := &playedDevice{fuse: startProgram(n.t, nil, "unshare", "--mount", "nbdfuse", "--pidfile", dir+".pid", dir+"/disk",
 		"--command", "../../deploy/proxmox/test/keeper", gateway, volume)}
 	var pid []byte
-	eventually(n.t, d.fuse.stderr, func() bool {
+	await.Until(n.t, d.fuse.stderr, func() bool {
 		pid, _ = os.ReadFile(dir + ".pid") // it may not be there yet
 		return len(pid) > 0
 	})
@@ -124,7 +125,7 @@ func (n *proxmoxNode) newDevice(volume, gateway string, size uint64) *playedDevi
 	n.check(err)
 	defer control.Close()
 	config := unix.LoopConfig{Fd: uint32(file.Fd()), Info: unix.LoopInfo64{Flags: unix.LO_FLAGS_AUTOCLEAR, Sizelimit: size}}
-	eventually(n.t, func() string { return fmt.Sprint("no loop device: ", err) }, func() bool { // another process may take the free device first
+	await.Until(n.t, func() string { return fmt.Sprint("no loop device: ", err) }, func() bool { // another process may take the free device first
 		var index int
 		index, err = unix.IoctlRetInt(int(control.Fd()), unix.LOOP_CTL_GET_FREE)
 		n.check(err)
@@ -256,5 +257,5 @@ func (p *proxmox) release(f *os.File) {
 	p.t.Helper()
 	device := f.Name()
 	p.check(f.Close())
-	eventually(p.t, func() string { return device + " is in use" }, func() bool { return !isClaimed(device) })
+	await.Until(p.t, func() string { return device + " is in use" }, func() bool { return !isClaimed(device) })
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
@@ -330,7 +331,7 @@ func (n *proxmoxNode) startVM(vmid int, volid string, more ...string) *proxmoxVM
 	}
 	vm.process = startProgram(n.t, nil, "qemu-system-x86_64", append(more, "-S", "-nodefaults", "-display", "none", "-m", "16",
 		"-device", "virtio-blk-pci,drive=drive0,id=disk", "-pidfile", vm.file+".pid", "-qmp", "unix:"+vm.file+".qmp,server=on,wait=off")...)
-	eventually(n.t, vm.stderr, func() bool { return vm.qmp("query-status", nil, nil) == nil })
+	await.Until(n.t, vm.stderr, func() bool { return vm.qmp("query-status", nil, nil) == nil })
 	return vm
 }
 
@@ -352,7 +353,7 @@ func (vm *proxmoxVM) try(command string) (said string, ok bool) {
 		return err.Error(), false
 	}
 	reply := said
-	eventually(vm.node.t, func() string { return "QEMU does not answer " + command + ": " + said + vm.stderr() }, func() bool {
+	await.Until(vm.node.t, func() string { return "QEMU does not answer " + command + ": " + said + vm.stderr() }, func() bool {
 		said = reply + vm.stdout()[before:]
 		return strings.Contains(said, "ops/sec") || strings.Contains(said, "ailed")
 	})
@@ -395,7 +396,7 @@ func (n *proxmoxNode) migrate(vmid int, source *proxmoxVM) *proxmoxVM {
 	n.check(source.qmp("migrate", map[string]any{"uri": "unix:" + filepath.Join(n.root, "migration")}, nil))
 	for _, vm := range []*proxmoxVM{source, target} {
 		var state struct{ Status string }
-		eventually(n.t, func() string { return "the migration is " + state.Status + vm.stderr() }, func() bool {
+		await.Until(n.t, func() string { return "the migration is " + state.Status + vm.stderr() }, func() bool {
 			return vm.qmp("query-migrate", nil, &state) == nil && state.Status == "completed"
 		})
 	}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // recordLoad appends records of known content to a log, with one process after the other.
@@ -95,7 +97,7 @@ func (l *recordLoad) answered(n int) bool {
 func (l *recordLoad) more() {
 	l.t.Helper()
 	want := l.acked.Load() + 50
-	eventually(l.t, func() string { return "log " + l.log + " does not go on: " + l.writer.stderr() }, func() bool {
+	await.Until(l.t, func() string { return "log " + l.log + " does not go on: " + l.writer.stderr() }, func() bool {
 		l.alive()
 		return l.acked.Load() >= want
 	})

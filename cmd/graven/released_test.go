@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -222,7 +223,7 @@ func (r *released) checkFiles() {
 func (r *released) checkStatus() {
 	r.t.Helper()
 	var s openapi.Status
-	eventually(r.t, func() string { return fmt.Sprintf("%+v, %+v", s.Bytes, s.Alarms) }, func() bool {
+	await.Until(r.t, func() string { return fmt.Sprintf("%+v, %+v", s.Bytes, s.Alarms) }, func() bool {
 		out, _, _ := query("status", "--api", r.api, "-o", "json") // it fails while there are alarms
 		r.ok(json.Unmarshal([]byte(out), &s))
 		return s.Bytes.Condemned == 0 && !slices.ContainsFunc(s.Alarms, func(a openapi.Alarm) bool {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testport"
 )
 
@@ -75,7 +76,7 @@ func runCommandLines(t *testing.T, program string) {
 func (c *commandLines) expect(line, wantStatus, want string, reads bool, do func() (int, string)) {
 	c.t.Helper()
 	var problem string
-	eventually(c.t, func() string { return problem }, func() bool {
+	await.Until(c.t, func() string { return problem }, func() bool {
 		status, got := do()
 		problem = fmt.Sprintf("%s: status %d\n%s\nwant %s", line, status, got, want)
 		ok := strconv.Itoa(status) == wantStatus && hasJSON(got, want)

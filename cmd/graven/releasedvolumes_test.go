@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -95,7 +96,7 @@ func (r *releasedVolumes) checkList() {
 	if _, errs, _ := graven(r.t, nil, "volume", "takeover", "resized", "--if-free", "--hostname", "other", "--api", r.api); !strings.Contains(errs, "pinned") {
 		r.t.Errorf("a pinned volume has left its host: %s", errs)
 	}
-	eventually(r.t, func() string { return "the killed gateway keeps its lease" }, func() bool { return r.volume("grandchild").State != openapi.VolumeServed })
+	await.Until(r.t, func() string { return "the killed gateway keeps its lease" }, func() bool { return r.volume("grandchild").State != openapi.VolumeServed })
 }
 
 // read returns the content of a volume or a snapshot.
@@ -176,7 +177,7 @@ func (r *releasedVolumes) useSettings() {
 	admin, viewer := []string{"--tls-cert", r.file("admin.crt"), "--tls-key", r.file("admin.key")}, []string{"--token-file", r.file("viewer.token")}
 	for _, caller := range [][]string{admin, viewer} {
 		var out, errs string
-		eventually(r.t, func() string { return out + errs }, func() bool {
+		await.Until(r.t, func() string { return out + errs }, func() bool {
 			var v openapi.Volume
 			out, errs, _ = graven(r.t, nil, slices.Concat([]string{"volume", "show", "moved"}, client, caller)...)
 			return json.Unmarshal([]byte(out), &v) == nil && v.Name == "moved"

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // volumesWriter lets a released program make volumes. Each change also goes to a model, so that
@@ -165,7 +166,7 @@ func (w *volumesWriter) writeMerged() {
 	}
 	w.ok(client.Close())
 	merged := filepath.Join(w.folder(), w.volume("merged").VolumeID, "m", "*")
-	eventuallyWithin(w.t, 5*patience, func() string { return "no " + merged }, func() bool {
+	await.Within(w.t, 5*patience, func() string { return "no " + merged }, func() bool {
 		found, _ := filepath.Glob(merged)
 		report := w.volume("merged").Report
 		return len(found) > 0 && report != nil && report.StoredBytes < 16<<20 && report.FreeingBytes == 0

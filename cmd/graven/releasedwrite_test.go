@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 )
@@ -317,7 +318,7 @@ func (w *releaseWriter) crash() {
 	l := w.logs["torn"]
 	data := l.payloads("torn", size, 3500)
 	p := startProgram(w.t, bytes.NewReader(data), w.program, "log", "append", "torn", "-", "--depth", "8", "--progress", "json", "--api", w.api)
-	eventually(w.t, func() string { return "no progress: " + p.stderr() }, func() bool { return committed(w.t, p).Records > 0 })
+	await.Until(w.t, func() string { return "no progress: " + p.stderr() }, func() bool { return committed(w.t, p).Records > 0 })
 	p.signal(w.t, syscall.SIGKILL)
 	if status := p.exit(w.t); status >= 0 {
 		w.t.Fatalf("the writer was done before it was killed: %s", p.stderr())

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -93,7 +94,7 @@ func (s *site) ok(err error) {
 // until waits for a condition that no event announces across processes.
 func (s *site) until(what string, cond func() bool) {
 	s.t.Helper()
-	eventually(s.t, func() string { return what }, cond)
+	await.Until(s.t, func() string { return what }, cond)
 }
 
 // graven runs a command that has to succeed.

@@ -16,6 +16,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/server"
@@ -228,7 +229,7 @@ func TestStatusOfBrokenClusters(t *testing.T) {
 		"etcd-away": {3, func(s *scene) {
 			s.volumes("db1", three, "h1")
 			s.endEtcd()
-			eventually(s, func() string { return "the server is ready" }, func() bool { return s.store.Ready() != nil })
+			await.Until(s, func() string { return "the server is ready" }, func() bool { return s.store.Ready() != nil })
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

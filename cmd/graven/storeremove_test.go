@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/copies"
 )
 
@@ -32,7 +33,7 @@ func TestStoreRemove(t *testing.T) {
 	}
 	c := startDev(t, dir, args...)
 	var out string
-	eventually(t, func() string { return "there is no alarm: " + out }, func() bool {
+	await.Until(t, func() string { return "there is no alarm: " + out }, func() bool {
 		out, _, _ = query("status", "--api", c.api)
 		return strings.Contains(out, "has copies that no volume lists: 1, with 0 bytes")
 	})
@@ -46,7 +47,7 @@ func TestStoreRemove(t *testing.T) {
 		t.Errorf("another copy: %d, %s", status, errs)
 	}
 	must(t, "store", "remove", "d1", id, "--yes", "--api", c.api)
-	eventually(t, func() string { return "the copy is still there" }, func() bool {
+	await.Until(t, func() string { return "the copy is still there" }, func() bool {
 		_, err := os.Stat(copies.Folder(place, id))
 		return errors.Is(err, fs.ErrNotExist)
 	})

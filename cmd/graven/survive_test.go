@@ -18,6 +18,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -107,7 +108,7 @@ func TestReaderOfTheLogHangs(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	eventually(t, func() string { return "the server has read the cluster's state" }, func() bool {
+	await.Until(t, func() string { return "the server has read the cluster's state" }, func() bool {
 		_, err := apicall.Checked(api.ListLogsWithResponse(ctx, nil))
 		return err == nil
 	})
@@ -137,7 +138,7 @@ func TestDevOnAFullDisk(t *testing.T) {
 	if err := os.WriteFile(filler, make([]byte, 180<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatal(err)
 	}
-	eventually(t, func() string { return "etcd finds room" }, func() bool {
+	await.Until(t, func() string { return "etcd finds room" }, func() bool {
 		_, _, status := graven(t, nil, "log", "create", fmt.Sprint("l", time.Now().UnixNano()), "--replicas", "1", "--capacity", "1MiB", "--media", "volatile", "--api", api)
 		return status != ui.ExitOK
 	})

@@ -13,6 +13,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // tokenSite is a server that believes tokens and JSON Web Tokens, over the etcd of
@@ -33,7 +35,7 @@ func newTokenSite(t *testing.T, signers ...ed25519.PrivateKey) *tokenSite {
 		"--tokens", s.tokens, "--jwt-keys", s.keys, "--jwt-issuer", "https://id.example", "--jwt-audience", "graven",
 		"--jwt-roles-claim", "roles", "--jwt-groups-claim", "teams")
 	s.api = "http://" + p.await(t, `serving the API" address=(\S+)`)[1]
-	eventually(t, func() string { return s.api + " is not ready" }, func() bool {
+	await.Until(t, func() string { return s.api + " is not ready" }, func() bool {
 		rsp, err := http.Get(s.api + "/readyz") //nolint:noctx // It is asked again soon.
 		if err != nil {
 			return false

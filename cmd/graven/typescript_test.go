@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
@@ -83,7 +84,7 @@ func TestTypeScriptClientWithToken(t *testing.T) {
 		"--etcd-endpoints", c.dev.await(t, `(?m)^etcd .* (https://\S+)$`)[1], "--etcd-ca", own.CA, "--etcd-cert", own.Cert, "--etcd-key", own.Key,
 		"--tokens", tokens)
 	api := "https://" + p.await(t, `serving the API" address=(\S+)`)[1]
-	eventually(t, func() string { return api + " is not ready" }, func() bool {
+	await.Until(t, func() string { return api + " is not ready" }, func() bool {
 		_, _, status := query("status", "--api", api, "--tls-ca", own.CA, "--tls-cert", c.own.Cert, "--tls-key", c.own.Key)
 		return status == 0
 	})

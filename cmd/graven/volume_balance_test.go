@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -79,7 +80,7 @@ func TestNewHostGetsItsShare(t *testing.T) {
 		return isWithin(disks, 0.05) && isWithin(pools, 0.05) && len(tasks("--state", "running")) == 0
 	}
 	for moves := 0; !isEven(); moves = len(tasks("--state", "done")) {
-		eventually(t, func() string { return fmt.Sprint(disks, pools, h.graven("operator", "ls")) }, func() bool {
+		await.Until(t, func() string { return fmt.Sprint(disks, pools, h.graven("operator", "ls")) }, func() bool {
 			return isEven() || len(tasks("--state", "done")) > moves
 		})
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
 )
@@ -119,7 +120,7 @@ func TestVolumeStoreCommands(t *testing.T) {
 		t.Errorf("check does not list the damaged segment:\n%s", out)
 	}
 	m.run(nil, "serve kept --socket "+filepath.Join(m.dir, "sock"), exitFailed, segments[1], "\nhint: ", "graven volume recover kept")
-	eventually(t, func() string { return "status shows no alarm" }, func() bool {
+	await.Until(t, func() string { return "status shows no alarm" }, func() bool {
 		return strings.Contains(must(t, "status", "--api", m.api), string(openapi.AlarmVolumeDamaged)+": ")
 	})
 	m.run(nil, "recover kept", ui.ExitUsage, "--yes")

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
@@ -68,7 +69,7 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 		}
 	}
 	var unrepaired string
-	eventually(t, func() string { return "the repair of " + unrepaired }, func() bool {
+	await.Until(t, func() string { return "the repair of " + unrepaired }, func() bool {
 		h.compareDisk(spots...)
 		for path, b := range whole {
 			if now, err := os.ReadFile(path); err == nil && !bytes.Equal(now, b) { // without a file, nothing needs it any more

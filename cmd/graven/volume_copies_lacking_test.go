@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -79,7 +80,7 @@ func (h idleSite) fails(text string, args ...string) string {
 
 func (h idleSite) tended(what string, cond func() bool) {
 	h.t.Helper()
-	eventuallyWithin(h.t, tendPatience, func() string { return fmt.Sprint(what, ": ", h.alarmTexts()) }, cond)
+	await.Within(h.t, tendPatience, func() string { return fmt.Sprint(what, ": ", h.alarmTexts()) }, cond)
 }
 
 // One copy has lost a segment, and the host of the other copy is drained. That holds for a volume that is served, and for a volume that was deleted before its clone.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -74,7 +75,7 @@ const tendPatience = 3 * patience
 func (h *copiesLoad) twoComplete(volume string, without ...string) {
 	h.t.Helper()
 	last := ""
-	eventuallyWithin(h.t, tendPatience, func() string { return "volume " + volume + " has copies on " + last + ": " + h.gateway.stderr() }, func() bool {
+	await.Within(h.t, tendPatience, func() string { return "volume " + volume + " has copies on " + last + ": " + h.gateway.stderr() }, func() bool {
 		h.healthy()
 		all := h.copies(volume)
 		last = fmt.Sprintf("%+v", all)

@@ -16,6 +16,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -125,7 +126,7 @@ func testCloneOfAnotherClient(t *testing.T, size int, partSize string) {
 	run("alice", "volume", "rm", "c2", "--snapshots", "--yes")
 	drained := granted.Origins[0]
 	run("admin", "daemon", "drain", drained.DaemonID)
-	eventuallyWithin(t, tendPatience, func() string { return "a copy of the deleted volume stays on a drained disk" }, func() bool {
+	await.Within(t, tendPatience, func() string { return "a copy of the deleted volume stays on a drained disk" }, func() bool {
 		now, err := bob.grant("c1", openapi.ChangeCopiesRequest{})
 		if err != nil {
 			return false

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
@@ -96,7 +97,7 @@ func sortedHolders(all []string) string {
 func (h *copiesLoad) awaitCopies(volume string, want ...string) {
 	h.t.Helper()
 	last := ""
-	eventually(h.t, func() string {
+	await.Until(h.t, func() string {
 		return fmt.Sprintf("volume %s has copies on %s, not on %s: %s", volume, last, want, h.gateway.stderr())
 	}, func() bool {
 		h.healthy()

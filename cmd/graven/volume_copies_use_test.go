@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -60,7 +61,7 @@ func TestVolumeCopiesInUse(t *testing.T) {
 					t.Fatal(err)
 				}
 				run("daemon", "drain", v3.Copies[0].DaemonID)
-				eventuallyWithin(t, tendPatience, func() string { return "a copy stays on a drained disk: " + run("volume", "show", "v3") }, func() bool {
+				await.Within(t, tendPatience, func() string { return "a copy stays on a drained disk: " + run("volume", "show", "v3") }, func() bool {
 					return !strings.Contains(run("volume", "show", "v3", "-o", "json"), v3.Copies[0].CopyID)
 				})
 			}
@@ -68,7 +69,7 @@ func TestVolumeCopiesInUse(t *testing.T) {
 			exported("v3", content)
 			run("volume", "rm", "v2", "--snapshots", "--yes")
 			run("volume", "rm", "v3", "--yes")
-			eventually(t, func() string { return "copies of deleted volumes are left" }, func() bool {
+			await.Until(t, func() string { return "copies of deleted volumes are left" }, func() bool {
 				left, err := filepath.Glob(filepath.Join(c.data, "*", "store", "copies", "*"))
 				return err == nil && len(left) == 0
 			})

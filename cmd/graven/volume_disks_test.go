@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -31,7 +32,7 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 	h.write()
 	check := func(empty string) {
 		t.Helper()
-		eventuallyWithin(t, tendPatience, func() string { return h.graven("df") + h.gateway.stderr() }, func() bool { return inFolder(empty).VolumeCount == 0 })
+		await.Within(t, tendPatience, func() string { return h.graven("df") + h.gateway.stderr() }, func() bool { return inFolder(empty).VolumeCount == 0 })
 		h.awaitHealthy()
 		for _, p := range h.volume().Parts {
 			if p.Copies[0].DaemonID == p.Copies[1].DaemonID {
@@ -58,7 +59,7 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 	h.ok(os.Mkdir(first, 0o700))
 	must(t, "store", "format", first)
 	h.graven("operator", "limits", "--grace", "3s")
-	eventuallyWithin(t, tendPatience, func() string { return h.graven("df") + h.graven("operator", "ls") }, func() bool {
+	await.Within(t, tendPatience, func() string { return h.graven("df") + h.graven("operator", "ls") }, func() bool {
 		return len(shown[openapi.OperatorList](h.site, "operator", "ls", "--kind", "move-copy", "--state", "done").Items) > 0 && inFolder(first).UsedBytes > 0
 	})
 	if now := inFolder(first); now.Number != failed.Number || now.DiskID == failed.DiskID || len(disks()) != 3 {
@@ -87,6 +88,6 @@ func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
 		t.Fatalf("%d disks; the older server runs: %v", disks(), old.Running())
 	}
 	h.serves(old, disk.Tool(t, "graven"))
-	eventuallyWithin(t, tendPatience, func() string { return h.graven("df") }, func() bool { return disks() == 2 })
+	await.Within(t, tendPatience, func() string { return h.graven("df") }, func() bool { return disks() == 2 })
 	h.verify()
 }

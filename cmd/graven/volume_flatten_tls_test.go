@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -34,7 +35,7 @@ func TestFlattenAndOlderAgent(t *testing.T) {
 			"agent", "--id", "late", "--dir", filepath.Join(dir, "agent"), "--pool-size", smallPool, "--store-dir", disk, "--store-listen", "127.0.0.1:0",
 		}, c.as("late"))...)
 		p.await(t, "registered")
-		eventually(t, p.stderr, func() bool {
+		await.Until(t, p.stderr, func() bool {
 			out, _, status := query(append([]string{"daemon", "show", "late", "-o", "json"}, f.flags...)...)
 			return status == 0 && decodedAs[openapi.Daemon](t, out).Store != nil && strings.Contains(decodedAs[openapi.Daemon](t, out).Version, beforeFlatten) == isOlder
 		})

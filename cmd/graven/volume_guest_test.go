@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/words"
@@ -95,7 +96,7 @@ var exited = regexp.MustCompile(`(?m)^exit (\d+)\n`)
 func (g *guest) answer() (string, int) {
 	g.t.Helper()
 	var at []int
-	eventuallyWithin(g.t, guestPatience, func() string { return "the guest does not answer: " + g.qemu.stdout()[g.read:] + g.qemu.stderr() }, func() bool {
+	await.Within(g.t, guestPatience, func() string { return "the guest does not answer: " + g.qemu.stdout()[g.read:] + g.qemu.stderr() }, func() bool {
 		at = exited.FindStringSubmatchIndex(g.qemu.stdout()[g.read:])
 		return at != nil
 	})
@@ -167,7 +168,7 @@ func (h *volumeHost) guestSurvives(initramfs string) {
 	more := func(n int) {
 		t.Helper()
 		want := files() + n
-		eventually(t, func() string {
+		await.Until(t, func() string {
 			return "the guest does not write: " + h.gateway.stderr() + g.must("cat /tmp/writer; dmesg | tail")
 		},
 			func() bool { return files() >= want })
@@ -256,7 +257,7 @@ func TestVolumePowerCut(t *testing.T) {
 			return last
 		}
 		until := rows + 1 + random.IntN(100)
-		eventually(t, func() string { return "SQLite does not go on: " + g.qemu.stdout()[g.read:] }, func() bool { return committed() >= until })
+		await.Until(t, func() string { return "SQLite does not go on: " + g.qemu.stdout()[g.read:] }, func() bool { return committed() >= until })
 		time.Sleep(time.Duration(random.IntN(30)) * time.Millisecond) // any moment of a transaction
 		if random.IntN(2) == 0 {
 			g.kill()

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -129,7 +130,7 @@ func (m *migrating) downloads(snapshot string, want []byte) {
 // serveOn starts gateways until one is ready, as a service manager does.
 func (m *migrating) serveOn(h *vmHost) {
 	m.t.Helper()
-	eventually(m.t, func() string { return h.gateway.stderr() }, func() bool {
+	await.Until(m.t, func() string { return h.gateway.stderr() }, func() bool {
 		h.gateway = start(m.t, nil, "volume", "serve", "v1", "--api", m.api, "--hostname", h.name, "--socket", filepath.Join(h.dir, "v1"), "--migration-listen", ":0")
 		h.disk = h.gateway.await(m.t, `(?s)QEMU +(-blockdev .*?-device \S+)\n|`+leased)[1]
 		return h.disk != ""
@@ -170,7 +171,7 @@ func (m *migrating) launch(h *vmHost, options string) {
 	m.t.Helper()
 	qmp := filepath.Join(h.dir, "qmp")
 	h.guest = launch(m.t, m.initramfs, fmt.Sprintf("%s -qmp unix:%s,server=on,wait=off %s", h.disk, words.Shell(qmp), options))
-	eventually(m.t, func() string { return "QEMU does not start: " + h.guest.qemu.stderr() + m.logs() }, func() bool {
+	await.Until(m.t, func() string { return "QEMU does not start: " + h.guest.qemu.stderr() + m.logs() }, func() bool {
 		var err error
 		h.monitor, err = hypervisor.DialMonitor(m.t.Context(), qmp)
 		return err == nil
@@ -198,7 +199,7 @@ func (m *migrating) call(h *vmHost, command string, arguments map[string]any) {
 func (m *migrating) awaitStatus(h *vmHost, query, want string) {
 	m.t.Helper()
 	var got struct{ Status string }
-	eventuallyWithin(m.t, guestPatience, func() string { return fmt.Sprintf("%s on %s: %s%s", query, h.name, got.Status, m.logs()) }, func() bool {
+	await.Within(m.t, guestPatience, func() string { return fmt.Sprintf("%s on %s: %s%s", query, h.name, got.Status, m.logs()) }, func() bool {
 		if err := h.monitor.Call(m.t.Context(), query, nil, &got); err != nil || got.Status == "failed" || got.Status == "io-error" {
 			m.t.Fatalf("%s on %s: %v, %s\n%s%s", query, h.name, err, got.Status, h.guest.qemu.stderr(), m.logs())
 		}
@@ -210,7 +211,7 @@ func (m *migrating) awaitStatus(h *vmHost, query, want string) {
 func (m *migrating) goesOn(files int) {
 	m.t.Helper()
 	g, want := m.source.guest, 0
-	eventuallyWithin(m.t, guestPatience, func() string { return "the guest does not go on: " + m.logs() }, func() bool {
+	await.Within(m.t, guestPatience, func() string { return "the guest does not go on: " + m.logs() }, func() bool {
 		m.awaitStatus(m.source, "query-status", "running")
 		out := g.must("cat /tmp/checker; cat /tmp/count 2>/dev/null || echo 0")
 		n, err := strconv.Atoi(strings.TrimSpace(out))

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -79,7 +80,7 @@ func (h *spreadSite) volume() openapi.Volume {
 // awaitHealthy returns when each part has exactly its wanted copies, and none of them on these daemons.
 func (h *spreadSite) awaitHealthy(without ...string) {
 	h.t.Helper()
-	eventuallyWithin(h.t, tendPatience, func() string {
+	await.Within(h.t, tendPatience, func() string {
 		return h.graven("volume", "show", "v1", "--parts") + h.graven("df") + h.gateway.stderr()
 	}, func() bool {
 		v := h.volume()
@@ -179,7 +180,7 @@ func TestPartsFollowTheCluster(t *testing.T) {
 	added := h.addHost()
 	h.graven("operator", "limits", "--grace", "3s")
 	tolerance := max(0.05, 48/float64(*partDisk)) // a part has at least 32 MiB
-	eventuallyWithin(t, 3*tendPatience, func() string { return h.graven("df") + h.graven("operator", "ls") }, func() bool {
+	await.Within(t, 3*tendPatience, func() string { return h.graven("df") + h.graven("operator", "ls") }, func() bool {
 		h.fio("--size=1M")
 		h.fio("--verify_only", "--size=64M", "--rate=32m")
 		var fills []float64
@@ -224,7 +225,7 @@ func TestPartsOnFullDisks(t *testing.T) {
 	if out, err := qemu("discard 0 %dM", written/2); err != nil {
 		t.Fatal(out)
 	}
-	eventuallyWithin(t, tendPatience, h.gateway.stderr, func() bool { _, err := qemu("write -P 8 0 96M"); return err == nil })
+	await.Within(t, tendPatience, h.gateway.stderr, func() bool { _, err := qemu("write -P 8 0 96M"); return err == nil })
 	if out, err := qemu("read -P 7 %dM %[1]dM", written/2); err != nil {
 		t.Fatal(out)
 	}
@@ -319,7 +320,7 @@ func TestLargeDiskFailsDuringBalance(t *testing.T) {
 	h.endGateway()
 	h.serve("--copy-rate", "4MiB")
 	h.graven("operator", "limits", "--grace", "3s")
-	eventuallyWithin(t, 2*tendPatience, func() string { return h.graven("df") + h.graven("operator", "ls") }, func() bool {
+	await.Within(t, 2*tendPatience, func() string { return h.graven("df") + h.graven("operator", "ls") }, func() bool {
 		var complete []bool
 		for _, p := range h.volume().Parts {
 			for _, c := range p.Copies {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/internal/test/latewrites"
@@ -62,7 +63,7 @@ func (h *publishedSite) dial(client, proxy int) (*nbd.Link, error) {
 func (h *publishedSite) connect(client int) (c latewrites.Conn) {
 	h.t.Helper()
 	var err error
-	eventually(h.t, func() string { return fmt.Sprint(err) }, func() bool { c.Conn, err = h.dial(client, 3); return err == nil })
+	await.Until(h.t, func() string { return fmt.Sprint(err) }, func() bool { c.Conn, err = h.dial(client, 3); return err == nil })
 	h.t.Cleanup(func() { _ = c.Close() })
 	return c
 }
@@ -84,7 +85,7 @@ func (h *publishedSite) wantFailure(text string, args ...string) {
 // served waits for a gateway in an epoch after this one.
 func (h *publishedSite) served(after int64) (v openapi.Volume) {
 	h.t.Helper()
-	eventually(h.t, func() string { return h.graven("volume", "show", "v1") + h.graven("events", "ls") }, func() bool {
+	await.Until(h.t, func() string { return h.graven("volume", "show", "v1") + h.graven("events", "ls") }, func() bool {
 		v = h.volume()
 		return v.Publication != nil && v.Publication.State == openapi.PublicationServing && v.Log.Epoch > after
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -82,7 +83,7 @@ func TestPublishedWithCertificates(t *testing.T) {
 		"may not use volume v1": uri("v1@a", c.clientFiles(t, ca, "h2", 0)),
 	} {
 		var p *process
-		eventually(t, func() string { return target + " is admitted" }, func() bool { // a certificate has yet to expire
+		await.Until(t, func() string { return target + " is admitted" }, func() bool { // a certificate has yet to expire
 			p = startProgram(t, nil, "env", "LIBNBD_DEBUG=1", "nbdinfo", "--size", target)
 			return p.exit(t) != 0
 		})

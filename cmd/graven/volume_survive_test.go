@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/internal/test/testseed"
 )
@@ -58,7 +59,7 @@ func (h *volumeHost) restartAgent() {
 	h.t.Helper()
 	pid, command := h.agent("d1")
 	h.kill("d1")
-	eventually(h.t, func() string { return "d1 was killed and still has its pool" }, func() bool {
+	await.Until(h.t, func() string { return "d1 was killed and still has its pool" }, func() bool {
 		return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 	})
 	h.agent1 = start(h.t, nil, command...)
@@ -214,7 +215,7 @@ func (w *diskWriter) prompted(times int) bool {
 func (w *diskWriter) more(n int64) {
 	w.t.Helper()
 	want := w.batches.Load() + n
-	eventually(w.t, func() string { return "the writer does not go on: " + w.said() },
+	await.Until(w.t, func() string { return "the writer does not go on: " + w.said() },
 		func() bool { return w.batches.Load() >= want })
 }
 
@@ -294,7 +295,7 @@ func TestVolumeGatewayKilledWhileItOpens(t *testing.T) {
 	h.kill("d2")
 	opens := func() *process {
 		opening := start(t, nil, "volume", "serve", "v1", "--api", h.api, "--socket", h.socket)
-		eventually(t, func() string { return "the gateway does not open the log: " + opening.stderr() }, func() bool {
+		await.Until(t, func() string { return "the gateway does not open the log: " + opening.stderr() }, func() bool {
 			w := h.volume("v1").Log.Writer
 			return w != nil && int(w.PID) == opening.PID()
 		})

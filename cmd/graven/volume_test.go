@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/openapi"
@@ -88,7 +89,7 @@ func (c *cluster) volume(name string) openapi.Volume {
 func (c *cluster) awaitNoCopies() {
 	c.t.Helper()
 	var left []string
-	eventually(c.t, func() string { return "the disks still have " + strings.Join(left, ", ") }, func() bool {
+	await.Until(c.t, func() string { return "the disks still have " + strings.Join(left, ", ") }, func() bool {
 		left, _ = filepath.Glob(filepath.Join(c.data, "d*", "store", "copies", "*"))
 		return len(left) == 0
 	})
@@ -195,14 +196,14 @@ func TestVolumeStoreIsFull(t *testing.T) {
 	if !strings.Contains(out, "No space left on device") {
 		t.Fatalf("after %d MiB: %v, %s\n%s", written, err, out, s.gateway.stderr())
 	}
-	eventually(t, func() string { return "the control plane does not know" }, func() bool {
+	await.Until(t, func() string { return "the control plane does not know" }, func() bool {
 		r := c.volume("v1").Report
 		return r != nil && strings.Contains(r.StoreError, "no space left")
 	})
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() string { return "writes still fail: " + s.gateway.stderr() }, func() bool {
+	await.Until(t, func() string { return "writes still fail: " + s.gateway.stderr() }, func() bool {
 		_, err := s.io("write -P 7 " + mib(written) + " 1M")
 		return err == nil
 	})

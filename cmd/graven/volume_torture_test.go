@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/volume/format"
@@ -132,7 +133,7 @@ func (h *torture) more() { h.moreBatches(50) }
 func (h *torture) moreBatches(n int64) {
 	h.t.Helper()
 	want := h.batches.Load() + n
-	eventually(h.t, func() string { return "the clients do not go on: " + h.gateway.stderr() }, func() bool {
+	await.Until(h.t, func() string { return "the clients do not go on: " + h.gateway.stderr() }, func() bool {
 		h.healthy()
 		return h.batches.Load() >= want
 	})
@@ -173,7 +174,7 @@ func (h *torture) openGateway(args ...string) {
 // log, the next ones have to wait for its lease.
 func (h *torture) serve(args ...string) {
 	h.t.Helper()
-	eventually(h.t, func() string { return h.gateway.stderr() }, func() bool {
+	await.Until(h.t, func() string { return h.gateway.stderr() }, func() bool {
 		h.openGateway(args...)
 		return h.gateway.await(h.t, "is ready at|"+leased)[0] != leased
 	})

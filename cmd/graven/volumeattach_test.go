@@ -13,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
@@ -85,7 +86,7 @@ func TestTimeoutOfAttachNamesItsCause(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		ended, cause := make(chan error, 1), errors.New("the time is up")
 		go func() { ended <- call(ctx) }()
-		eventually(t, func() string { return name + " does not run" }, func() bool { _, err := os.Stat(filepath.Join(dir, name+".runs")); return err == nil })
+		await.Until(t, func() string { return name + " does not run" }, func() bool { _, err := os.Stat(filepath.Join(dir, name+".runs")); return err == nil })
 		cancel(cause)
 		if err := <-ended; !errors.Is(err, cause) || strings.Contains(err.Error(), "killed") {
 			t.Errorf("%s: %v", name, err)

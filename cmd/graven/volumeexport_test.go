@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -23,7 +24,7 @@ func TestExportLosesItsReader(t *testing.T) {
 	defer r.Close()
 	defer w.Close()
 	p := startProgram(t, r, "bash", "-o", "pipefail", "-c", `exec 3<&0; graven volume export "$0" --format raw --api "$1" | { read -r x <&3; }`, "exported@monday", m.api)
-	eventually(t, p.stderr, func() bool { return m.volume("exported").State == openapi.VolumeServed })
+	await.Until(t, p.stderr, func() bool { return m.volume("exported").State == openapi.VolumeServed })
 	m.must("snapshot create exported@meanwhile")
 	if _, err := w.WriteString("end\n"); err != nil {
 		t.Fatal(err)
@@ -57,7 +58,7 @@ func TestNamedPipe(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := start(t, nil, m.args("import images --yes "+fifo)...)
-		eventually(t, p.stderr, func() bool { return m.volume("images").State == openapi.VolumeServed })
+		await.Until(t, p.stderr, func() bool { return m.volume("images").State == openapi.VolumeServed })
 		p.signal(t, how)
 		if status := p.exit(t); status == 0 {
 			t.Errorf("interrupted: %d, %s", status, p.stderr())

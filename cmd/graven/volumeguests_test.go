@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -76,7 +77,7 @@ func TestNoChangeUnderGuests(t *testing.T) {
 	crash := func(s *served) {
 		t.Helper()
 		s.gateway.signal(t, syscall.SIGKILL)
-		eventually(t, func() string { return "its lease ends" }, func() bool { return c.volume("v1").State == openapi.VolumeIdle })
+		await.Until(t, func() string { return "its lease ends" }, func() bool { return c.volume("v1").State == openapi.VolumeIdle })
 	}
 	volume("create v1 --size 1MiB --capacity 64MiB")
 	h1 := serve("h1")

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -88,7 +89,7 @@ func (m *imports) has(name string, want []byte) {
 func (m *imports) refuses(program, name string) string {
 	m.t.Helper()
 	p := startProgram(m.t, nil, program, m.args("serve "+name+" --socket "+filepath.Join(m.dir, "sock"))...)
-	eventually(m.t, p.stderr, func() bool {
+	await.Until(m.t, p.stderr, func() bool {
 		return strings.Contains(p.stderr(), "error: ") || strings.Contains(p.stdout(), "is ready")
 	})
 	if !strings.Contains(p.stderr(), "error: ") || p.exit(m.t) != exitFailed || !strings.Contains(p.stderr(), "unfinished import") {
@@ -123,7 +124,7 @@ func (m *imports) cut(line string, part []byte, how syscall.Signal) string {
 
 func (m *imports) awaitIdle(name string) {
 	m.t.Helper()
-	eventually(m.t, func() string { return name + " is not idle" }, func() bool { return m.volume(name).State == openapi.VolumeIdle })
+	await.Until(m.t, func() string { return name + " is not idle" }, func() bool { return m.volume(name).State == openapi.VolumeIdle })
 }
 
 // A disk with a part of an import is not served, however the import has ended, until that is repeated or rolled back.
@@ -207,7 +208,7 @@ func TestImportChecksSourceFirst(t *testing.T) {
 		runOf(t, "qemu-img", "create", "-f", format, image, "1M")
 		r, w := io.Pipe()
 		guest := startProgram(t, r, "qemu-io", "-f", format, image)
-		eventually(t, guest.stderr, func() bool { return strings.Contains(guest.stdout(), "qemu-io>") })
+		await.Until(t, guest.stderr, func() bool { return strings.Contains(guest.stdout(), "qemu-io>") })
 		m.run(nil, "import v1 --yes "+image, 1, "is in use")
 		_ = w.Close()
 		guest.exit(t)

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -90,7 +91,7 @@ func TestInterruptedOpen(t *testing.T) {
 		h.ok(a.Stop())
 	}
 	p := start(t, nil, "volume", "snapshot", "create", "v1@a", "--api", h.api)
-	eventually(t, p.stderr, func() bool { return strings.Contains(p.stderr(), "waiting for them") })
+	await.Until(t, p.stderr, func() bool { return strings.Contains(p.stderr(), "waiting for them") })
 	p.signal(t, syscall.SIGINT)
 	status := p.exit(t)
 	if _, hint, _ := strings.Cut(p.stderr(), "hint: "); status != exitFailed || !strings.Contains(hint, "the snapshot may have been taken") {
@@ -109,7 +110,7 @@ func TestInterruptedAdoption(t *testing.T) {
 	}))
 	t.Cleanup(api.Close)
 	p := start(t, nil, "volume", "adopt", "--all", "--yes", "--api", api.URL)
-	eventually(t, p.stderr, func() bool { return len(asked) > 0 })
+	await.Until(t, p.stderr, func() bool { return len(asked) > 0 })
 	p.signal(t, syscall.SIGHUP)
 	if status := p.exit(t); status != exitFailed || !strings.Contains(p.stderr(), "repeat the command") {
 		t.Errorf("status %d: %s", status, p.stderr())

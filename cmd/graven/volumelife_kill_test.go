@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
@@ -147,7 +148,7 @@ func (k *killer) startGateway() {
 }
 
 func (k *killer) awaitGateway() {
-	eventually(k.t, k.gateway.stderr, func() bool {
+	await.Until(k.t, k.gateway.stderr, func() bool {
 		return hasEnded(k.gateway) || strings.Contains(k.gateway.stdout()+k.gateway.stderr(), "is ready at")
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 )
@@ -93,7 +94,7 @@ func (s *jobSite) jobsOf(volume string) (jobs []openapi.Job) {
 // wantLife checks the end of an example: each of its jobs was done once, and its volumes have left nothing behind.
 func (s *jobSite) wantLife(example *process, volume string) {
 	s.t.Helper()
-	eventuallyWithin(s.t, 5*patience, func() string { return example.stdout() + example.stderr() }, func() bool { return hasEnded(example) })
+	await.Within(s.t, 5*patience, func() string { return example.stdout() + example.stderr() }, func() bool { return hasEnded(example) })
 	status := example.exit(s.t)
 	s.t.Logf("%s%s", example.stdout(), example.stderr())
 	if status != 0 || !strings.Contains(example.stdout(), "the download was identical") {
@@ -112,7 +113,7 @@ func (s *jobSite) wantLife(example *process, volume string) {
 		s.t.Errorf("the jobs that were done: %s, want %s", got, want)
 	}
 	var left []string
-	eventually(s.t, func() string { return fmt.Sprint("the volumes have left behind: ", left) }, func() bool {
+	await.Until(s.t, func() string { return fmt.Sprint("the volumes have left behind: ", left) }, func() bool {
 		left = s.leftovers()
 		return len(left) == 0
 	})
@@ -159,7 +160,7 @@ func TestVolumeLifeWaitsForAnAgent(t *testing.T) {
 		return shown[openapi.Daemon](s.site, "daemon", "show", away.ID).State == openapi.DaemonDown
 	})
 	script := s.startExample(lifeScript, "patient", 1)
-	eventually(t, script.stderr, func() bool { return hasEnded(script) || strings.Contains(script.stderr(), "again after no-placement") })
+	await.Until(t, script.stderr, func() bool { return hasEnded(script) || strings.Contains(script.stderr(), "again after no-placement") })
 	s.ok(away.Start())
 	s.wantLife(script, "patient")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	gatewaysocket "github.com/gravenio/graven/internal/socket"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func TestNoLockFileIsLeft(t *testing.T) {
@@ -62,7 +63,7 @@ func TestRenameKeepsTheLockFileOfACrash(t *testing.T) {
 	gateway.await(t, "is ready at")
 	gateway.signal(t, syscall.SIGKILL)
 	gateway.exit(t)
-	eventually(t, gateway.stderr, func() bool { return c.volume(name).Log.Writer == nil })
+	await.Until(t, gateway.stderr, func() bool { return c.volume(name).Log.Writer == nil })
 	must(t, "volume", "rename", name, name+"-a", "--api", c.api)
 	must(t, "volume", "rename", name+"-a", name, "--api", c.api)
 	// A command that opens the volume replaces the gateway's writer ID in the file, and then clears the ID.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -49,7 +50,7 @@ func TestVolumeNewLog(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	eventually(t, func() string { return "the lease of the killed gateway does not end" }, func() bool { return c.volume("v1").State == openapi.VolumeIdle })
+	await.Until(t, func() string { return "the lease of the killed gateway does not end" }, func() bool { return c.volume("v1").State == openapi.VolumeIdle })
 
 	must(t, "volume", "snapshot", "create", "v2@kept", "--api", c.api)
 	old := c.volume("v1").Log

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
@@ -26,7 +27,7 @@ func startIdleGuest(t *testing.T, options string) *idleGuest {
 	g, own := &idleGuest{t: t, qmp: filepath.Join(dir, "qmp")}, filepath.Join(dir, "own")
 	qemu := startProgram(t, nil, "qemu-system-x86_64", strings.Fields(fmt.Sprintf(
 		"-accel tcg -S -m 16 -nodefaults -display none -qmp unix:%s,server=on,wait=off -qmp unix:%s,server=on,wait=off %s", g.qmp, own, options))...)
-	eventually(t, qemu.stderr, func() bool {
+	await.Until(t, qemu.stderr, func() bool {
 		g.Monitor, _ = hypervisor.DialMonitor(t.Context(), own)
 		return g.Monitor != nil
 	})
@@ -94,7 +95,7 @@ func TestResizeTellsQEMU(t *testing.T) {
 		t.Fatal(err)
 	}
 	var status map[string]any
-	eventually(t, func() string { return fmt.Sprint("the target has ", status) }, func() bool {
+	await.Until(t, func() string { return fmt.Sprint("the target has ", status) }, func() bool {
 		return target.Call(t.Context(), "query-migrate", nil, &status) == nil && status["status"] == "completed"
 	})
 	runOf(t, "qemu-img", "create", "-f", "qcow2", s.uri, "1G")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func TestWriterMetrics(t *testing.T) {
@@ -34,7 +35,7 @@ func TestWriterMetrics(t *testing.T) {
 		done <- run(t.Context(), []string{"log", "append", "l1", "-", "--metrics-listen", "127.0.0.1:0", "-v", "--api", c.api}, ui.Streams{In: in, Out: &out, Err: errs})
 	}()
 	at := <-url
-	eventually(t, func() string { return "not all replicas have been reached" }, func() bool {
+	await.Until(t, func() string { return "not all replicas have been reached" }, func() bool {
 		r, err := http.Get(at)
 		if err != nil {
 			t.Fatal(err)
@@ -47,7 +48,7 @@ func TestWriterMetrics(t *testing.T) {
 		return strings.Count(string(body), "\ngraven_writer_replica_rdma{") == 3
 	})
 	_, _ = feed.Write(make([]byte, 10*testBlock)) // its reader ends with the command
-	eventually(t, func() string { return "the appends have no phases" }, func() bool {
+	await.Until(t, func() string { return "the appends have no phases" }, func() bool {
 		r, err := http.Get(at)
 		if err != nil {
 			t.Fatal(err)

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"
@@ -62,14 +61,4 @@ func dial(tb testing.TB, addr string, h rdmaio.Hello, opts Options) *peer {
 	}
 	tb.Cleanup(func() { _ = p.Close() })
 	return p
-}
-
-// eventually polls for a condition that no event announces.
-func eventually(tb testing.TB, what string, ok func() bool) {
-	tb.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			tb.Fatalf("%s: still not so", what)
-		}
-	}
 }

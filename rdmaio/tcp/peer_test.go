@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/pmemlog/crc32c"
 	"github.com/gravenio/graven/rdmaio"
@@ -274,7 +275,7 @@ func TestNoRoomForMore(t *testing.T) {
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "there is room again", func() bool {
+	await.Until(t, "there is room again", func() bool {
 		c, _, err := Dial(t.Context(), addr, someHello(), rdmaio.Events{}, quiet())
 		if err == nil {
 			err = c.Close()
@@ -284,7 +285,7 @@ func TestNoRoomForMore(t *testing.T) {
 	for range opts.MaxHandshakes {
 		rawDial(t, addr).send([]byte{1})
 	}
-	eventually(t, "handshakes take all the room", func() bool {
+	await.Until(t, "handshakes take all the room", func() bool {
 		c, _, err := Dial(t.Context(), addr, someHello(), rdmaio.Events{}, quiet())
 		if err == nil {
 			_ = c.Close()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/rdmaio/rdmaiotest"
@@ -115,7 +116,7 @@ func TestNoVersionInCommon(t *testing.T) {
 			if !errors.Is(err, rdmaio.ErrVersion) || !strings.HasSuffix(err.Error(), tt.detail) {
 				t.Errorf("Dial: %v, want %v: %s", err, rdmaio.ErrVersion, tt.detail)
 			}
-			eventually(t, "the connection is closed", func() bool {
+			await.Until(t, "the connection is closed", func() bool {
 				l.mu.Lock()
 				defer l.mu.Unlock()
 				return len(l.conns) == 0

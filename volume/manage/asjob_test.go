@@ -16,6 +16,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -112,7 +113,7 @@ func wholeLife(t *testing.T, before func(http.ResponseWriter, *http.Request) boo
 	plain.want(1, 0, 4096)
 	for _, size := range []int64{16 << 20, 12 << 20} {
 		d.resize(size, manage.ResizeOptions{Shrink: true})
-		eventually(t, "the new size", func() bool { return plain.record().SizeBytes == size })
+		await.Until(t, "the new size", func() bool { return plain.record().SizeBytes == size })
 	}
 	if deleted := get(d.DeleteSnapshots(ctx, d.name, "a"))(t); !slices.Equal(deleted, []string{"a"}) {
 		t.Errorf("deleted snapshots: %q", deleted)
@@ -269,7 +270,7 @@ func TestOperationEndsACommandsJobThatNobodyCanTake(t *testing.T) {
 	plain.wantJob(id, openapi.JobFailed)
 
 	id = get(jobsOf(t).Start(t.Context(), openapi.JobRequest{Kind: openapi.JobUpgrade, Volume: d.name}, ""))(t).JobID // a client has left it on purpose
-	eventually(t, "the job in the list", func() bool {
+	await.Until(t, "the job in the list", func() bool {
 		return slices.ContainsFunc(plain.listedJobs(), func(j openapi.Job) bool { return j.JobID == id })
 	})
 	wantRefusal(t, errorOf(d.CreateSnapshot(t.Context(), d.at("c"))), manage.ErrInUse, "graven job wait "+id)
@@ -338,7 +339,7 @@ func TestMoveBackEndsTheJobOfTheMove(t *testing.T) {
 	folder, plain := t.TempDir(), newDisk(t, small(1<<20))
 	d, _ := plain.asJobs(nil)
 	id := get(jobsOf(t).Start(t.Context(), openapi.JobRequest{Kind: openapi.JobMove, Volume: d.name, Store: folder}, ""))(t).JobID
-	eventually(t, "the job in the list", func() bool { return len(plain.listedJobs()) == 1 })
+	await.Until(t, "the job in the list", func() bool { return len(plain.listedJobs()) == 1 })
 	get(d.Move(t.Context(), d.name, "cluster://"))(t)
 	plain.wantJob(id, openapi.JobCancelled)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	logformat "github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -131,7 +132,7 @@ func TestVolumeCannotBeOpened(t *testing.T) {
 	get(v.WriteAt(filled(2, 1<<20), 512<<10))(t)
 	checkpoint, _ := newestObject(t, o.Store, d.record().VolumeID, format.KindCheckpoint)
 	second := filepath.Join(filepath.Dir(checkpoint), "..", "d", filepath.Base(checkpoint))
-	eventually(t, "the checkpoint has a second copy", func() bool { return errorOf(os.Stat(second)) == nil })
+	await.Until(t, "the checkpoint has a second copy", func() bool { return errorOf(os.Stat(second)) == nil })
 	must(t, v.Close())
 	before := d.record()
 
@@ -165,7 +166,7 @@ func TestVolumeCannotBeOpened(t *testing.T) {
 			t.Errorf("the error is %q, want one line with %s", text, name)
 		}
 		wantTexts(t, hintOf(err), "backup", path, "graven volume recover "+d.name)
-		eventually(t, "an alarm names the volume and "+name, func() bool {
+		await.Until(t, "an alarm names the volume and "+name, func() bool {
 			a := d.damageAlarm(c)
 			return strings.Contains(a, "volume "+d.name) && strings.Contains(a, name) && strings.Contains(a, "can't be opened")
 		})
@@ -177,7 +178,7 @@ func TestVolumeCannotBeOpened(t *testing.T) {
 		v := d.open(manage.GatewayOptions{})
 		wantFilled(t, v, 1, 0, 512<<10)
 		wantFilled(t, v, 2, 512<<10, 1<<20)
-		eventually(t, "the alarm has ended", func() bool { return d.damageAlarm(c) == "" })
+		await.Until(t, "the alarm has ended", func() bool { return d.damageAlarm(c) == "" })
 		must(t, v.Close())
 	}
 }

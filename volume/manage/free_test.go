@@ -3,6 +3,7 @@ package manage_test
 import (
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/format"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -38,7 +39,7 @@ func TestOpenVolumeFreesSpace(t *testing.T) {
 	for i := range 20 {
 		write(t, v, span{byte(i + 1), 0, 16})
 	}
-	eventually(t, "a checkpoint is recorded, and the store has less than 200 MiB", func() bool {
+	await.Until(t, "a checkpoint is recorded, and the store has less than 200 MiB", func() bool {
 		_, size := stored(t, o.Store)
 		r := d.record().Report
 		return size < 200<<20 && r != nil && r.Checkpoint != ""

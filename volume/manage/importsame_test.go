@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -62,7 +63,7 @@ func TestSpaceOfTwoIncrementsFromOneBase(t *testing.T) {
 	}
 	backup.deleteSnapshots("monday")
 	stop := backup.startGateway(socketIn(t))
-	eventually(t, "only one disk is stored", func() bool { _, n := stored(t, o.Store); return n < size+1<<20 })
+	await.Until(t, "only one disk is stored", func() bool { _, n := stored(t, o.Store); return n < size+1<<20 })
 	stop()
 	backup.wantContents(disk)
 }

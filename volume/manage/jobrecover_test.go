@@ -12,6 +12,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -47,7 +48,7 @@ func (d *disk) replaceLog(claim string) {
 	old := d.record().Log.LogID
 	get(apicall.Checked(client(d.t).ReplaceVolumeLogWithResponse(d.t.Context(), d.name, nil, openapi.ReplaceVolumeLogRequest{LogID: old},
 		func(_ context.Context, r *http.Request) error { r.Header.Set("Graven-Job", claim); return nil })))(d.t)
-	eventually(d.t, "the volume has its new log", func() bool { return d.record().Log.LogID != old })
+	await.Until(d.t, "the volume has its new log", func() bool { return d.record().Log.LogID != old })
 }
 
 func TestRecoveryAsTwoJobs(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 	"github.com/gravenio/graven/volume/objects"
@@ -113,7 +114,7 @@ func TestMoveBackThatTheGatewayHasNotSeenBegin(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- errorOf(d.Move(ctx, d.name, to)) }()
-		eventually(t, "the move on record", func() bool { s := d.record().Stores; return len(s) == 2 && strings.HasSuffix(s[1].URL, to) })
+		await.Until(t, "the move on record", func() bool { s := d.record().Stores; return len(s) == 2 && strings.HasSuffix(s[1].URL, to) })
 		cancel()
 		if <-ended == nil {
 			t.Fatal("the move has ended although the gateway has not heard of it")

@@ -12,10 +12,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -27,15 +27,6 @@ func long(t *testing.T) {
 		t.Skip("takes several seconds")
 	}
 	t.Parallel()
-}
-
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for begun := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(begun) > patience {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 func hintOf(err error) string { return fault.Hint(err, func(error) string { return "" }) }
@@ -86,7 +77,7 @@ func (d *disk) record() *openapi.Volume {
 func (d *disk) wantJournal(kind openapi.JournalKind, text string) {
 	d.t.Helper()
 	c, params := client(d.t), &openapi.ListJournalParams{Kind: []openapi.JournalKind{kind}, Log: &d.record().Log.Name}
-	eventually(d.t, "the journal has "+string(kind)+" with "+text, func() bool {
+	await.Until(d.t, "the journal has "+string(kind)+" with "+text, func() bool {
 		list := get(apicall.Checked(c.ListJournalWithResponse(d.t.Context(), params)))(d.t).JSON200
 		return slices.ContainsFunc(list.Items, func(e openapi.JournalEntry) bool { return strings.Contains(e.Detail, text) })
 	})

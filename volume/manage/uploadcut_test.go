@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -32,7 +33,7 @@ func (d *disk) cutUpload(t *testing.T, url string, image []byte, cut func()) err
 	if _, err := to.Write(image[:len(image)/2]); err != nil {
 		t.Fatalf("the upload has ended early: %v", <-ended)
 	}
-	eventually(t, "the mark of the import", func() bool { return get(d.Find(t.Context(), d.name))(t).UnfinishedImport != nil })
+	await.Until(t, "the mark of the import", func() bool { return get(d.Find(t.Context(), d.name))(t).UnfinishedImport != nil })
 	cut()
 	return <-ended
 }

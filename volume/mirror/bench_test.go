@@ -199,7 +199,7 @@ func getRange(b *testing.B, server *httptest.Server, off int64, p []byte) error 
 func BenchmarkCompare(b *testing.B) {
 	c := newCluster(b, 2)
 	s := c.gateway(c.options(), nil)
-	c.eventually("both copies are complete", c.isComplete("d1", "d2"))
+	c.until("both copies are complete", c.isComplete("d1", "d2"))
 	c.mu.Lock()
 	all := c.state.Copies
 	c.mu.Unlock()

@@ -37,7 +37,7 @@ func TestCopyIsLostWhileTheOtherIsAway(t *testing.T) {
 	c.put(s, 1)
 	c.hosts[1].stop()
 	once := sync.OnceFunc(func() {
-		c.eventually("d1 has the object", func() bool {
+		c.until("d1 has the object", func() bool {
 			s.registry.mu.Lock()
 			defer s.registry.mu.Unlock()
 			return len(s.registry.set.Having(n)) > 0
@@ -78,7 +78,7 @@ func TestCopyIsEmptiedWhileItIsCompared(t *testing.T) {
 	t.Cleanup(transport.CloseIdleConnections)
 	o.Patience, o.Transport = time.Minute, transport
 	opened <- c.gateway(o, []format.ID{c.state.Copies[0].ID})
-	c.eventually("it is complete", c.isComplete("d1", "d2"))
+	c.until("it is complete", c.isComplete("d1", "d2"))
 	if len(opened) > 0 || !c.has(c.hosts[1], n, b) {
 		t.Errorf("it is called complete, and lacks an object or was never emptied; %q", c.log)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
@@ -262,16 +263,14 @@ func (c *cluster) put(s *Store, number uint64) (format.Name, []byte) {
 	return n, b
 }
 
-// eventually waits for a condition.
-func (c *cluster) eventually(what string, f func() bool) {
+// until waits for a condition. A failure shows the log.
+func (c *cluster) until(what string, f func() bool) {
 	c.t.Helper()
-	for begun := time.Now(); !f(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(begun) > time.Minute {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.t.Fatalf("%s: not within a minute; %q", what, c.log)
-		}
-	}
+	await.Until(c.t, func() string {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return fmt.Sprintf("%s; %q", what, c.log)
+	}, f)
 }
 
 // complete returns the names of the hosts with complete copies, and how many copies there are.

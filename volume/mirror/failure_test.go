@@ -17,7 +17,7 @@ func TestErrorsNameDaemonAndCause(t *testing.T) {
 	c := newCluster(t, 2)
 	s := c.gateway(c.options(), nil)
 	n, _ := c.put(s, 1)
-	c.eventually("both copies are complete", c.isComplete(c.hosts[0].name, c.hosts[1].name))
+	c.until("both copies are complete", c.isComplete(c.hosts[0].name, c.hosts[1].name))
 	c.mu.Lock()
 	c.away = true // the list of copies stays as it is
 	c.mu.Unlock()

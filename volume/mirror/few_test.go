@@ -20,7 +20,7 @@ func TestMinCopiesWithThree(t *testing.T) {
 		t.Error("a write succeeds that one host has")
 	}
 	c.hosts[2].start()
-	c.eventually("the write goes on", func() bool { return s.Put(t.Context(), n.String(), b) == nil })
+	c.until("the write goes on", func() bool { return s.Put(t.Context(), n.String(), b) == nil })
 }
 
 // A copy that does not take a write is not called complete before it has it.
@@ -31,7 +31,7 @@ func TestMarkedOnce(t *testing.T) {
 	o.Patience = 200 * time.Millisecond
 	s := c.gateway(o, nil)
 	c.put(s, 1)
-	c.eventually("nothing is to be done", s.Settled)
+	c.until("nothing is to be done", s.Settled)
 	c.hosts[1].stop()
 	c.put(s, 2)
 	if n := c.logged("d2 incomplete"); n != 1 {
@@ -53,5 +53,5 @@ func TestTwoHostsAreLost(t *testing.T) {
 	c.hosts[2].stop()
 	c.hosts[3].start()
 	c.put(s, 3)
-	c.eventually("the fourth host is complete", func() bool { return c.has(c.hosts[3], n, b) })
+	c.until("the fourth host is complete", func() bool { return c.has(c.hosts[3], n, b) })
 }

@@ -23,7 +23,7 @@ func small(hosts ...*host) {
 func (c *cluster) putSegment(s *Store, number uint64) (n format.Name, b []byte, err error) {
 	c.t.Helper()
 	n, b = c.object(number, 64)
-	c.eventually("the copies have moved", func() bool {
+	c.until("the copies have moved", func() bool {
 		err = s.Put(reserve.Leaving(c.t.Context(), 2), n.String(), b)
 		return !errors.Is(err, reserve.ErrMoving)
 	})
@@ -44,7 +44,7 @@ func TestCopiesLeaveFullDisks(t *testing.T) {
 				t.Fatalf("%d full disks, segment %d: %v", full, number+1, err)
 			}
 		}
-		c.eventually("the full disks have no copy", c.isComplete(want...))
+		c.until("the full disks have no copy", c.isComplete(want...))
 		for _, h := range c.hosts {
 			for n, b := range all {
 				if slices.Contains(want, h.name) && !c.has(h, n, b) {
@@ -85,7 +85,7 @@ func TestFullDiskAndNoOther(t *testing.T) {
 	if _, _, err := c.putSegment(s, 100); err != nil {
 		t.Fatal(err)
 	}
-	c.eventually("the disk is not full", func() bool { return !slices.ContainsFunc(s.registry.all(), (*member).isFull) })
+	c.until("the disk is not full", func() bool { return !slices.ContainsFunc(s.registry.all(), (*member).isFull) })
 }
 
 // Both hosts are drained at once, and a set has no room for four copies.
@@ -97,7 +97,7 @@ func TestDrainOfBothHosts(t *testing.T) {
 	c.mu.Lock()
 	c.hosts[0].draining, c.hosts[1].draining = true, true
 	c.mu.Unlock()
-	c.eventually("both copies have moved", c.isComplete("d3", "d4"))
+	c.until("both copies have moved", c.isComplete("d3", "d4"))
 	if !c.has(c.hosts[2], n, b) || !c.has(c.hosts[3], n, b) {
 		t.Error("a copy lacks the object")
 	}
@@ -122,5 +122,5 @@ func TestMissedDeletionIsSwept(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.hosts[0].start()
-	c.eventually("a sweep", func() bool { return len(swept) > 0 })
+	c.until("a sweep", func() bool { return len(swept) > 0 })
 }

@@ -18,7 +18,7 @@ func TestGather(t *testing.T) {
 	s := c.gateway(c.options(), nil)
 	first, a := c.put(s, 1)
 	second, b := c.put(s, 2)
-	c.eventually("both copies are complete", c.isComplete("d1", "d2"))
+	c.until("both copies are complete", c.isComplete("d1", "d2"))
 	gathers := func() bool {
 		for _, m := range s.registry.all() {
 			m.late.Store(nil) // the machine may be busy
@@ -27,7 +27,7 @@ func TestGather(t *testing.T) {
 		s.Gather(t.Context(), parts)
 		return parts[0].Done && parts[1].Done && bytes.Equal(parts[0].P, a[7:107]) && bytes.Equal(parts[1].P, b)
 	}
-	c.eventually("both objects are gathered", gathers)
+	c.until("both objects are gathered", gathers)
 	if !s.GathersAll() {
 		t.Error("a copy counts as one on this host")
 	}
@@ -39,7 +39,7 @@ func TestGather(t *testing.T) {
 	if err := s.Get(t.Context(), first.String(), 0, make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
-	c.eventually("both objects are gathered from the second host", gathers)
+	c.until("both objects are gathered from the second host", gathers)
 }
 
 // A copy that hangs delays one gathered read, and not each.
@@ -51,7 +51,7 @@ func TestGatherLeavesALateCopyAlone(t *testing.T) {
 	}
 	s := c.gateway(c.options(), nil)
 	n, _ := c.put(s, 1)
-	c.eventually("a copy answers", func() bool { return c.isComplete("d1", "d2")() && s.reader.routeOf(t.Context(), n).first != nil })
+	c.until("a copy answers", func() bool { return c.isComplete("d1", "d2")() && s.reader.routeOf(t.Context(), n).first != nil })
 	m, hung := s.reader.routeOf(t.Context(), n).first, testport.Listen(t, testport.Reserve(t)) // it accepts connections, and answers nothing
 	m.client.SetAddress(hung.Addr().String())
 	part := &gather.Part{Name: n, P: make([]byte, 1)}

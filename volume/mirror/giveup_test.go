@@ -13,7 +13,7 @@ func TestGiveUp(t *testing.T) {
 	c := newCluster(t, 2)
 	s := c.gateway(c.options(), nil)
 	old, b := c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	c.hosts[1].stop()
 	c.put(s, 2)
 	named := s.ToName()

@@ -19,7 +19,7 @@ func TestCopyVanishes(t *testing.T) {
 			c := newCluster(t, 2)
 			s := c.gateway(c.options(), nil)
 			n, b := c.put(s, 1)
-			c.eventually("both have been compared", func() bool {
+			c.until("both have been compared", func() bool {
 				s.registry.mu.Lock()
 				defer s.registry.mu.Unlock()
 				return !slices.ContainsFunc(s.registry.set.IDs(), func(id format.ID) bool { return !s.registry.set.IsCompared(id) })
@@ -36,8 +36,8 @@ func TestCopyVanishes(t *testing.T) {
 			if write {
 				c.put(s, 2)
 			}
-			c.eventually("the loss is on record", func() bool { return c.logged("d2 incomplete") > 0 })
-			c.eventually("it is complete again", c.isComplete("d1", "d2"))
+			c.until("the loss is on record", func() bool { return c.logged("d2 incomplete") > 0 })
+			c.until("it is complete again", c.isComplete("d1", "d2"))
 			if !c.has(c.hosts[1], n, b) {
 				t.Errorf("it is called complete, and lacks an object; %q", c.log)
 			}
@@ -73,7 +73,7 @@ func TestCopyVanishesWhileItsHostIsDown(t *testing.T) {
 	awake := func(f func() bool) func() bool {
 		return func() bool { s.wake.send(); return f() }
 	}
-	c.eventually("both have been compared", awake(func() bool {
+	c.until("both have been compared", awake(func() bool {
 		s.registry.mu.Lock()
 		defer s.registry.mu.Unlock()
 		return !slices.ContainsFunc(s.registry.set.IDs(), func(id format.ID) bool { return !s.registry.set.IsCompared(id) })
@@ -92,7 +92,7 @@ func TestCopyVanishesWhileItsHostIsDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.put(s, 3)
-	c.eventually("it is complete again", awake(c.isComplete("d1", "d2")))
+	c.until("it is complete again", awake(c.isComplete("d1", "d2")))
 	if !c.has(c.hosts[1], n, b) {
 		t.Errorf("it is called complete, and lacks an object; %q", c.log)
 	}
@@ -104,13 +104,13 @@ func TestLostDiskStaysOnRecord(t *testing.T) {
 	c := newCluster(t, 2)
 	s := c.gateway(c.options(), nil)
 	c.put(s, 1)
-	c.eventually("both have been compared", func() bool {
+	c.until("both have been compared", func() bool {
 		s.registry.mu.Lock()
 		defer s.registry.mu.Unlock()
 		return !slices.ContainsFunc(s.registry.set.IDs(), func(id format.ID) bool { return !s.registry.set.IsCompared(id) })
 	})
 	c.hosts[1].stop()
-	c.eventually("d2 is known to be away", func() bool {
+	c.until("d2 is known to be away", func() bool {
 		return slices.ContainsFunc(s.registry.all(), func(m *member) bool { return m.registered().Condition == Down })
 	})
 	c.hosts[0].stop()
@@ -119,7 +119,7 @@ func TestLostDiskStaysOnRecord(t *testing.T) {
 	c.mu.Lock()
 	asked := c.asked
 	c.mu.Unlock()
-	c.eventually("the gateway has looked often", func() bool {
+	c.until("the gateway has looked often", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.asked > asked+20
@@ -128,7 +128,7 @@ func TestLostDiskStaysOnRecord(t *testing.T) {
 		t.Errorf("the copy is given up: %q", c.log)
 	}
 	c.hosts[1].start()
-	c.eventually("it is replaced when the other one is back", func() bool { return c.logged("d1 incomplete")+c.logged("d1 removed") > 0 })
+	c.until("it is replaced when the other one is back", func() bool { return c.logged("d1 incomplete")+c.logged("d1 removed") > 0 })
 }
 
 // A copy that the newest head names would be called complete after a restore of etcd. So it is not created again, empty, before another head is committed.
@@ -162,5 +162,5 @@ func TestNamedCopyIsNotCreatedAgain(t *testing.T) {
 		t.Error("it was created again")
 	}
 	s.Named(s.ToName())
-	c.eventually("it is created when no head names it", func() bool { _, err := os.Stat(folder); return err == nil })
+	c.until("it is created when no head names it", func() bool { _, err := os.Stat(folder); return err == nil })
 }

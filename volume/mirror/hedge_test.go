@@ -75,7 +75,7 @@ func TestALateCopyIsOutrun(t *testing.T) {
 		o := c.options()
 		s := c.gateway(o, nil)
 		n, want := c.put(s, 1)
-		c.eventually("both copies are complete", c.isComplete("d1", "d2"))
+		c.until("both copies are complete", c.isComplete("d1", "d2"))
 		s, err := New(t.Context(), o) // it only reads, so nothing else notices the copy that hangs
 		if err != nil {
 			t.Fatal(err)
@@ -85,7 +85,7 @@ func TestALateCopyIsOutrun(t *testing.T) {
 			t.Fatal("clients' reads, and no others, must have a copy for hedges")
 		}
 		r.first.client.SetAddress(hung.Addr().String())
-		c.eventually("the second copy outruns the first", func() bool {
+		c.until("the second copy outruns the first", func() bool {
 			r.first.late.Store(nil) // the machine may be busy
 			r.first.noteAnswer(nil)
 			part := &gather.Part{Name: n, Off: 7, P: make([]byte, 100)}

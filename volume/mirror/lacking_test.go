@@ -59,7 +59,7 @@ func (c *cluster) measured(o Options) (s *Store, first, second format.Name) {
 	first, _ = c.put(s, 1)
 	second, _ = c.put(s, 2)
 	s.Measure(needing(first, second))
-	c.eventually("the copies are compared", s.Settled)
+	c.until("the copies are compared", s.Settled)
 	return s, first, second
 }
 
@@ -71,7 +71,7 @@ func (c *cluster) rounds() {
 		return c.asked
 	}
 	before := asked()
-	c.eventually("the gateway looks at its copies", func() bool { return asked() > before+6 })
+	c.until("the gateway looks at its copies", func() bool { return asked() > before+6 })
 }
 
 // A copy is removed only when the others have all that it has, whichever of them has lost something.
@@ -84,7 +84,7 @@ func TestLackingCopyAndDrain(t *testing.T) {
 		c.mu.Lock()
 		c.hosts[1-lacking].draining = true
 		c.mu.Unlock()
-		c.eventually("the drained copy is replaced", c.isComplete(c.hosts[lacking].name, "d3"))
+		c.until("the drained copy is replaced", c.isComplete(c.hosts[lacking].name, "d3"))
 		if !c.exists(c.hosts[lacking], n)() || !c.exists(c.hosts[2], n)() {
 			t.Errorf("an object that %s had lost is not in both remaining copies: %q", c.hosts[lacking].name, c.log)
 		}
@@ -100,9 +100,9 @@ func TestLackingCopyWhileTheOtherIsDown(t *testing.T) {
 	s, n, other := c.measured(o)
 	c.lose(c.hosts[0], n)
 	c.hosts[1].stop()
-	c.eventually("a copy is added", func() bool { _, all := c.complete(); return all == 3 })
-	c.eventually("the new copy gets what can be had", c.exists(c.hosts[2], other))
-	c.eventually("the gateway says why it does not go on", func() bool {
+	c.until("a copy is added", func() bool { _, all := c.complete(); return all == 3 })
+	c.until("the new copy gets what can be had", c.exists(c.hosts[2], other))
+	c.until("the gateway says why it does not go on", func() bool {
 		names, _ := c.complete()
 		return s.Progress().Err != nil || slices.Contains(names, "d3") // that would be wrong
 	})
@@ -111,7 +111,7 @@ func TestLackingCopyWhileTheOtherIsDown(t *testing.T) {
 		t.Fatalf("complete are %v of %d copies", names, all)
 	}
 	c.hosts[1].start()
-	c.eventually("the copy that has lost the object gets it", func() bool {
+	c.until("the copy that has lost the object gets it", func() bool {
 		names, all := c.complete()
 		return all == 2 && len(names) == 2 && !slices.ContainsFunc(c.hosts, func(h *host) bool { return slices.Contains(names, h.name) && !c.exists(h, n)() })
 	})
@@ -126,13 +126,13 @@ func TestLackingIsNotKnownYet(t *testing.T) {
 	c.mu.Lock()
 	c.hosts[0].draining = true
 	c.mu.Unlock()
-	c.eventually("the new copy is complete", func() bool { names, _ := c.complete(); return slices.Contains(names, "d3") })
+	c.until("the new copy is complete", func() bool { names, _ := c.complete(); return slices.Contains(names, "d3") })
 	c.rounds()
 	if _, all := c.complete(); all != 3 {
 		t.Fatal("a copy was removed")
 	}
 	s.Measure(needing(n, other))
-	c.eventually("the drained copy is removed", c.isComplete("d2", "d3"))
+	c.until("the drained copy is removed", c.isComplete("d2", "d3"))
 }
 
 // The copies that stay lose an object after they were compared, and before the third copy is to go.
@@ -170,12 +170,12 @@ func TestLackingIsRepaired(t *testing.T) {
 	if err := s.Get(t.Context(), n.String(), 0, make([]byte, 8)); err != nil {
 		t.Fatal(err)
 	}
-	c.eventually("after a read", c.exists(h, n))
-	c.eventually("the copies are compared", s.Settled)
+	c.until("after a read", c.exists(h, n))
+	c.until("the copies are compared", s.Settled)
 	h.stop()
 	c.lose(h, other)
 	h.start()
-	c.eventually("after a restart", c.exists(h, other))
+	c.until("after a restart", c.exists(h, other))
 }
 
 // What a copy has kept because it missed a deletion is not copied back.
@@ -186,8 +186,8 @@ func TestLackingIsNotGarbage(t *testing.T) {
 	c.lose(c.hosts[0], garbage)
 	c.lose(c.hosts[0], n)
 	s.Measure(needing(n))
-	c.eventually("the needed object is copied", c.exists(c.hosts[0], n))
-	c.eventually("the copies are compared", s.Settled)
+	c.until("the needed object is copied", c.exists(c.hosts[0], n))
+	c.until("the copies are compared", s.Settled)
 	if c.exists(c.hosts[0], garbage)() {
 		t.Error("a deleted object is back")
 	}
@@ -206,7 +206,7 @@ func TestLackingEverywhere(t *testing.T) {
 	c.mu.Lock()
 	c.hosts[0].draining = true
 	c.mu.Unlock()
-	c.eventually("the drained copy is replaced", c.isComplete("d2", "d3"))
+	c.until("the drained copy is replaced", c.isComplete("d2", "d3"))
 	if lost.Load() != n.String() {
 		t.Fatalf("the alarm names %v, want %v", lost.Load(), n)
 	}
@@ -216,7 +216,7 @@ func TestLackingEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.hosts[1].start()
-	c.eventually("the other copy gets the object", c.exists(c.hosts[2], n))
+	c.until("the other copy gets the object", c.exists(c.hosts[2], n))
 }
 
 // A restored etcd takes a fenced gateway for the present one. The copies that this gateway knows as complete lack what the next one has stored.
@@ -243,7 +243,7 @@ func TestFencedGatewayAfterARestore(t *testing.T) {
 		t.Fatalf("a fenced gateway has called the copies on %v complete", names)
 	}
 	fenced.Store(false)
-	c.eventually("the present gateway calls them complete", c.isComplete("d1", "d2"))
+	c.until("the present gateway calls them complete", c.isComplete("d1", "d2"))
 }
 
 // An incomplete copy that is down has the only intact instance of an object. It stays until the new copy has read everything.
@@ -265,14 +265,14 @@ func TestLackingIntactInstance(t *testing.T) {
 	c.spoil(c.hosts[0], n, 5000)
 	c.hosts[1].stop()
 	c.put(s, 3)
-	c.eventually("the copy is added", func() bool { return len(s.registry.all()) == 3 || c.wasRemoved("d2") })
+	c.until("the copy is added", func() bool { return len(s.registry.all()) == 3 || c.wasRemoved("d2") })
 	if c.rounds(); c.wasRemoved("d2") {
 		t.Fatal("the copy was removed")
 	}
 	read()
 	c.hosts[1].start()
 	_, b := c.object(1, 3)
-	c.eventually("two copies remain, and both have the object", func() bool {
+	c.until("two copies remain, and both have the object", func() bool {
 		names, all := c.complete()
 		return all == 2 && len(names) == 2 && !slices.ContainsFunc(c.hosts, func(h *host) bool { return slices.Contains(names, h.name) && !c.has(h, n, b) })
 	})
@@ -311,5 +311,5 @@ func TestDrainOfABusyVolume(t *testing.T) {
 	c.mu.Lock()
 	c.hosts[0].draining = true
 	c.mu.Unlock()
-	c.eventually("the drained copy is replaced", c.isComplete("d2", "d3"))
+	c.until("the drained copy is replaced", c.isComplete("d2", "d3"))
 }

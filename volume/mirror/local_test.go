@@ -30,7 +30,7 @@ func newNearby(t *testing.T) *nearby {
 	n := &nearby{cluster: c, copy: c.state.Copies[0].ID}
 	n.store = c.gateway(c.options(), nil)
 	n.object, n.bytes = c.put(n.store, 1)
-	c.eventually("the folder is read first", n.isFirst)
+	c.until("the folder is read first", n.isFirst)
 	return n
 }
 
@@ -75,7 +75,7 @@ func TestReadInFolderHangs(t *testing.T) {
 	end := n.hang()
 	hangs := make(chan error, 1)
 	go func() { hangs <- n.read(t.Context()) }()
-	n.eventually("another copy is read first", func() bool { return !n.isFirst() })
+	n.until("another copy is read first", func() bool { return !n.isFirst() })
 	if err := n.read(t.Context()); err != nil {
 		t.Errorf("while another read hangs: %v", err)
 	}
@@ -83,7 +83,7 @@ func TestReadInFolderHangs(t *testing.T) {
 	if err := <-hangs; err != nil {
 		t.Errorf("the read that hung: %v", err)
 	}
-	n.eventually("the folder is read again", n.isFirst)
+	n.until("the folder is read again", n.isFirst)
 	end = n.hang()
 	if err := n.read(t.Context()); err != nil {
 		t.Errorf("when the disk hangs again: %v", err)

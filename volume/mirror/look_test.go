@@ -15,7 +15,7 @@ func TestFolderHangs(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	s := c.gateway(c.options(), nil)
-	c.eventually("nothing is to be done", s.Settled)
+	c.until("nothing is to be done", s.Settled)
 	id, dir := newID(), t.TempDir()
 	folder := copies.Folder(dir, id.String())
 	if err := os.MkdirAll(folder, 0o700); err != nil {

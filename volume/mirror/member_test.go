@@ -56,5 +56,5 @@ func TestBeginAgain(t *testing.T) {
 	if err := s.Begin(t.Context(), nil, true, name, func() {}); err != nil {
 		t.Fatal(err)
 	}
-	c.eventually("it has looked after the copies", s.Settled)
+	c.until("it has looked after the copies", s.Settled)
 }

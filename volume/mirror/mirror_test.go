@@ -61,7 +61,7 @@ func TestHostIsAway(t *testing.T) {
 	c := newCluster(t, 3)
 	s := c.gateway(c.options(), nil)
 	old, oldBytes := c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	c.hosts[1].stop()
 	n, b := c.put(s, 2)
 	if !c.has(c.hosts[2], n, b) || c.has(c.hosts[2], old, oldBytes) {
@@ -71,7 +71,7 @@ func TestHostIsAway(t *testing.T) {
 		t.Errorf("read an old object: %v", err)
 	}
 	c.hosts[1].start()
-	c.eventually("the host is complete again, and the third copy is gone", c.isComplete("d1", "d2"))
+	c.until("the host is complete again, and the third copy is gone", c.isComplete("d1", "d2"))
 	if !c.has(c.hosts[1], n, b) {
 		t.Error("the host that came back lacks an object")
 	}
@@ -95,16 +95,16 @@ func TestThirdHostStaysBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	old, oldBytes := c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	c.hosts[1].stop()
 	n, b := c.put(s, 2)
 	slow.Store(true)
 	c.hosts[1].start()
-	c.eventually("the host has what it missed", func() bool { return c.has(c.hosts[1], n, b) })
+	c.until("the host has what it missed", func() bool { return c.has(c.hosts[1], n, b) })
 	c.mu.Lock()
 	asked := c.asked
 	c.mu.Unlock()
-	c.eventually("the gateway looks at the copies some more times", func() bool {
+	c.until("the gateway looks at the copies some more times", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.asked > asked+5
@@ -113,7 +113,7 @@ func TestThirdHostStaysBehind(t *testing.T) {
 		t.Error("the third host gets an old object")
 	}
 	slow.Store(false)
-	c.eventually("the third copy is gone", c.isComplete("d1", "d2"))
+	c.until("the third copy is gone", c.isComplete("d1", "d2"))
 }
 
 // A host that stays away, or comes back with a new disk, is replaced.
@@ -127,13 +127,13 @@ func TestHostIsLost(t *testing.T) {
 			o.Grace = 200 * time.Millisecond
 			s := c.gateway(o, nil)
 			n, b := c.put(s, 1)
-			c.eventually("both are complete", c.isComplete("d1", "d2"))
+			c.until("both are complete", c.isComplete("d1", "d2"))
 			c.hosts[1].stop()
 			if format {
 				c.hosts[1].format()
 				c.hosts[1].start()
 			}
-			c.eventually("two others are complete", func() bool {
+			c.until("two others are complete", func() bool {
 				names, all := c.complete()
 				return all == 2 && len(names) == 2 && (format || slices.Equal(names, []string{"d1", "d3"}))
 			})
@@ -165,8 +165,8 @@ func TestOnlyOneHost(t *testing.T) {
 			t.Errorf("it says %v", err)
 		}
 		c.hosts[1].start()
-		c.eventually("the write goes on", func() bool { return s.Put(t.Context(), n.String(), b) == nil })
-		c.eventually("both are complete", c.isComplete("d1", "d2"))
+		c.until("the write goes on", func() bool { return s.Put(t.Context(), n.String(), b) == nil })
+		c.until("both are complete", c.isComplete("d1", "d2"))
 		if !c.has(c.hosts[1], n, b) {
 			t.Error("the host lacks an object")
 		}
@@ -179,7 +179,7 @@ func TestNoControlPlane(t *testing.T) {
 	c := newCluster(t, 3)
 	s := c.gateway(c.options(), nil)
 	c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	c.mu.Lock()
 	c.away = true
 	c.mu.Unlock()
@@ -222,13 +222,13 @@ func TestDamage(t *testing.T) {
 	c := newCluster(t, 2)
 	s := c.gateway(c.options(), nil)
 	n, b := c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	for _, places := range [][]int{{4096 + 5}, {4096 + 5, 2*4096 + 5}, {5, 3*4096 + 5}} {
 		for i, at := range places {
 			c.spoil(c.hosts[i], n, at)
 		}
 		s.Suspect(n.String()) // a volume that finds damage tells
-		c.eventually("the object is whole", func() bool { return c.has(c.hosts[0], n, b) && c.has(c.hosts[1], n, b) })
+		c.until("the object is whole", func() bool { return c.has(c.hosts[0], n, b) && c.has(c.hosts[1], n, b) })
 	}
 }
 
@@ -240,13 +240,13 @@ func TestEtcdRestored(t *testing.T) {
 	o.Grace = 100 * time.Millisecond
 	s := c.gateway(o, nil)
 	c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	c.mu.Lock()
 	old := c.state
 	old.Copies = slices.Clone(old.Copies)
 	c.mu.Unlock()
 	c.hosts[1].stop()
-	c.eventually("the third host is complete", c.isComplete("d1", "d3"))
+	c.until("the third host is complete", c.isComplete("d1", "d3"))
 	n, _ := c.put(s, 2) // which the second host lacks
 	named := s.ToName()
 	if err := s.Close(); err != nil {
@@ -263,7 +263,7 @@ func TestEtcdRestored(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	c.hosts[0].start()
-	c.eventually("two are complete", func() bool { names, all := c.complete(); return len(names) == 2 && all == 2 })
+	c.until("two are complete", func() bool { names, all := c.complete(); return len(names) == 2 && all == 2 })
 }
 
 // A gateway on the copy's host reads from its folder.

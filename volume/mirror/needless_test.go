@@ -33,7 +33,7 @@ func TestDamagedAndNeedless(t *testing.T) {
 	}
 	s.registry.mu.Unlock()
 	c.hosts[1].start()
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 }
 
 // A copy is not removed while one that stays has damage of which only its daemon knows.

@@ -25,15 +25,15 @@ func TestDamageInTheLastCopy(t *testing.T) {
 	o.Lost = func(string, error) { lost.Add(1) }
 	s := c.gateway(o, nil)
 	n, b := c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	c.spoil(c.hosts[0], n, 2*format.BlockSize+5)
 	c.hosts[1].stop()
-	c.eventually("the object was tried for the third host", func() bool { return s.Progress().Err != nil })
+	c.until("the object was tried for the third host", func() bool { return s.Progress().Err != nil })
 	if lost.Load() > 0 {
 		t.Fatal("a block is given up that a host has which may return")
 	}
 	c.hosts[1].format()
-	c.eventually("the third host is complete", c.isComplete("d1", "d3"))
+	c.until("the third host is complete", c.isComplete("d1", "d3"))
 	want := bytes.Clone(b)
 	want[2*format.BlockSize+5] ^= 1
 	want, _ = format.Mend([][]byte{want}, n)
@@ -109,7 +109,7 @@ func TestOriginHasOtherCopies(t *testing.T) {
 	c := newCluster(t, 3)
 	s := c.gateway(c.options(), nil)
 	n, b := c.put(s, 1)
-	c.eventually("both are complete", c.isComplete("d1", "d2"))
+	c.until("both are complete", c.isComplete("d1", "d2"))
 	first := slices.Clone(s.registry.all())
 	clone := func() *Store {
 		o := c.options()
@@ -125,7 +125,7 @@ func TestOriginHasOtherCopies(t *testing.T) {
 	c.mu.Lock()
 	c.hosts[0].draining = true
 	c.mu.Unlock()
-	c.eventually("the third host is complete", c.isComplete("d2", "d3"))
+	c.until("the third host is complete", c.isComplete("d2", "d3"))
 	for _, m := range first {
 		if err := os.Remove(copies.Folder(c.places[m.id].dir, m.id.String()) + "/" + n.String()); err != nil {
 			t.Fatal(err)

@@ -17,11 +17,11 @@ func TestThirdCopyComesAndGoes(t *testing.T) {
 	c.hosts[1].hidden, c.hosts[2].hidden = false, false
 	n, b := c.put(c.gateway(c.options(), nil), 1)
 	c.want(3)
-	if c.eventually("three copies", c.isComplete("d1", "d2", "d3")); !c.has(c.hosts[2], n, b) {
+	if c.until("three copies", c.isComplete("d1", "d2", "d3")); !c.has(c.hosts[2], n, b) {
 		t.Error("the third copy lacks an object")
 	}
 	c.want(2)
-	c.eventually("the copies on the gateway's host stay", c.isComplete("d2", "d3"))
+	c.until("the copies on the gateway's host stay", c.isComplete("d2", "d3"))
 }
 
 // Without a write, the unavailable copies stay complete, and neither may go before both are replaced.
@@ -32,10 +32,10 @@ func TestTwoOfThreeCopiesAreReplaced(t *testing.T) {
 	o := c.options()
 	o.Grace = 200 * time.Millisecond
 	n, b := c.put(c.gateway(o, nil), 1)
-	c.eventually("three copies", c.isComplete("d1", "d2", "d3"))
+	c.until("three copies", c.isComplete("d1", "d2", "d3"))
 	c.hosts[0].stop()
 	c.hosts[1].stop()
-	if c.eventually("three other copies", c.isComplete("d3", "d4", "d5")); !c.has(c.hosts[3], n, b) || !c.has(c.hosts[4], n, b) {
+	if c.until("three other copies", c.isComplete("d3", "d4", "d5")); !c.has(c.hosts[3], n, b) || !c.has(c.hosts[4], n, b) {
 		t.Error("a new copy lacks an object")
 	}
 }
@@ -48,5 +48,5 @@ func TestThirdCopyDoesNotWaitForTheSecond(t *testing.T) {
 	c.hosts[1].stop()
 	c.put(s, 2)
 	c.want(3)
-	c.eventually("the third copy is rebuilt", func() bool { return c.has(c.hosts[2], n, b) })
+	c.until("the third copy is rebuilt", func() bool { return c.has(c.hosts[2], n, b) })
 }

@@ -38,8 +38,8 @@ func TestNobodyKnows(t *testing.T) {
 		if err := s.Begin(t.Context(), nil, false, func() { s.Named(s.ToName()) }, func() {}); err != nil {
 			t.Fatal(err)
 		}
-		c.eventually("two copies are left", func() bool { names, all := c.complete(); return all == 2 && len(names) == 2 })
-		c.eventually("both have the object", func() bool {
+		c.until("two copies are left", func() bool { names, all := c.complete(); return all == 2 && len(names) == 2 })
+		c.until("both have the object", func() bool {
 			found := 0
 			for _, h := range c.hosts {
 				if c.has(h, n, b) {
@@ -64,7 +64,7 @@ func TestEachAfterARestore(t *testing.T) {
 	if len(all) != 2 {
 		t.Errorf("there are %d copies", len(all))
 	}
-	c.eventually("one more stands for the unknown copies", func() bool { // the store may read the true record again at any moment
+	c.until("one more stands for the unknown copies", func() bool { // the store may read the true record again at any moment
 		s.registry.mu.Lock()
 		restored := s.registry.set.Record()
 		for i := range restored.Copies {
@@ -76,7 +76,7 @@ func TestEachAfterARestore(t *testing.T) {
 		return len(all) == 3
 	})
 	last := all[len(all)-1]
-	c.eventually("the copies are known again", func() bool { return !s.registry.isUnsure() })
+	c.until("the copies are known again", func() bool { return !s.registry.isUnsure() })
 	if _, err := last.Tail(t.Context(), n.String(), 1); !errors.Is(err, objects.ErrLeft) {
 		t.Errorf("of %d copies, the last one answers %v", len(all), err)
 	}

@@ -200,7 +200,7 @@ func changesRelease(t *testing.T, w *writer, gateway, keeper string) {
 			must(t, os.WriteFile("/run/units/"+unit+".program", []byte(program), 0o600))
 			restart(t, unit, syscall.SIGTERM)
 			w.more(t)
-			eventually(t, fmt.Sprintf("[ $(readlink /proc/$(cat /run/units/%s.pid)/exe) = /bin/%s ]", unit, program))
+			shUntil(t, fmt.Sprintf("[ $(readlink /proc/$(cat /run/units/%s.pid)/exe) = /bin/%s ]", unit, program))
 			w.more(t)
 		}
 	}
@@ -239,9 +239,9 @@ func growsUnderWaitingRequests(t *testing.T, device string) {
 		must(t, err)
 		all.Go(func() error { _, err := io.ReadAll(conn); return errors.Join(err, conn.Close()) })
 	}
-	eventually(t, "cat /proc/[0-9]*/stat | grep '(dd) D'") // a request without a connection does not count as in flight
+	shUntil(t, "cat /proc/[0-9]*/stat | grep '(dd) D'") // a request without a connection does not count as in flight
 	sh(t, "rm /run/units/"+gateway+".hold")
-	eventually(t, "grep -x 819200 /sys/block/"+filepath.Base(device)+"/size")
+	shUntil(t, "grep -x 819200 /sys/block/"+filepath.Base(device)+"/size")
 	must(t, all.Wait())
 	sh(t, "grep -x 2000 /sys/block/"+filepath.Base(device)+"/queue/io_timeout")
 }
@@ -253,12 +253,12 @@ func isLeftBehind(t *testing.T, driver string) {
 	must(t, syscall.Kill(pidOf(t, keeper), syscall.SIGKILL))
 	sh(t, "graven volume takeover "+driver+" --hostname h2")
 	kill := background(t, "h2", "volume", "serve", driver, "--hostname", "h2", "--socket", "/tmp/h2", "--via", "tcp")
-	eventually(t, "grep -q 'is ready' /run/units/h2.log")
+	shUntil(t, "grep -q 'is ready' /run/units/h2.log")
 	kill()
 	sh(t, "graven volume takeover "+driver)
-	eventually(t, "graven volume ls | grep '^"+driver+" .*h1'")
+	shUntil(t, "graven volume ls | grep '^"+driver+" .*h1'")
 	sh(t, "rm /run/units/"+keeper+".hold")
-	eventually(t, "grep 'another host has had' /run/units/"+keeper+".log")
+	shUntil(t, "grep 'another host has had' /run/units/"+keeper+".log")
 	fails(t, "echo after | dd of=/mnt/file conv=fsync", "")
 	device := attach(t, driver, driver)
 	sh(t, "umount /mnt && mount -t ext4 "+device+" /mnt && grep -x before /mnt/file")
@@ -269,14 +269,14 @@ func shutsDown(t *testing.T, driver string) {
 	sh(t, `dmesg -c && echo last >/mnt/file && rm -f /mnt/bye /mnt/open
 		unshare -m sh -c 'trap "echo bye >/mnt/bye; exit" TERM; exec 3>/mnt/open; while sleep 1 3>&-; do :; done' >/dev/null 2>&1 &
 		unshare -m sh -c 'touch /tmp/idle; exec sleep 600' >/dev/null 2>&1 & echo $! >/tmp/idle.pid`)
-	eventually(t, "[ -e /mnt/open ] && rm /tmp/idle")
+	shUntil(t, "[ -e /mnt/open ] && rm /tmp/idle")
 	sh(t, "echo stopping >/run/units/state && systemctl stop graven-disk@"+driver+" && systemctl stop graven-volume@"+driver)
 	fails(t, "touch /mnt/below", "Read-only")
 	sh(t, "! grep ext4 /proc/$(cat /tmp/idle.pid)/mounts | grep /mnt && kill $(cat /tmp/idle.pid) && umount /mnt && echo running >/run/units/state")
 
 	// The next boot has lost the record, and starts the services.
 	sh(t, "rm -r /run/graven/disks/"+driver+" && systemctl start graven-volume@"+driver+" && systemctl start graven-disk@"+driver)
-	eventually(t, "[ -e /run/graven/disks/"+driver+"/disk ]")
+	shUntil(t, "[ -e /run/graven/disks/"+driver+"/disk ]")
 	sh(t, "readlink /run/graven/disks/"+driver+"/disk | grep /dev/"+driver+" && mount -t ext4 /run/graven/disks/"+driver+"/disk /mnt")
 	sh(t, "grep -x last /mnt/file && grep -x bye /mnt/bye && umount /mnt && ! dmesg | grep -i -e 'I/O error' -e 'aborting journal' -e recovery")
 	sh(t, "graven volume detach "+driver+" && systemctl stop graven-volume@"+driver+" && [ ! -e /var/lib/graven-disks/"+driver+" ]")
@@ -303,11 +303,11 @@ func badInput(t *testing.T) {
 
 	// A gateway by hand, and the driver that is left. Then the volume is deleted under its file system.
 	kill := background(t, "hand", "volume", "serve", "nbd", "--via", "tcp")
-	eventually(t, "grep -q 'is ready' /run/units/hand.log")
+	shUntil(t, "grep -q 'is ready' /run/units/hand.log")
 	device := sh(t, "graven volume attach nbd")
 	sh(t, "mount -t ext4 "+device+" /mnt && grep -x last /mnt/file")
 	kill()
-	eventually(t, "graven volume rm nbd --yes 2>&1 | grep 'waits for its gateway'")
+	shUntil(t, "graven volume rm nbd --yes 2>&1 | grep 'waits for its gateway'")
 	sh(t, "graven volume release nbd && graven volume rm nbd --yes")
 	fails(t, "graven volume serve nbd", "nbd")
 	fails(t, "echo after | dd of=/mnt/file conv=fsync", "")

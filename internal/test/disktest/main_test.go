@@ -38,7 +38,7 @@ func TestDisks(t *testing.T) {
 	must(t, os.WriteFile("/bin/systemctl", systemctl, 0o700))
 	_, first := os.Stat("/disk/cluster")
 	background(t, "dev", "dev", "--data", "/disk/cluster", "--daemons", "1", "--pool-size", "512MiB", "--ttl", "15s", "--job-store", "/disk/store")
-	eventually(t, "graven daemon ls | grep -q ' up '")
+	shUntil(t, "graven daemon ls | grep -q ' up '")
 	switch {
 	case *speed:
 		measure(t)
@@ -94,7 +94,7 @@ func fails(t *testing.T, command, with string) {
 	}
 }
 
-func eventually(t *testing.T, command string) {
+func shUntil(t *testing.T, command string) {
 	t.Helper()
 	sh(t, "until "+command+"; do sleep 0.2; done")
 }
@@ -131,5 +131,5 @@ func restart(t *testing.T, unit string, signal syscall.Signal) {
 	t.Helper()
 	pid := pidOf(t, unit)
 	must(t, syscall.Kill(pid, signal))
-	eventually(t, "grep -vx "+strconv.Itoa(pid)+" /run/units/"+unit+".pid")
+	shUntil(t, "grep -vx "+strconv.Itoa(pid)+" /run/units/"+unit+".pid")
 }

@@ -2,10 +2,13 @@ package lab
 
 import (
 	"flag"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func patience() time.Duration {
@@ -53,18 +56,13 @@ func (s Shell) Want(pattern, script string) {
 // Await repeats a script until it succeeds and its whole output matches a regular expression.
 func (s Shell) Await(pattern, script string) string {
 	s.T.Helper()
-	late := time.After(patience())
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
-		out, err := s.Try(script)
-		if err == nil && matches(pattern, out) {
-			return out
-		}
-		select {
-		case <-late:
-			s.T.Fatalf("%s\nstill prints %q (%v), want %q", script, out, err, pattern)
-		case <-time.After(pause):
-		}
-	}
+	var out string
+	var err error
+	await.Within(s.T, patience(), func() string { return fmt.Sprintf("%s\nprints %q (%v), want %q", script, out, err, pattern) }, func() bool {
+		out, err = s.Try(script)
+		return err == nil && matches(pattern, out)
+	})
+	return out
 }
 
 // Step logs the time at which a part of the test begins.

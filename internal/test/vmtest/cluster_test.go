@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/fleet"
 )
 
@@ -49,7 +50,7 @@ func startCluster(t testing.TB, dir string, agents int) *cluster {
 		must(t, a.Start())
 	}
 	c := &cluster{Fleet: f, api: server.URL}
-	eventually(t, func() error {
+	await.NoError(t, func() error {
 		if up := bytes.Count(c.graven(t, "daemon", "ls", "--state", "up", "-o", "json"), []byte(`"daemon_id"`)); up != agents {
 			return fmt.Errorf("%d of %d daemons are up", up, agents)
 		}

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // holdings are what the card holds for all processes (queue pairs, registrations and so
@@ -24,7 +26,7 @@ func (c *cluster) holdings(t *testing.T) string {
 // atRest returns the holdings when no process has the card open: an agent opens it for a moment, to try it.
 func (c *cluster) atRest(t *testing.T) (held string) {
 	t.Helper()
-	eventually(t, func() error {
+	await.NoError(t, func() error {
 		if held = c.holdings(t); !strings.Contains(held, " ctx 0 ") {
 			return fmt.Errorf("without a writer there is held\n%s", held)
 		}
@@ -44,7 +46,7 @@ func (c *cluster) letsGo(t *testing.T, before string) {
 	}
 	a.finish()
 	a.close(t)
-	eventually(t, func() error {
+	await.NoError(t, func() error {
 		if now := c.holdings(t); now != before {
 			return fmt.Errorf("after all writers have ended there is held\n%swhere there was\n%s", now, before)
 		}

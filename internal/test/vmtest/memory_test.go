@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // modules is how many modules of persistent memory there are.
@@ -53,7 +55,7 @@ func (m memory) sum(t *testing.T, i int) uint64 {
 func (m memory) atRest(t *testing.T) [modules]uint64 {
 	t.Helper()
 	last := m.sums(t)
-	eventually(t, func() error {
+	await.NoError(t, func() error {
 		now := m.sums(t)
 		if now != last {
 			last = now

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/nbd"
@@ -34,7 +35,7 @@ func TestPublishedVolumeIsWrittenByRDMA(t *testing.T) {
 	must(t, err)
 	must(t, os.MkdirAll("/disk/store", 0o700))
 	must(t, a.Start())
-	eventually(t, func() error {
+	await.NoError(t, func() error {
 		var all openapi.DaemonList
 		if must(t, json.Unmarshal(c.graven(t, "daemon", "ls", "--state", "up", "-o", "json"), &all)); len(all.Items) == 0 {
 			return fmt.Errorf("daemon %s is not up", a.ID)

@@ -170,20 +170,3 @@ func (w *writer) signal(t *testing.T, s syscall.Signal) {
 	t.Helper()
 	must(t, w.cmd.Process.Signal(s))
 }
-
-// eventually asks until there is no error any more.
-func eventually(t testing.TB, ask func() error) {
-	t.Helper()
-	late := time.After(patience)
-	for {
-		err := ask()
-		if err == nil {
-			return
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-late:
-			t.Fatal(err)
-		}
-	}
-}

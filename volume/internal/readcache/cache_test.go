@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/time/rate"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -40,17 +41,8 @@ func open(t *testing.T, dir string, changes ...func(*writer)) *Cache {
 	}
 	c.start(w)
 	t.Cleanup(func() { c.Close(); <-c.ended })
-	eventually(t, func() bool { return c.table.Load() != nil || c.Err() != nil })
+	await.Until(t, "the cache is open", func() bool { return c.table.Load() != nil || c.Err() != nil })
 	return c
-}
-
-func eventually(t *testing.T, f func() bool) {
-	t.Helper()
-	for begun := time.Now(); !f(); time.Sleep(time.Millisecond) {
-		if time.Since(begun) > time.Minute {
-			t.Fatal("not within a minute")
-		}
-	}
 }
 
 // runOf returns blocks of a segment. Their content depends on the segment and the block.
@@ -67,7 +59,7 @@ func runOf(segment uint64, first, blocks int) Run {
 func keep(t *testing.T, c *Cache, r Run) {
 	t.Helper()
 	c.Keep(r)
-	eventually(t, func() bool {
+	await.Until(t, "the run is written", func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.queued == 0
@@ -288,7 +280,7 @@ func TestASlowDiskIsLeftAlone(t *testing.T) {
 	for range 100 {
 		wantFound(t, c, r, 0)
 	}
-	if eventually(t, func() bool { return reads.Load() > 0 }); reads.Load() != 1 {
+	if await.Until(t, "a read has begun", func() bool { return reads.Load() > 0 }); reads.Load() != 1 {
 		t.Errorf("%d reads wait for the disk", reads.Load())
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func TestEtcdIsSavedDailyOnSeveralHosts(t *testing.T) {
@@ -20,7 +22,7 @@ func TestEtcdIsSavedDailyOnSeveralHosts(t *testing.T) {
 	for day := range time.Duration(keptBackups + 2) {
 		for _, one := range h {
 			one.ahead.Store(int64(day * 25 * time.Hour))
-			eventually(t, "the day's backup is there", func() bool {
+			await.Until(t, "the day's backup is there", func() bool {
 				saved := one.backups()
 				return len(saved) == min(int(day)+1, keptBackups) && one.now().Sub(saved[0].Time) < time.Hour
 			})
@@ -64,7 +66,7 @@ func TestFullEtcdIsDefragmentedAndTakesWritesAgain(t *testing.T) {
 	s.etcd = "quota-backend-bytes: 25000000\n"
 	h := s.cluster(3, Policy{})
 	etcd := h[0].etcdClient()
-	eventually(t, "etcd is full", func() bool {
+	await.Until(t, "etcd is full", func() bool {
 		_, err := etcd.Put(t.Context(), "k", strings.Repeat("x", 1<<20))
 		return err != nil && strings.Contains(err.Error(), "space exceeded")
 	})
@@ -73,7 +75,7 @@ func TestFullEtcdIsDefragmentedAndTakesWritesAgain(t *testing.T) {
 	_, err = etcd.Compact(t.Context(), got.Header.Revision, clientv3.WithCompactPhysical()) // as etcd does each hour
 	must(t, err)
 	for _, one := range h {
-		eventually(t, one.name+" is defragmented", func() bool {
+		await.Until(t, one.name+" is defragmented", func() bool {
 			status, err := one.statusOf(t.Context(), member{Address: one.address})
 			return err == nil && status.DbSize < leastFreed
 		})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func (h *testHost) certificates() []certificate {
@@ -36,7 +37,7 @@ func (h *testHost) shorten(by *testHost, left time.Duration) {
 // awaitValidFor waits until all certificates of the host end in about that time.
 func (h *testHost) awaitValidFor(left time.Duration) {
 	h.t.Helper()
-	eventually(h.t, "the certificates of "+h.name+" are renewed", func() bool {
+	await.Until(h.t, "the certificates of "+h.name+" are renewed", func() bool {
 		return !slices.ContainsFunc(h.certificates(), func(c certificate) bool {
 			pair, err := h.loadPair(c.pair)
 			return err != nil || (time.Until(pair.Leaf.NotAfter)-left).Abs() > time.Hour

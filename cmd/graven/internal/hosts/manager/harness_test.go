@@ -20,6 +20,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/seats"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // patience is how long a test waits for what must happen.
@@ -88,17 +89,6 @@ func wantError(t *testing.T, err error, texts ...string) {
 	}
 }
 
-func eventually(t *testing.T, what string, isDone func() bool) {
-	t.Helper()
-	for late := time.After(patience); !isDone(); {
-		select {
-		case <-late:
-			t.Fatalf("in vain: %s", what)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-}
-
 // machine returns a host that is not part of a cluster yet.
 func (s *site) machine(name string) *testHost {
 	s.hosts++
@@ -152,7 +142,7 @@ func (h *testHost) join(t jointoken.Token) error { return h.Join(h.t.Context(), 
 func (h *testHost) token(name string) jointoken.Token {
 	h.t.Helper()
 	var i Invitation
-	eventually(h.t, "a member issues a token", func() bool {
+	await.Until(h.t, "a member issues a token", func() bool {
 		var err error
 		i, err = h.Invite(h.t.Context(), name)
 		return err == nil
@@ -177,7 +167,7 @@ func (h *testHost) awaitVoters(want ...*testHost) {
 		names = append(names, w.name)
 	}
 	slices.Sort(names)
-	eventually(h.t, fmt.Sprint("the voters are ", names), func() bool {
+	await.Until(h.t, fmt.Sprint("the voters are ", names), func() bool {
 		c, err := h.List(h.t.Context())
 		seated := slices.DeleteFunc(c.Hosts, func(l Listed) bool { return l.Seat == seats.None })
 		return err == nil && slices.EqualFunc(seated, names, func(l Listed, name string) bool { return l.Name == name && l.Seat == seats.Voter }) &&
@@ -219,7 +209,7 @@ func (h *testHost) etcdClient() *registry {
 func (h *testHost) put(key, value string) {
 	h.t.Helper()
 	etcd := h.etcdClient()
-	eventually(h.t, "etcd takes a write", func() bool {
+	await.Until(h.t, "etcd takes a write", func() bool {
 		_, err := etcd.Put(h.t.Context(), key, value)
 		return err == nil
 	})
@@ -228,7 +218,7 @@ func (h *testHost) put(key, value string) {
 func (h *testHost) get(key string) string {
 	h.t.Helper()
 	etcd, value := h.etcdClient(), ""
-	eventually(h.t, "etcd answers", func() bool {
+	await.Until(h.t, "etcd answers", func() bool {
 		got, err := etcd.Get(h.t.Context(), key)
 		if err == nil && len(got.Kvs) > 0 {
 			value = string(got.Kvs[0].Value)
@@ -247,7 +237,7 @@ func (h *testHost) dismiss(other *testHost, lost bool) {
 
 func (h *testHost) awaitLeft() {
 	h.t.Helper()
-	eventually(h.t, h.name+" has left", func() bool { return !h.Machine.Has(machine.StateFile) })
+	await.Until(h.t, h.name+" has left", func() bool { return !h.Machine.Has(machine.StateFile) })
 	for _, u := range []machine.Unit{machine.AgentUnit, machine.ServerUnit, machine.EtcdUnit} {
 		if h.IsEnabled(u) {
 			h.t.Errorf("%s is still enabled on %s", u, h.name)

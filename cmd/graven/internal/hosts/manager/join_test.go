@@ -17,6 +17,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/jointoken"
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func TestThreeMembersFromTheThirdHostOn(t *testing.T) {
@@ -33,7 +34,7 @@ func TestThreeMembersFromTheThirdHostOn(t *testing.T) {
 	api := machine.URLs([]netip.Addr{h[0].address, h[1].address, h[2].address}, h[0].Machine.Ports.API)
 	owners := map[[32]byte]string{}
 	for i, one := range h {
-		eventually(t, "all settings name the members", func() bool {
+		await.Until(t, "all settings name the members", func() bool {
 			return strings.Contains(one.read(machine.AgentFile), "api: "+api+"\n") && strings.Contains(one.read(machine.GatewayFile), "GRAVEN_API="+api+"\n")
 		})
 		if one.hasAuthority() != (i < 3) {

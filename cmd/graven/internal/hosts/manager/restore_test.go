@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // restore returns the source that it has confirmed, and the number of warnings.
@@ -29,7 +30,7 @@ func (h *testHost) restore(r Restore) (chosen Source, warnings int, err error) {
 
 func (h *testHost) awaitNoMajority() {
 	h.t.Helper()
-	eventually(h.t, "etcd has no leader", func() bool { return !h.hasMajority(h.t.Context(), h.state()) })
+	await.Until(h.t, "etcd has no leader", func() bool { return !h.hasMajority(h.t.Context(), h.state()) })
 }
 
 func (h *testHost) backUp() Backup {
@@ -72,7 +73,7 @@ func TestRestoreFromAnotherHostsBackup(t *testing.T) {
 	s := newSite(t)
 	h := s.cluster(3, Policy{})
 	for _, one := range h {
-		eventually(t, "the first backup is there", func() bool { return len(one.backups()) > 0 })
+		await.Until(t, "the first backup is there", func() bool { return len(one.backups()) > 0 })
 	}
 	h[0].put("k", "saved")
 	spent := h[0].token("h4")
@@ -93,7 +94,7 @@ func TestRestoreFromAnotherHostsBackup(t *testing.T) {
 	}
 	_, _, err := h4.restore(Restore{})
 	wantError(t, err, "does not have the authority's key")
-	eventually(t, "the managers are up", func() bool {
+	await.Until(t, "the managers are up", func() bool {
 		c := h[0].newClient(h[0].ownTrust(), h[0].address, false)
 		defer c.close()
 		return len(c.survey(t.Context(), []netip.Addr{h[1].address, h[2].address})) == 2
@@ -106,7 +107,7 @@ func TestRestoreFromAnotherHostsBackup(t *testing.T) {
 	h[0].awaitVoters(h...)
 	wantError(t, s.machine("h4").join(spent), "from before the restore")
 	h4.PowerOn()
-	eventually(t, "the cluster knows h4 again", func() bool {
+	await.Until(t, "the cluster knows h4 again", func() bool {
 		c, _ := h[0].List(t.Context())
 		return slices.ContainsFunc(c.Hosts, func(l Listed) bool { return l.Name == "h4" && l.State == StateUp })
 	})

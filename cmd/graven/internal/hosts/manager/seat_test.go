@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func TestAnotherHostTakesTheSeatOfALostHost(t *testing.T) {
@@ -50,7 +51,7 @@ func TestFiveMembersOnRequestAndBack(t *testing.T) {
 	must(t, err)
 	h[0].awaitVoters(h[:3]...)
 	for _, former := range h[3:] {
-		eventually(t, "a former member stops, and has no authority", func() bool {
+		await.Until(t, "a former member stops, and has no authority", func() bool {
 			return !former.Machine.Has(machine.AuthorityDir) && !former.IsEnabled(machine.EtcdUnit) && !former.IsEnabled(machine.ServerUnit)
 		})
 	}
@@ -81,7 +82,7 @@ func TestMemberThatHasLostItsDataIsRebuilt(t *testing.T) {
 	h[0].PowerOff()
 	must(t, h[0].Machine.Remove(machine.EtcdHome))
 	h[0].PowerOn()
-	eventually(t, "the host has a new member", func() bool { return h[0].state().Seat.Serving && h[0].state().Seat.ID != former })
+	await.Until(t, "the host has a new member", func() bool { return h[0].state().Seat.Serving && h[0].state().Seat.ID != former })
 	h[1].awaitVoters(h...)
 	if got := h[0].get("k"); got != "v" {
 		t.Errorf("the rebuilt member has %q", got)

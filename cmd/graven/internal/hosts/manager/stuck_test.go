@@ -6,6 +6,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/seats"
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // addBroken adds a host whose etcd fails to start, until the test repairs it.
@@ -19,7 +20,7 @@ func (s *site) addBroken(by *testHost, name string) *testHost {
 
 func (h *testHost) awaitListed(name, what string, is func(Listed) bool) {
 	h.t.Helper()
-	eventually(h.t, name+" "+what, func() bool {
+	await.Until(h.t, name+" "+what, func() bool {
 		c, _ := h.List(h.t.Context())
 		l, found := c.Find(name)
 		return found && is(l)
@@ -43,7 +44,7 @@ func TestAnotherHostTakesTheSeatOfAStuckLearner(t *testing.T) {
 	h = append(h, s.add(h[0], "h4"))
 	h[0].awaitVoters(h[0], h[1], h[3])
 	h[1].awaitListed("h3", "has no seat, for a reason", func(l Listed) bool { return l.Seat == seats.None && l.Problem != "" })
-	eventually(t, "h3 has stopped its etcd", func() bool { return !h[2].IsEnabled(machine.EtcdUnit) })
+	await.Until(t, "h3 has stopped its etcd", func() bool { return !h[2].IsEnabled(machine.EtcdUnit) })
 	for _, one := range h {
 		one.ahead.Store(int64(stuckRetry))
 	}
@@ -77,8 +78,8 @@ func TestLearnerWhoseEtcdHasEndedIsNotReady(t *testing.T) {
 			return h2.Seat == seats.Learner && h2.Up && h2.Ready == ready
 		}
 	}
-	eventually(t, "h2 is a ready learner", probed(true))
+	await.Until(t, "h2 is a ready learner", probed(true))
 	h[1].brokenEtcd.Store(true) // in case its manager starts it once more
 	must(t, h[1].Stop(t.Context(), machine.EtcdUnit))
-	eventually(t, "h2 is not ready", probed(false))
+	await.Until(t, "h2 is not ready", probed(false))
 }
