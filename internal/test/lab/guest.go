@@ -127,7 +127,7 @@ func (g *Guest) Console() string {
 func (g *Guest) checkConsole() {
 	g.T.Helper()
 	bad := regexp.MustCompile(`.*(I/O error|EXT4-fs error|XFS .*[Ss]hut|Aborting journal|blocked for more than|Out of memory|panic|fatal error|` +
-		`ordering cycle|graven.*(timed out\. |Killing process|status=31/SYS)|Failed unmounting (srv|var-lib-kubelet)).*`)
+		`ordering cycle|graven.*(timed out\. |Killing process|status=31/SYS)|Failed unmounting (srv|.*globalmount)).*`)
 	for _, line := range bad.FindAllString(strings.ReplaceAll(g.Console(), "panic=-1", ""), 20) {
 		g.T.Errorf("%s: %s", g.console(), line)
 	}
