@@ -13,8 +13,8 @@ func TestMain(m *testing.M) { lab.Main(m) }
 
 const services = "graven-manager graven-etcd graven-server graven-agent"
 
-// A mounted volume survives an upgrade, a reboot and a power cut. It depends on the host's own server
-// and etcd, and each write needs the network and the host's own agent.
+// A mounted volume survives an upgrade, a reboot, a power cut and a restore of etcd. It depends on the
+// host's own server and etcd, and each write needs the network and the host's own agent.
 func TestHost(t *testing.T) {
 	l := lab.New(t)
 	l.Run(`mkdir share; cp "` + l.Bin + `"/packages/graven_*.deb share/graven.deb; cp "$repository/internal/test/e2e/systemd/testdata/load" share/
