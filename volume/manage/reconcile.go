@@ -158,7 +158,7 @@ func reconcileForDeletion(ctx context.Context, c *gateway.Cluster, v *openapi.Vo
 			return err
 		}
 	}
-	if v.Log.State == openapi.LogUnavailable || gateway.RefuseDifferences(v, openapi.DifferenceDeleted) != nil {
+	if gateway.IsLogGone(&v.Log) || gateway.RefuseDifferences(v, openapi.DifferenceDeleted) != nil {
 		// A clone can be adopted only after the deletion, which keeps its objects.
 		if err := gateway.RefuseDifferences(v, openapi.DifferenceClone); err != nil {
 			c.Feedback.Notef("%v", err)

@@ -43,11 +43,27 @@ func (g *Gateway) refuseWrongDisk(v *openapi.Volume) error {
 	return RefuseDifferences(v, openapi.DifferenceName, openapi.DifferenceDeleted, openapi.DifferenceBlockSize)
 }
 
+// IsLogGone reports whether too few replicas of a log are found to open it. A replica that is only
+// behind counts as found: after a restore of etcd, its daemon's report may still be the backup's.
+func IsLogGone(l *openapi.Log) bool {
+	var members, found int32
+	for _, r := range l.Replicas {
+		if r.State == openapi.ReplicaLearner {
+			continue
+		}
+		members++
+		if r.Lacks == "" || r.Lacks == openapi.LacksNewest || r.Lacks == openapi.LacksAll {
+			found++
+		}
+	}
+	return l.State == openapi.LogUnavailable && found < max(members-l.AckQuorum+1, l.AckQuorum)
+}
+
 // mayOpenRestored refuses an open by the volume's record. A command or an agent does not wait for
 // the replicas of an unreconciled volume, which may have been deleted after etcd's backup.
 func (g *Gateway) mayOpenRestored() error {
 	v := &g.Record
-	if !v.Unreconciled || v.Log.State != openapi.LogUnavailable || g.o.Mode == serve || g.o.Recovery != nil {
+	if !v.Unreconciled || !IsLogGone(&v.Log) || g.o.Mode == serve || g.o.Recovery != nil {
 		return g.refuseWrongDisk(v)
 	}
 	return fault.WithHint(fault.Mark(fmt.Errorf("too few replicas of the log of volume %s were found", v.Name), replog.ErrNoQuorum),
