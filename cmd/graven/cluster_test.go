@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/subprocess"
 	"github.com/gravenio/graven/internal/test/await"
@@ -29,6 +27,13 @@ import (
 // patience is how long a test waits for what must happen; what takes longer
 // hangs.
 const patience = 60 * time.Second
+
+// The exit statuses of graven.
+const (
+	exitOK     = 0
+	exitFailed = 1
+	exitUsage  = 2
+)
 
 // tester is what the harness needs of a test or a script.
 type tester interface {
@@ -177,26 +182,6 @@ func must(t tester, args ...string) string {
 	return out
 }
 
-// query is graven without a process, for a command that only reads from the API. Tests use it to
-// observe a cluster, often in a loop.
-func query(args ...string) (stdout, stderr string, status int) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	var out, errs bytes.Buffer
-	status = run(ctx, args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
-	return out.String(), errs.String(), status
-}
-
-// mustQuery is query for a command that has to succeed.
-func mustQuery(t tester, args ...string) string {
-	t.Helper()
-	out, errs, status := query(args...)
-	if status != 0 {
-		t.Fatalf("graven %s: exit status %d\n%s%s", strings.Join(args, " "), status, out, errs)
-	}
-	return out
-}
-
 // decoded returns the JSON that a command has printed.
 func decoded[T any](t tester, out string) (v T) {
 	t.Helper()
@@ -325,17 +310,10 @@ func (c *cluster) killAll(ids ...string) {
 // awaitState waits until the API shows a daemon in a state.
 func (c *cluster) awaitState(id string, want openapi.DaemonState) {
 	c.t.Helper()
-	client, err := (&ui.App{Endpoints: c.api, Credentials: ui.Credentials{Files: c.own}}).Dialer()
-	if err != nil {
-		c.t.Fatalf("%v", err)
-	}
-	defer client.Close()
-	api := client.API()
 	var last openapi.DaemonState
 	await.Until(c.t, func() string { return fmt.Sprintf("%s is %s, not %s", id, last, want) }, func() bool {
-		rsp, err := api.GetDaemonWithResponse(context.Background(), id)
-		if err == nil && rsp.JSON200 != nil {
-			last = rsp.JSON200.State
+		if d, err := c.show().tryDaemon(id); err == nil {
+			last = d.State
 		}
 		return last == want
 	})

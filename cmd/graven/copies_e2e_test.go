@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
@@ -48,7 +47,7 @@ func TestALiveDaemonIsNoCopy(t *testing.T) {
 	c.kill("d2")
 	c.awaitState("d2", openapi.DaemonDown)
 	c.awaitLog("l1", openapi.LogUnavailable)
-	if out, errs, status := run("status"); status != ui.ExitFailed || !strings.Contains(out, "log l1 has 1 of 3 complete replicas and needs 2") ||
+	if out, errs, status := run("status"); status != exitFailed || !strings.Contains(out, "log l1 has 1 of 3 complete replicas and needs 2") ||
 		!strings.Contains(errs, "a log is unavailable") {
 		t.Errorf("status: exit status %d\n%s%s", status, out, errs)
 	}

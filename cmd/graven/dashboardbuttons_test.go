@@ -11,7 +11,6 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/browser"
 	"github.com/gravenio/graven/openapi"
 )
@@ -75,11 +74,7 @@ func TestDashboardButtons(t *testing.T) {
 	look("origin", signIn("alice"), open("volumes/test"), browser.Shows("#detail a[href$=db]", "db"), browser.Shows("#detail", "Origindb@monday"))
 
 	// Alice may not cancel the admin's jobs. No agent takes the first job, and the second is slow.
-	client, err := (&ui.App{Endpoints: c.api, Credentials: ui.Credentials{Files: c.own}}).Dialer()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
+	client := c.show().client()
 	for _, r := range []openapi.JobRequest{
 		{Kind: openapi.JobCreate, Volume: "odd", SizeBytes: 1 << 30, Store: filepath.Join(t.TempDir(), "<b>x</b>")},
 		{Kind: openapi.JobFlatten, Volume: "test", BytesPerSecond: 1 << 20},

@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/volume/copies"
 )
 
@@ -163,7 +162,7 @@ func TestFailedDevLeavesTheMediumOpen(t *testing.T) {
 	}
 	defer taken.Close()
 	dir := t.TempDir()
-	if _, errs, status := graven(t, nil, "dev", "--data", dir, "--media", "volatile", "--api", taken.Addr().String()); status != ui.ExitFailed || !strings.Contains(errs, "in use") {
+	if _, errs, status := graven(t, nil, "dev", "--data", dir, "--media", "volatile", "--api", taken.Addr().String()); status != exitFailed || !strings.Contains(errs, "in use") {
 		t.Errorf("exit status %d, %s", status, errs)
 	}
 	startDev(t, dir, "--media", "file", "--daemons", "1", "--pool-size", smallPool)

@@ -111,7 +111,7 @@ func disaster(s *site, backUp, restore func(copied string)) {
 	from := replaced.Replicas[0].DaemonID
 	s.graven("log", "replace", "replaced", "--from", from)
 	s.append("replaced", "after 1")
-	now := shown[openapi.Log](s, "log", "show", "replaced")
+	now := s.show().log("replaced")
 	s.remove("deleted")
 	s.remove("never")
 	unknown := s.create("unknown")
@@ -136,7 +136,7 @@ func disaster(s *site, backUp, restore func(copied string)) {
 	s.until("the restore is in the journal, once", func() bool { return len(s.journal("etcd-restored")) == 1 })
 	for _, a := range s.Agents() { // the copy may show it as up
 		s.until(a.ID+" has registered anew", func() bool {
-			return shown[openapi.Daemon](s, "daemon", "show", a.ID).RegisteredAt.After(restored)
+			return s.show().daemon(a.ID).RegisteredAt.After(restored)
 		})
 	}
 	s.up()
@@ -164,13 +164,13 @@ func (s *site) adopted(before, after openapi.Log) {
 	t := s.t
 	t.Helper()
 	s.holds("replaced", "before 1", "before 2", "after 1")
-	now := shown[openapi.Log](s, "log", "show", "replaced")
+	now := s.show().log("replaced")
 	if now.SetVersion != after.SetVersion || !slices.Equal(idsOf(now), idsOf(after)) {
 		t.Errorf("opened with set version %d %v, it had %d %v", now.SetVersion, idsOf(now), after.SetVersion, idsOf(after))
 	}
 	s.append("replaced", "after the restore")
 	s.until("all replicas of the newer set are found", func() bool {
-		return !slices.ContainsFunc(shown[openapi.Log](s, "log", "show", "replaced").Replicas, func(r openapi.Replica) bool { return r.Missing })
+		return !slices.ContainsFunc(s.show().log("replaced").Replicas, func(r openapi.Replica) bool { return r.Missing })
 	})
 	newer := idsOf(after)
 	newer = slices.DeleteFunc(newer, func(id string) bool { return slices.Contains(idsOf(before), id) })
@@ -179,12 +179,12 @@ func (s *site) adopted(before, after openapi.Log) {
 			continue
 		}
 		s.until("the new replica is out of quarantine", func() bool {
-			return !slices.Contains(shown[openapi.Daemon](s, "daemon", "show", r.DaemonID).Quarantined, r.ReplicaID)
+			return !slices.Contains(s.show().daemon(r.DaemonID).Quarantined, r.ReplicaID)
 		})
 	}
 	s.graven("log", "recover", "replaced") // what the new replica missed
 	s.until("all replicas of the newer set are copies", func() bool {
-		return shown[openapi.Log](s, "log", "show", "replaced").State == openapi.LogClosed
+		return s.show().log("replaced").State == openapi.LogClosed
 	})
 	s.graven("log", "verify", "replaced")
 }
@@ -257,7 +257,7 @@ func (s *site) reconciled(deleted, unknown openapi.Log, present ...openapi.Log) 
 		t.Error("a log without any replica was opened")
 	}
 	s.until("the lease of that attempt is gone", func() bool {
-		return shown[openapi.Log](s, "log", "show", "deleted").Writer == nil
+		return s.show().log("deleted").Writer == nil
 	})
 	s.remove("deleted")
 	s.remove("never")
@@ -265,7 +265,7 @@ func (s *site) reconciled(deleted, unknown openapi.Log, present ...openapi.Log) 
 	// The replicas of a log that was made since are kept and counted.
 	bytes := map[string]int64{}
 	for _, r := range unknown.Replicas {
-		d := shown[openapi.Daemon](s, "daemon", "show", r.DaemonID)
+		d := s.show().daemon(r.DaemonID)
 		if !slices.Contains(d.Quarantined, r.ReplicaID) || d.QuarantinedBytes < unknown.ReplicaBytes {
 			t.Errorf("daemon %s does not show the replica of the log that the copy does not know: %v, %d bytes", d.DaemonID, d.Quarantined, d.QuarantinedBytes)
 		}
@@ -284,7 +284,7 @@ func (s *site) reconciled(deleted, unknown openapi.Log, present ...openapi.Log) 
 		t.Errorf("export of the quarantined replica: %q", out)
 	}
 	s.removeReplica(r)
-	d := shown[openapi.Daemon](s, "daemon", "show", r.DaemonID)
+	d := s.show().daemon(r.DaemonID)
 	if got := bytes[r.DaemonID] - d.QuarantinedBytes; got != unknown.ReplicaBytes {
 		t.Errorf("the removed replica gave back %d quarantined bytes of %d", got, unknown.ReplicaBytes)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/fleet"
 )
 
@@ -74,7 +73,7 @@ func TestServerTakenBack(t *testing.T) {
 
 	s.refusesRecords(first, oldest)
 	for _, program := range []string{oldest, today} {
-		if p := startProgram(t, nil, program, "volume", "rm", "v1", "--yes", "--api", first.URL); p.exit(t) == ui.ExitOK {
+		if p := startProgram(t, nil, program, "volume", "rm", "v1", "--yes", "--api", first.URL); p.exit(t) == exitOK {
 			t.Fatalf("%s has deleted the origin of a clone", program)
 		}
 	}

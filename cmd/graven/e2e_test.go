@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
@@ -68,14 +67,33 @@ func pour(t *testing.T, p *process, w *os.File, data []byte, before int) {
 		func() bool { return committed(t, p).Bytes >= want })
 }
 
+// progressLine is a line of `log append --progress json`.
+type progressLine struct {
+	Records   int64  `json:"committed_records"`
+	Bytes     int64  `json:"committed_bytes"`
+	CommitLSN uint64 `json:"commit_lsn"`
+}
+
+// appendSummary is what `log append -o json` prints.
+type appendSummary struct {
+	Complete    bool    `json:"complete"`
+	Records     int64   `json:"records"`
+	Bytes       int64   `json:"bytes"`
+	CommitLSN   uint64  `json:"commit_lsn"`
+	P50Seconds  float64 `json:"p50_seconds"`
+	P99Seconds  float64 `json:"p99_seconds"`
+	P999Seconds float64 `json:"p999_seconds"`
+	MaxSeconds  float64 `json:"max_seconds"`
+}
+
 // committed is the last line of progress.
-func committed(t *testing.T, p *process) logcmd.ProgressLine {
+func committed(t *testing.T, p *process) progressLine {
 	t.Helper()
-	var last logcmd.ProgressLine
+	var last progressLine
 	text := p.stderr()
 	text = text[:strings.LastIndex(text, "\n")+1]
 	for line := range strings.Lines(text) {
-		var l logcmd.ProgressLine
+		var l progressLine
 		if strings.HasPrefix(line, "{") {
 			if err := json.Unmarshal([]byte(line), &l); err != nil {
 				t.Fatalf("progress line %q: %v", line, err)
@@ -89,9 +107,9 @@ func committed(t *testing.T, p *process) logcmd.ProgressLine {
 	return last
 }
 
-func summaryOf(t *testing.T, p *process) logcmd.AppendSummary {
+func summaryOf(t *testing.T, p *process) appendSummary {
 	t.Helper()
-	var s logcmd.AppendSummary
+	var s appendSummary
 	if err := json.Unmarshal([]byte(p.stdout()), &s); err != nil {
 		t.Fatalf("summary %q: %v", p.stdout(), err)
 	}
@@ -177,7 +195,7 @@ func TestRecoveryIsInTheJournal(t *testing.T) {
 	for range 2 {
 		must(t, "log", "recover", "l1", "--takeover", "--api", c.api)
 		var l openapi.JournalList
-		if err := json.Unmarshal([]byte(mustQuery(t, "events", "ls", "--log", "l1", "--kind", "log-recovered", "-o", "json", "--api", c.api)), &l); err != nil {
+		if err := json.Unmarshal([]byte(must(t, "events", "ls", "--log", "l1", "--kind", "log-recovered", "-o", "json", "--api", c.api)), &l); err != nil {
 			t.Fatal(err)
 		}
 		if len(l.Items) != 1 || l.Items[0].Epoch != 2 || !strings.HasPrefix(l.Items[0].Detail, "epoch 2 begins at LSN ") ||

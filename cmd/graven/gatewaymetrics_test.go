@@ -5,8 +5,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // TestGatewayBySettings: a gateway takes its settings from variables, and serves its disk even if the port for metrics is in use.
@@ -25,7 +23,7 @@ func TestGatewayBySettings(t *testing.T) {
 		gateway.await(t, `is ready at `+socket)
 		gateway.await(t, says)
 		gateway.signal(t, syscall.SIGTERM)
-		if status := gateway.exit(t); status != ui.ExitOK {
+		if status := gateway.exit(t); status != exitOK {
 			t.Errorf("exit status %d: %s", status, gateway.stderr())
 		}
 	}

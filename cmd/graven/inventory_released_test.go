@@ -8,7 +8,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/release"
-	"github.com/gravenio/graven/openapi"
 )
 
 func TestLastReleaseReadsCompressedInventories(t *testing.T) {
@@ -23,7 +22,7 @@ func TestLastReleaseReadsCompressedInventories(t *testing.T) {
 		s.append(fmt.Sprint("l", i), "a record")
 	}
 	isReported := func() bool {
-		return shown[openapi.Log](s, "log", "show", fmt.Sprint("l", logs-1)).Replicas[0].Reported != nil
+		return s.show().log(fmt.Sprint("l", logs-1)).Replicas[0].Reported != nil
 	}
 	s.until("the last replica is reported", isReported)
 	etcd := s.etcdClient()

@@ -13,7 +13,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -37,8 +36,7 @@ func TestJobsBesideAReleaseWithout(t *testing.T) {
 	}
 	s.up()
 	first, second := s.Servers()[0], s.Servers()[1]
-	api, err := (&ui.App{Endpoints: first.URL}).Client()
-	s.ok(err)
+	api := observer{t: t, api: first.URL}.client().API()
 	jobs := apiclient.NewJobs(api)
 	start := func(r openapi.JobRequest) (job *openapi.Job, err error) {
 		r.Volume = "v1"
@@ -87,7 +85,7 @@ func TestJobsBesideAReleaseWithout(t *testing.T) {
 		text, err := os.ReadFile(second.Log())
 		return err == nil && bytes.Contains(text, []byte("/graven/cluster has schema version 3"))
 	})
-	if gateway = serve(); gateway.exit(t) == ui.ExitOK || !strings.Contains(gateway.stderr(), "job "+job.JobID+" (rollback) has locked") {
+	if gateway = serve(); gateway.exit(t) == exitOK || !strings.Contains(gateway.stderr(), "job "+job.JobID+" (rollback) has locked") {
 		t.Fatalf("an older gateway under the lock says %s", gateway.stderr())
 	}
 	gateway = startProgram(t, nil, today, "volume", "serve", "v1", "--socket", socket, "--api", first.URL)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -73,4 +74,9 @@ func TestJobOutlivesItsCommand(t *testing.T) {
 		return job.Kind == openapi.JobRollback && job.State == openapi.JobDone && strings.HasPrefix(job.Owner, "agent")
 	})
 	h.has("outlives", want)
+}
+
+// squeezed replaces each run of spaces with one space, so that tests don't depend on column widths.
+func squeezed(text string) string {
+	return regexp.MustCompile(`(?m)^ +| +$|( ) +`).ReplaceAllString(strings.TrimSuffix(text, "\n"), "$1")
 }

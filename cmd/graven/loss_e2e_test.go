@@ -16,8 +16,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/cmd/graven/internal/logcmd"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
@@ -66,11 +64,7 @@ func (c *cluster) wipe(id string) {
 // log is what the API says of a log.
 func (c *cluster) log(name string) openapi.Log {
 	c.t.Helper()
-	var l openapi.Log
-	if err := json.Unmarshal([]byte(mustQuery(c.t, "log", "show", name, "--api", c.api, "-o", "json")), &l); err != nil {
-		c.t.Fatalf("log show: %v", err)
-	}
-	return l
+	return c.show().log(name)
 }
 
 // daemonsOf returns where the log's replicas are.
@@ -87,12 +81,7 @@ func (c *cluster) daemonsOf(name string) []string {
 // revision is what a watch has to begin behind to see all that comes now.
 func (c *cluster) revision() string {
 	c.t.Helper()
-	var s openapi.Status
-	out, _, _ := query("status", "--api", c.api, "-o", "json") // whatever is wrong
-	if err := json.Unmarshal([]byte(out), &s); err != nil {
-		c.t.Fatalf("status: %v", err)
-	}
-	return strconv.FormatInt(s.View.Revision, 10)
+	return strconv.FormatInt(c.show().status().View.Revision, 10)
 }
 
 // A replica moves to another daemon while the log is written to: nothing fails,
@@ -140,7 +129,7 @@ func TestReplaceDuringAppend(t *testing.T) {
 	if !s.Complete || s.Bytes != int64(sent) || s.MaxSeconds < s.P999Seconds || s.P999Seconds < s.P99Seconds || s.P50Seconds <= 0 {
 		t.Errorf("summary %+v, want all of %d bytes", s, sent)
 	}
-	t.Logf("%d appends while the replica moved from %s to %s: max %v", s.Records, from, to, ui.Seconds(s.MaxSeconds))
+	t.Logf("%d appends while the replica moved from %s to %s: max %.3f s", s.Records, from, to, s.MaxSeconds)
 
 	after := c.daemonsOf("l1")
 	if slices.Contains(after, from) || !slices.Contains(after, to) || len(after) != 3 {
@@ -267,7 +256,7 @@ func TestQuorumLost(t *testing.T) {
 	}
 
 	c.restart("d1", "d2")
-	var res logcmd.RecoverResult
+	var res recoverResult
 	if err := json.Unmarshal([]byte(must(t, "log", "recover", "l1", "--api", c.api, "-o", "json")), &res); err != nil {
 		t.Fatal(err)
 	}
@@ -335,11 +324,11 @@ func TestAcceptDataLoss(t *testing.T) {
 			t.Errorf("recover does not say %q:\n%s", want, errs)
 		}
 	}
-	var res logcmd.RecoverResult
+	var res recoverResult
 	if err := json.Unmarshal([]byte(out), &res); err != nil {
 		t.Fatal(err)
 	}
-	if g := res.GivenUp; g == nil || g.Chosen != "d3" || len(g.Unknown) != 2 || g.LSN != res.CommitLSN || res.Unavailable() != nil {
+	if g := res.GivenUp; g == nil || g.Chosen != "d3" || len(g.Unknown) != 2 || g.LSN != res.CommitLSN || slices.ContainsFunc(res.Replicas, recoveredReplica.isAway) {
 		t.Errorf("recover reports %+v", res)
 	}
 	if got := c.daemonsOf("l1"); !slices.Equal(got, []string{"d3", "d4", "d5"}) {
@@ -394,3 +383,25 @@ func openTerminal(t *testing.T) (user, terminal *os.File) {
 	t.Cleanup(func() { _ = terminal.Close() })
 	return user, terminal
 }
+
+// recoverResult is what `log recover -o json` prints.
+type recoverResult struct {
+	Epoch     uint64 `json:"epoch"`
+	CommitLSN uint64 `json:"commit_lsn"`
+	GivenUp   *struct {
+		Chosen  string            `json:"daemon_id"`
+		LSN     uint64            `json:"lsn"`
+		Unknown []json.RawMessage `json:"unknown"`
+	} `json:"given_up"`
+	Replicas []recoveredReplica `json:"replicas"`
+}
+
+type recoveredReplica struct {
+	DaemonID   string `json:"daemon_id"`
+	ReplicaID  string `json:"replica_id"`
+	Stage      string `json:"stage"`
+	TakesPart  bool   `json:"takes_part"`
+	DurableLSN uint64 `json:"durable_lsn"`
+}
+
+func (r recoveredReplica) isAway() bool { return r.Stage == "away" }

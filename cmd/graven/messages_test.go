@@ -5,7 +5,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -20,7 +19,7 @@ func TestRemovalOfADeadHostIsExplained(t *testing.T) {
 	}
 	c.awaitState("d2", openapi.DaemonDown)
 	_, errs, status := graven(t, nil, "daemon", "rm", "d2", "--api", c.api)
-	if status != ui.ExitFailed || !strings.Contains(errs, "graven daemon rm d2 --lost") {
+	if status != exitFailed || !strings.Contains(errs, "graven daemon rm d2 --lost") {
 		t.Errorf("exit status %d\n%s", status, errs)
 	}
 }

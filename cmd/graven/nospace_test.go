@@ -12,7 +12,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -40,7 +39,7 @@ func TestEtcdHasNoSpace(t *testing.T) {
 	}
 
 	out, _, status := graven(t, nil, "doctor", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", s.Endpoints()[0])
-	if status != ui.ExitFailed || !strings.Contains(out, "alarm nospace; compact, defragment") {
+	if status != exitFailed || !strings.Contains(out, "alarm nospace; compact, defragment") {
 		t.Errorf("doctor: status %d, %s", status, out)
 	}
 
@@ -48,8 +47,7 @@ func TestEtcdHasNoSpace(t *testing.T) {
 	if status != 1 || !strings.Contains(errs, "etcd has reached its quota") || !strings.Contains(errs, "defragment") {
 		t.Errorf("create: status %d, %s", status, errs)
 	}
-	api, err := (&ui.App{Endpoints: s.api}).Client()
-	s.ok(err)
+	api := s.show().client().API()
 	rsp, err := api.CreateLogWithResponse(s.ctx(), nil, openapi.CreateLogRequest{Name: "l2", Replicas: 3, CapacityBytes: 1 << 20})
 	s.ok(err)
 	if err := openapi.Check(rsp); rsp.StatusCode() != http.StatusServiceUnavailable || !openapi.IsProblem(err, openapi.ProblemEtcdNoSpace) {
@@ -66,14 +64,14 @@ func TestEtcdHasNoSpace(t *testing.T) {
 	begun := time.Now()
 	for _, a := range s.Agents() {
 		s.until(a.ID+" goes on being heard", func() bool {
-			d := shown[openapi.Daemon](s, "daemon", "show", a.ID)
+			d := s.show().daemon(a.ID)
 			if d.State != openapi.DaemonUp {
 				t.Fatalf("%s is %s", a.ID, d.State)
 			}
 			return d.LastSeen.After(begun.Add(2 * siteTTL))
 		})
 	}
-	if l := shown[openapi.Log](s, "log", "show", "l1"); l.Writer == nil {
+	if l := s.show().log("l1"); l.Writer == nil {
 		t.Error("the writer has lost its lease")
 	}
 	s.write(w, "meanwhile")

@@ -7,7 +7,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -31,7 +30,7 @@ func TestVolumeOfAnotherHost(t *testing.T) {
 		g := serve(volume, host)
 		g.await(t, "is ready at")
 		g.signal(t, syscall.SIGTERM)
-		if status := g.exit(t); status != ui.ExitOK {
+		if status := g.exit(t); status != exitOK {
 			t.Errorf("%s on %s: %d, %s", volume, host, status, g.stderr())
 		}
 	}
@@ -50,10 +49,10 @@ func TestVolumeOfAnotherHost(t *testing.T) {
 	served("v1", "vm-h2")
 
 	create("v2", "old")
-	if g := serve("v2", "vm-h2"); g.exit(t) != ui.ExitFailed || !strings.Contains(g.stderr(), "graven volume set") {
+	if g := serve("v2", "vm-h2"); g.exit(t) != exitFailed || !strings.Contains(g.stderr(), "graven volume set") {
 		t.Errorf("another's volume: %s", g.stderr())
 	}
-	if errs, status := set(append([]string{"volume", "set", "v2", "--group", "gateways"}, c.as("vm-h2")...)...); status != ui.ExitFailed || !strings.Contains(errs, `belongs to "old"`) {
+	if errs, status := set(append([]string{"volume", "set", "v2", "--group", "gateways"}, c.as("vm-h2")...)...); status != exitFailed || !strings.Contains(errs, `belongs to "old"`) {
 		t.Errorf("a stranger takes it: %d, %s", status, errs)
 	}
 	must(t, append([]string{"volume", "set", "v2", "--group", "gateways"}, c.as("old")...)...)
@@ -62,7 +61,7 @@ func TestVolumeOfAnotherHost(t *testing.T) {
 		t.Errorf("given away: %s", out)
 	}
 	served("v2", "vm-h1")
-	if g := serve("v2", "old"); g.exit(t) != ui.ExitFailed {
+	if g := serve("v2", "old"); g.exit(t) != exitFailed {
 		t.Errorf("the former owner serves it: %s", g.stdout())
 	}
 	changes := decoded[openapi.JournalList](t, must(t, append([]string{"events", "ls", "--kind", "log-owner-changed", "-o", "json"}, c.as("admin")...)...)).Items
@@ -73,7 +72,7 @@ func TestVolumeOfAnotherHost(t *testing.T) {
 	must(t, append([]string{"log", "set", "l1", "--owner", "vm-h2"}, c.as("old")...)...)
 	must(t, append([]string{"log", "append", "l1", filepath.Join(tls, "ca.crt")}, c.as("vm-h2")...)...)
 	for _, args := range [][]string{{"log", "set", "l1"}, {"volume", "set", "v1"}, {"log", "set", "l1", "--owner", ""}} {
-		if errs, status := set(append(args, c.as("admin")...)...); status != ui.ExitUsage || !strings.Contains(errs, "--owner") {
+		if errs, status := set(append(args, c.as("admin")...)...); status != exitUsage || !strings.Contains(errs, "--owner") {
 			t.Errorf("%q: %d, %s", args, status, errs)
 		}
 	}

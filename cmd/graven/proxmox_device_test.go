@@ -14,7 +14,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/cmd/graven/internal/attach"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
@@ -67,12 +66,20 @@ func (n *proxmoxNode) kernel(args []string) string {
 	return "0\n" + n.encode(result)
 }
 
+// attached is what `volume attach -o json` prints.
+type attached struct {
+	Volume string `json:"volume"`
+	Device string `json:"device"`
+	Link   string `json:"link"`
+	Size   uint64 `json:"size_bytes"`
+}
+
 func (n *proxmoxNode) deviceFolder(volume string) string {
 	return filepath.Join(n.root, string(socket.DiskOf(volume)))
 }
 
 // attachDevice makes a device. It replaces a device that a keeper would give up, and only the driver nbd lets a device grow.
-func (n *proxmoxNode) attachDevice(volume string, grows bool) (a attach.Attached, err error) {
+func (n *proxmoxNode) attachDevice(volume string, grows bool) (a attached, err error) {
 	n.t.Helper()
 	path, err := socket.Path(n.socket(volume), volume)
 	n.check(err)
@@ -104,7 +111,7 @@ func (n *proxmoxNode) attachDevice(volume string, grows bool) (a attach.Attached
 			n.check(unix.IoctlLoopSetStatus64(int(d.loop.Fd()), status))
 		}
 	}
-	return attach.Attached{Volume: volume, Device: d.loop.Name(), Link: link, Size: size}, nil
+	return attached{Volume: volume, Device: d.loop.Name(), Link: link, Size: size}, nil
 }
 
 func (n *proxmoxNode) newDevice(volume, gateway string, size uint64) *playedDevice {

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/qmp"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 )
@@ -337,7 +337,7 @@ func (n *proxmoxNode) startVM(vmid int, volid string, more ...string) *proxmoxVM
 
 // qmp connects for each command, as Proxmox does.
 func (vm *proxmoxVM) qmp(command string, arguments map[string]any, result any) error {
-	m, err := hypervisor.DialMonitor(vm.node.t.Context(), vm.file+".qmp")
+	m, err := qmp.Dial(vm.node.t.Context(), vm.file+".qmp")
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -185,7 +184,7 @@ func (r *released) checkDaemons() {
 	r.t.Helper()
 	r.awaitState("d4", openapi.DaemonDown)
 	lost := start(r.t, nil, "agent", "--id", "d5", "--dir", filepath.Join(r.dir, "data", "d5"), "--listen", "127.0.0.1:0", "--api", r.api)
-	if status := lost.exit(r.t); status != ui.ExitFailed || !strings.Contains(lost.stderr(), "was removed") {
+	if status := lost.exit(r.t); status != exitFailed || !strings.Contains(lost.stderr(), "was removed") {
 		r.t.Errorf("the lost daemon ends with %d: %s", status, lost.stderr())
 	}
 }
@@ -224,8 +223,7 @@ func (r *released) checkStatus() {
 	r.t.Helper()
 	var s openapi.Status
 	await.Until(r.t, func() string { return fmt.Sprintf("%+v, %+v", s.Bytes, s.Alarms) }, func() bool {
-		out, _, _ := query("status", "--api", r.api, "-o", "json") // it fails while there are alarms
-		r.ok(json.Unmarshal([]byte(out), &s))
+		s = r.show().status()
 		return s.Bytes.Condemned == 0 && !slices.ContainsFunc(s.Alarms, func(a openapi.Alarm) bool {
 			stopped := a.Kind == openapi.AlarmGatewayLost && strings.Contains(a.Detail, "was stopped")   // under this process, their client
 			return a.Kind != openapi.AlarmVolatileMedia && a.Kind != openapi.AlarmDaemonDown && !stopped // d7, which has ended

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/identity"
 )
 
@@ -42,16 +41,9 @@ func TestAuthorityIsReplacedUnderAGuest(t *testing.T) {
 	volume("join", "v1", "--hostname", "h2")
 	target.must("read -P 1 0 1M")
 
-	ca, err := servicecmd.OpenDevTLS(next)
-	if err != nil {
-		t.Fatal(err)
-	}
+	issueDevCertificates(t, next, "d1", "d2", "d3")
 	install("ca.crt", inUse, next)
-	daemon := []identity.Role{identity.RoleDaemon}
-	for name, roles := range map[string][]identity.Role{"server": nil, "admin": {identity.RoleAdmin}, "d1": daemon, "d2": daemon, "d3": daemon} {
-		if _, err := ca.Party(name, roles...); err != nil {
-			t.Fatal(err)
-		}
+	for _, name := range []string{"server", "admin", "d1", "d2", "d3"} {
 		install(name+".crt", next)
 		install(name+".key", next)
 	}

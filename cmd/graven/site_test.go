@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"os/exec"
@@ -13,7 +12,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/openapi"
@@ -71,9 +69,7 @@ func newSite(t *testing.T, agents int, etcd ...string) *site {
 		s.ok(a.Start())
 	}
 	s.up()
-	api, err := (&ui.App{Endpoints: s.api}).Client()
-	s.ok(err)
-	s.ctl = control.New(api, "test", siteTTL)
+	s.ctl = control.New(s.show().client().API(), "test", siteTTL)
 	return s
 }
 
@@ -116,23 +112,13 @@ func (s *site) tool(name string, args ...string) string {
 // shown decodes what a command prints with -o json.
 func shown[T any](s *site, args ...string) T {
 	s.t.Helper()
-	var v T
-	read := mustQuery
-	if args[0] == "store" { // it also connects to the daemons
-		read = must
-	}
-	s.ok(json.Unmarshal([]byte(read(s.t, append(args, "-o", "json", "--api", s.api)...)), &v))
-	return v
+	return decoded[T](s.t, s.graven(append(args, "-o", "json")...))
 }
 
 // status is the cluster's, whatever is wrong with it.
-func (s *site) status() (v openapi.Status) {
+func (s *site) status() openapi.Status {
 	s.t.Helper()
-	out, errs, _ := query("status", "-o", "json", "--api", s.api)
-	if err := json.Unmarshal([]byte(out), &v); err != nil {
-		s.t.Fatalf("status: %v\n%s%s", err, out, errs)
-	}
-	return v
+	return s.show().status()
 }
 
 // up waits until every agent that runs is registered.
@@ -143,9 +129,8 @@ func (s *site) up() {
 			continue
 		}
 		s.until(a.ID+" is up", func() bool {
-			out, _, status := query("daemon", "show", a.ID, "-o", "json", "--api", s.api)
-			var d openapi.Daemon
-			return status == 0 && json.Unmarshal([]byte(out), &d) == nil && d.State == openapi.DaemonUp
+			d, err := s.show().tryDaemon(a.ID)
+			return err == nil && d.State == openapi.DaemonUp
 		})
 	}
 }
@@ -153,7 +138,7 @@ func (s *site) up() {
 func (s *site) create(name string, more ...string) openapi.Log {
 	s.t.Helper()
 	s.graven(append([]string{"log", "create", name, "--replicas", "3", "--ack", "2", "--capacity", "1MiB"}, more...)...)
-	return shown[openapi.Log](s, "log", "show", name)
+	return s.show().log(name)
 }
 
 // writer opens a log, waiting for daemons that are on their way back.

@@ -9,26 +9,51 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/identity"
 )
+
+// issueDevCertificates makes an authority, and the certificates that `graven dev --tls` looks for.
+func issueDevCertificates(t *testing.T, dir string, daemons ...string) {
+	t.Helper()
+	must(t, "ca", "init", "--dir", dir)
+	roles := map[string][]identity.Role{"admin": {identity.RoleAdmin}, "etcd": nil, "server": nil}
+	for _, id := range daemons {
+		roles[id] = []identity.Role{identity.RoleDaemon}
+	}
+	ca := openAuthority(t, dir)
+	for name := range roles {
+		r := identity.Request{Principal: identity.Principal{Name: name, Roles: roles[name]}, Hosts: []string{"localhost", "127.0.0.1", "::1"}}
+		issue(t, ca, r, filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"))
+	}
+}
+
+// openAuthority reads the certificate authority in a folder.
+func openAuthority(t *testing.T, dir string) *identity.Authority {
+	t.Helper()
+	ca, err := identity.ParseAuthority(identity.PEM{Cert: []byte(textOf(t, filepath.Join(dir, "ca.crt"))), Key: []byte(textOf(t, filepath.Join(dir, "ca.key")))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ca
+}
+
+// issue writes a new certificate and its key.
+func issue(t *testing.T, ca *identity.Authority, r identity.Request, certFile, keyFile string) {
+	t.Helper()
+	files, err := ca.Issue(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, certFile, string(files.Cert))
+	writeFile(t, keyFile, string(files.Key))
+}
 
 // madeAt makes an authority and the certificates of a development cluster as a
 // machine would whose clock is that far ahead of ours. To those who verify them,
 // their own clock is behind by as much.
 func madeAt(t *testing.T, dir string, ahead time.Duration) {
 	t.Helper()
-	ca, err := servicecmd.OpenDevTLS(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, roles := range map[string][]identity.Role{
-		"admin": {identity.RoleAdmin}, "etcd": nil, "server": nil, "d1": {identity.RoleDaemon},
-	} {
-		if _, err := ca.Party(name, roles...); err != nil {
-			t.Fatal(err)
-		}
-	}
+	issueDevCertificates(t, dir, "d1")
 	in := func(file string) string { return filepath.Join(dir, file) }
 	root, err := tls.LoadX509KeyPair(in("ca.crt"), in("ca.key"))
 	if err != nil {

@@ -8,12 +8,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume"
 	"github.com/gravenio/graven/volume/format"
 )
+
+var at = time.Date(2026, 11, 3, 10, 0, 0, 0, time.UTC)
 
 // snapshotServer is an API server with the served volume v1, which has a snapshot. What would change something is refused with problem.
 type snapshotServer struct {
@@ -36,25 +40,25 @@ func (s *snapshotServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	of := strings.NewReplacer("/"+s.volume.VolumeID, "", "/v1", "").Replace(path)
 	switch {
 	case !found || strings.HasPrefix(path, "/v2"):
-		problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
+		cmdtest.Problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
 	case r.Method != http.MethodGet:
 		s.got = append(s.got, r.Method+" "+of)
 		switch {
 		case s.problem != "":
-			problem(http.StatusConflict, s.problem)(w)
+			cmdtest.Problem(http.StatusConflict, s.problem)(w)
 		case of == "/resize":
 			w.WriteHeader(http.StatusNoContent)
 		case r.Method == http.MethodPost:
-			answerJSON(w, http.StatusCreated, one)
+			cmdtest.AnswerJSON(w, http.StatusCreated, one)
 		default:
 			w.WriteHeader(http.StatusNoContent)
 		}
 	case path == "":
-		answerJSON(w, http.StatusOK, openapi.VolumeList{Items: []openapi.Volume{s.volume}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.VolumeList{Items: []openapi.Volume{s.volume}})
 	case of == "/snapshots":
-		answerJSON(w, http.StatusOK, openapi.SnapshotList{Items: []openapi.Snapshot{one}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.SnapshotList{Items: []openapi.Snapshot{one}})
 	default:
-		answerJSON(w, http.StatusOK, s.volume)
+		cmdtest.AnswerJSON(w, http.StatusOK, s.volume)
 	}
 }
 
@@ -70,7 +74,7 @@ func (s *snapshotServer) graven(t *testing.T, args ...string) (status int, said 
 	}
 	args = slices.Insert(slices.Clone(args), last, "--api", web.URL)
 	status = run(context.Background(), args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
-	return status, squeezed(out.String())
+	return status, cmdtest.Squeezed(out.String())
 }
 
 // While a gateway serves the volume, the API does the work.
@@ -119,17 +123,17 @@ func TestSnapshotErrors(t *testing.T) {
 		{"snapshot create v1@a/b", "", ui.ExitUsage, "can't be a snapshot's name"},
 		{"snapshot create v1@a@b", "", ui.ExitUsage, "can't be a snapshot's name"},
 		{"snapshot create v1@00000000-0000-4000-8000-000000000002", "", ui.ExitUsage, "have IDs of this form"},
-		{"snapshot create v2@a", "", exitFailed, "`graven volume ls` lists the volumes"},
-		{"snapshot create v1@a", openapi.ProblemNameTaken, exitFailed, "`graven volume snapshot rm v1@a`"},
-		{"snapshot create v1@a", openapi.ProblemGatewaySilent, exitFailed, "upgrade and restart it"},
-		{"snapshot create v1@a", openapi.ProblemNotFound, exitFailed, "too old for this command"},
+		{"snapshot create v2@a", "", ui.ExitFailed, "`graven volume ls` lists the volumes"},
+		{"snapshot create v1@a", openapi.ProblemNameTaken, ui.ExitFailed, "`graven volume snapshot rm v1@a`"},
+		{"snapshot create v1@a", openapi.ProblemGatewaySilent, ui.ExitFailed, "upgrade and restart it"},
+		{"snapshot create v1@a", openapi.ProblemNotFound, ui.ExitFailed, "too old for this command"},
 		{"snapshot ls v1@monday", "", ui.ExitUsage, "name only its volume, v1"},
 		{"snapshot rm", "", ui.ExitUsage, "VOLUME@SNAPSHOT is missing"},
-		{"snapshot rm v1@monday v1@tuesday", "", exitFailed, "`graven volume snapshot ls v1` lists them"},
+		{"snapshot rm v1@monday v1@tuesday", "", ui.ExitFailed, "`graven volume snapshot ls v1` lists them"},
 		{"snapshot rm v1@monday v1", "", ui.ExitUsage, "such as v1@monday"},
-		{"snapshot rollback v1@monday --yes", "", exitFailed, "served by volume serve (process 7 on h1)"},
-		{"snapshot rollback v1@monday --yes", "", exitFailed, "hint: stop the guest, then that gateway"},
-		{"rm v1 --yes", "", exitFailed, "add --snapshots"},
+		{"snapshot rollback v1@monday --yes", "", ui.ExitFailed, "served by volume serve (process 7 on h1)"},
+		{"snapshot rollback v1@monday --yes", "", ui.ExitFailed, "hint: stop the guest, then that gateway"},
+		{"rm v1 --yes", "", ui.ExitFailed, "add --snapshots"},
 		{"snapshots", "", ui.ExitUsage, "did you mean snapshot?"},
 	} {
 		s := newSnapshotServer()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -34,16 +33,16 @@ func TestStoreRemove(t *testing.T) {
 	c := startDev(t, dir, args...)
 	var out string
 	await.Until(t, func() string { return "there is no alarm: " + out }, func() bool {
-		out, _, _ = query("status", "--api", c.api)
+		out, _, _ = graven(t, nil, "status", "--api", c.api)
 		return strings.Contains(out, "has copies that no volume lists: 1, with 0 bytes")
 	})
 	if out := must(t, "daemon", "show", "d1", "--api", c.api); !strings.Contains(out, id+" of volume "+volume) {
 		t.Errorf("shown as %s", out)
 	}
-	if _, errs, status := graven(t, nil, "store", "remove", "d1", id, "--api", c.api); status != ui.ExitUsage || !strings.Contains(errs, "--yes") {
+	if _, errs, status := graven(t, nil, "store", "remove", "d1", id, "--api", c.api); status != exitUsage || !strings.Contains(errs, "--yes") {
 		t.Errorf("without an answer: %d, %s", status, errs)
 	}
-	if _, errs, status := graven(t, nil, "store", "remove", "d1", volume, "--yes", "--api", c.api); status != ui.ExitFailed || !strings.Contains(errs, "daemon d1 has no copy "+volume) {
+	if _, errs, status := graven(t, nil, "store", "remove", "d1", volume, "--yes", "--api", c.api); status != exitFailed || !strings.Contains(errs, "daemon d1 has no copy "+volume) {
 		t.Errorf("another copy: %d, %s", status, errs)
 	}
 	must(t, "store", "remove", "d1", id, "--yes", "--api", c.api)

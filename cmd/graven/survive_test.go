@@ -16,7 +16,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
@@ -102,10 +101,7 @@ func TestReaderOfTheLogHangs(t *testing.T) {
 	cmd, _, line := piped(t, "serving the API", "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", etcd)
 	_, address, _ := strings.Cut(line, "address=")
 	address, _, _ = strings.Cut(address, " ")
-	api, err := (&ui.App{Endpoints: address}).Client()
-	if err != nil {
-		t.Fatal(err)
-	}
+	api := observer{t: t, api: address}.client().API()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	await.Until(t, func() string { return "the server has read the cluster's state" }, func() bool {
@@ -126,7 +122,7 @@ func TestReaderOfTheLogHangs(t *testing.T) {
 func TestDevOnAFullDisk(t *testing.T) {
 	skipShort(t)
 	_, errs, status := graven(t, nil, "dev", "--data", disk.Tmpfs(t, 20<<10), "--api", "127.0.0.1:0")
-	if status != ui.ExitFailed || !regexp.MustCompile(`(?m)^error: .* are free in .*\nhint: .*\n\z`).MatchString(errs) {
+	if status != exitFailed || !regexp.MustCompile(`(?m)^error: .* are free in .*\nhint: .*\n\z`).MatchString(errs) {
 		t.Errorf("exit status %d\n%s", status, errs)
 	}
 
@@ -140,10 +136,10 @@ func TestDevOnAFullDisk(t *testing.T) {
 	}
 	await.Until(t, func() string { return "etcd finds room" }, func() bool {
 		_, _, status := graven(t, nil, "log", "create", fmt.Sprint("l", time.Now().UnixNano()), "--replicas", "1", "--capacity", "1MiB", "--media", "volatile", "--api", api)
-		return status != ui.ExitOK
+		return status != exitOK
 	})
 	status = dev.exit(t)
-	if errs := dev.stderr(); status != ui.ExitFailed || !strings.Contains(errs, "error: no space is left for") || strings.Contains(errs, "goroutine") {
+	if errs := dev.stderr(); status != exitFailed || !strings.Contains(errs, "error: no space is left for") || strings.Contains(errs, "goroutine") {
 		t.Errorf("exit status %d\n%s", status, errs)
 	}
 	if err := os.Remove(filler); err != nil {
@@ -152,7 +148,7 @@ func TestDevOnAFullDisk(t *testing.T) {
 	dev = start(t, nil, args...)
 	dev.await(t, `(?m)^ready `)
 	dev.signal(t, syscall.SIGTERM)
-	if status := dev.exit(t); status != ui.ExitOK {
+	if status := dev.exit(t); status != exitOK {
 		t.Errorf("exit status %d\n%s", status, dev.stderr())
 	}
 }

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 )
 
 // The last records are shown, of a closed log and of one that goes on.
@@ -28,7 +26,7 @@ func TestLogTail(t *testing.T) {
 			t.Errorf("the last %s records are %q, want %q", n, got, want)
 		}
 	}
-	if _, errs, status := graven(t, nil, "log", "tail", "l1", "-n", "0", "--api", c.api); status != ui.ExitUsage || !strings.Contains(errs, "--records is 0") {
+	if _, errs, status := graven(t, nil, "log", "tail", "l1", "-n", "0", "--api", c.api); status != exitUsage || !strings.Contains(errs, "--records is 0") {
 		t.Errorf("no records: exit status %d, %s", status, errs)
 	}
 

@@ -85,7 +85,7 @@ func TestTypeScriptClientWithToken(t *testing.T) {
 		"--tokens", tokens)
 	api := "https://" + p.await(t, `serving the API" address=(\S+)`)[1]
 	await.Until(t, func() string { return api + " is not ready" }, func() bool {
-		_, _, status := query("status", "--api", api, "--tls-ca", own.CA, "--tls-cert", c.own.Cert, "--tls-key", c.own.Key)
+		_, _, status := graven(t, nil, "status", "--api", api, "--tls-ca", own.CA, "--tls-cert", c.own.Cert, "--tls-key", c.own.Key)
 		return status == 0
 	})
 	runTypeScript(t, "token.test.js", "GRAVEN_API="+api, "GRAVEN_TOKEN="+strings.TrimSpace(token), "NODE_EXTRA_CA_CERTS="+own.CA)

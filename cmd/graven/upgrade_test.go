@@ -13,8 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
-	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/fleet"
 	"github.com/gravenio/graven/internal/test/testseed"
@@ -105,8 +103,7 @@ func (u *upgrade) checkVersions(today, old string) {
 	u.t.Helper()
 	u.restart(u.Agents()[0].Process, old)
 	u.whole()
-	reported, err := apicall.Decoded[ui.Build]([]byte(runOf(u.t, old, "version", "-o", "json")))
-	u.ok(err)
+	reported := decoded[struct{ Version string }](u.t, runOf(u.t, old, "version", "-o", "json"))
 	want := regexp.MustCompile(fmt.Sprintf(`(?m)^d1 .* %s\nd2 .* %s$`, regexp.QuoteMeta(release.Number(reported.Version)), release.Version()))
 	u.until("daemon ls shows the version of each agent", func() bool { return want.MatchString(u.run(today, "daemon", "ls")) })
 	if shown := u.run(old, "daemon", "show", "d2"); !strings.Contains(shown, release.Version()) {

@@ -32,7 +32,7 @@ func TestCopyMovesUnderLoad(t *testing.T) {
 	h.awaitCopies("v1", stays, to)
 
 	h.graven("volume", "set", "v1", "--locality", " OFF")
-	if !shown[openapi.Volume](h.site, "volume", "show", "v1").NoLocality {
+	if !h.show().volume("v1").NoLocality {
 		t.Error("locality is on")
 	}
 	h.graven("volume", "set", "v1", "--locality", "on")
@@ -74,7 +74,7 @@ func TestNewHostGetsItsShare(t *testing.T) {
 	var disks, pools []float64
 	isEven := func() bool {
 		disks, pools = nil, nil
-		for _, d := range shown[openapi.DaemonList](h.site, "daemon", "ls").Items {
+		for _, d := range h.show().daemons() {
 			disks, pools = append(disks, float64(d.Store.VolumeCount)*5/128), append(pools, float64(d.ReservedBytes)/float64(d.CapacityBytes))
 		}
 		return isWithin(disks, 0.05) && isWithin(pools, 0.05) && len(tasks("--state", "running")) == 0

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -55,8 +54,8 @@ func TestVolumeBackupCommands(t *testing.T) {
 	m.prints("import backup -o json "+increment, `"changed": true`, `"snapshot": "tue"`, `"format": "diff"`)
 	m.run(nil, "import backup "+increment, exitOK, "Nothing was changed")
 	m.prints("snapshot create original@both backup@both", "original@both", "backup@both")
-	m.run(nil, "snapshot create original@one backup@other", ui.ExitUsage, "different names")
-	m.run(nil, "snapshot rollback original@both backup@both", ui.ExitUsage, "--yes")
+	m.run(nil, "snapshot create original@one backup@other", exitUsage, "different names")
+	m.run(nil, "snapshot rollback original@both backup@both", exitUsage, "--yes")
 	m.run(nil, "snapshot rollback original@tue backup@tue nothing@tue --yes", exitFailed, "nothing")
 	m.prints("snapshot rollback original@both backup@both --yes", "original backup", "both")
 	m.must("snapshot rm original@both backup@both")
@@ -123,7 +122,7 @@ func TestVolumeStoreCommands(t *testing.T) {
 	await.Until(t, func() string { return "status shows no alarm" }, func() bool {
 		return strings.Contains(must(t, "status", "--api", m.api), string(openapi.AlarmVolumeDamaged)+": ")
 	})
-	m.run(nil, "recover kept", ui.ExitUsage, "--yes")
+	m.run(nil, "recover kept", exitUsage, "--yes")
 	m.prints("recover kept --yes -o json", `"changed": true`, `"missing_objects": 0`)
 
 	// The command completes a move that was begun through the API.

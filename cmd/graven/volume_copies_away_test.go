@@ -12,7 +12,7 @@ import (
 func TestVolumeCopyAway(t *testing.T) {
 	skipUnasked(t)
 	h := newCopiesLoad(t, 3, 3)
-	v := shown[openapi.Volume](h.site, "volume", "show", "v1")
+	v := h.show().volume("v1")
 	h.putObjects()
 	away, stays := v.Copies[0].DaemonID, v.Copies[1].DaemonID
 	h.awaitCopies("v1", away, stays)

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/await"
-	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -24,7 +23,7 @@ func TestVolumeCopiesDamaged(t *testing.T) {
 	h := newCopiesLoad(t, 3, 2)
 	h.putObjects()
 	h.awaitCopies("v1", "d1", "d2")
-	v := shown[openapi.Volume](h.site, "volume", "show", "v1")
+	v := h.show().volume("v1")
 	var dirs []string
 	for _, c := range v.Copies {
 		dirs = append(dirs, copies.Folder(h.disk(c.DaemonID), c.CopyID))

@@ -105,7 +105,7 @@ func TestDrainKeepsTheOnlyInstance(t *testing.T) {
 	h.addAgent(true)
 	h.until("the new disk is known", func() bool { return len(h.disks()) == 3 })
 	h.graven("daemon", "drain", drained)
-	h.tended("the drained disk is empty", func() bool { return shown[openapi.Daemon](h.site, "daemon", "show", drained).Store.VolumeCount == 0 })
+	h.tended("the drained disk is empty", func() bool { return h.show().daemon(drained).Store.VolumeCount == 0 })
 	gateway.signal(t, syscall.SIGTERM)
 	gateway.exit(t)
 	h.ok(h.agentOf(drained).Kill())

@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/objects"
@@ -24,13 +23,12 @@ func TestCopiesOfADeletedOrigin(t *testing.T) {
 	h.graven("volume", "create", "clone", "--from", "origin@s", "--capacity", "64MiB")
 	gateway := start(t, nil, "volume", "serve", "clone", "--socket", filepath.Join(t.TempDir(), "s"), "--replace-after", "1s", "--api", h.api)
 	gateway.await(t, "is ready at")
-	id := shown[openapi.Volume](h.site, "volume", "show", "origin").VolumeID
+	id := h.show().volume("origin").VolumeID
 	h.graven("volume", "rm", "origin", "--snapshots", "--yes")
 	h.addAgent(true)
 	h.until("the new disk is known", func() bool { return len(h.disks()) == 3 })
 	h.ok(h.agentOf("d1").Kill())
-	api, err := (&ui.App{Endpoints: h.api}).Client()
-	h.ok(err)
+	api := h.show().client().API()
 	h.tended("the origin has a new copy", func() bool {
 		rsp, err := apicall.Checked(api.ChangeCopiesWithResponse(h.ctx(), id, openapi.ChangeCopiesRequest{}))
 		h.ok(err)
@@ -51,8 +49,7 @@ func TestIdleVolumeIsRepairedDuringAMove(t *testing.T) {
 	content, folder := h.written("v1", 1<<20), t.TempDir()
 	id, err := objects.CreateFolder(folder, uuid.NewString())
 	h.ok(err)
-	api, err := (&ui.App{Endpoints: h.api}).Client()
-	h.ok(err)
+	api := h.show().client().API()
 	_, err = apicall.Checked(api.MoveVolumeWithResponse(h.ctx(), "v1", openapi.VolumeStore{StoreID: id, URL: objects.Location{Dir: folder}.String()}))
 	h.ok(err)
 	h.addAgent(true)

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/gravenio/graven/openapi"
 )
 
 // A cluster with processes of a release before clones gets copies of volumes once its servers and two agents are new. What is old goes on beside them.
@@ -63,7 +61,7 @@ func TestVolumeCopiesBesideReleased(t *testing.T) {
 	h.stopGateway()
 	h.compareStored()
 	h.awaitCopies("v1", "d1", "d2")
-	if v := shown[openapi.Volume](h.site, "volume", "show", "other"); len(v.Copies) != 2 {
+	if v := h.show().volume("other"); len(v.Copies) != 2 {
 		t.Errorf("the other volume has the copies %+v", v.Copies)
 	}
 	h.compareStored()

@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	sdk "github.com/gravenio/graven"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
@@ -154,16 +153,8 @@ type copyUser struct {
 
 func newCopyUser(t *testing.T, c *cluster, name string) *copyUser {
 	t.Helper()
-	a := &ui.App{Endpoints: c.api, Credentials: ui.Credentials{Files: c.files(name)}}
-	api, err := a.Client()
-	if err != nil {
-		t.Fatal(err)
-	}
-	reach, err := a.Daemons(ui.TransportFlags{Via: "tcp"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &copyUser{t, api, reach}
+	client := observer{t, c.api, c.files(name)}.client()
+	return &copyUser{t, client.API(), client.Daemons}
 }
 
 func (u *copyUser) grant(volume string, r openapi.ChangeCopiesRequest) (*openapi.CopySet, error) {

@@ -62,7 +62,7 @@ func (h *copiesLoad) disk(id string) string { return filepath.Join(h.Dir(), id, 
 // disks are the daemons whose disks can be used.
 func (h *copiesLoad) disks() (ids []string) {
 	h.t.Helper()
-	for _, d := range shown[openapi.DaemonList](h.site, "daemon", "ls").Items {
+	for _, d := range h.show().daemons() {
 		if d.Store != nil && d.Store.Error == "" && d.State == openapi.DaemonUp {
 			ids = append(ids, d.DaemonID)
 		}
@@ -72,7 +72,7 @@ func (h *copiesLoad) disks() (ids []string) {
 
 func (h *copiesLoad) copies(volume string) []openapi.VolumeCopy {
 	h.t.Helper()
-	return shown[openapi.Volume](h.site, "volume", "show", volume).Copies
+	return h.show().volume(volume).Copies
 }
 
 // holders returns the daemons with a copy, sorted, those with an incomplete one in brackets.

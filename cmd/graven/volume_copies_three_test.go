@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
-	"github.com/gravenio/graven/openapi"
 )
 
 func TestThreeCopiesSurviveTwoHosts(t *testing.T) {
@@ -54,7 +53,7 @@ func TestThreeCopiesStopTheLastRelease(t *testing.T) {
 
 	h.graven("volume", "set", "v1", "--copies", "2")
 	h.ok(srv.Ready(h.ctx()))
-	h.until("a copy is removed", func() bool { return len(shown[openapi.Volume](h.site, "volume", "show", "v1").Copies) == 2 })
+	h.until("a copy is removed", func() bool { return len(h.show().volume("v1").Copies) == 2 })
 	h.program = old
 	h.stopGateway()
 	h.compareStored()

@@ -19,7 +19,7 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 	for _, id := range []string{"d1", "d2"} {
 		h.addAgent(true, "--store-size", "256MiB", "--store-dir", h.disk(id)+"b, "+h.disk(id)+"c")
 	}
-	disks := func() []openapi.DaemonStore { return shown[openapi.Daemon](h.site, "daemon", "show", "d1").Disks }
+	disks := func() []openapi.DaemonStore { return h.show().daemon("d1").Disks }
 	inFolder := func(dir string) openapi.DaemonStore {
 		all := disks()
 		return all[slices.IndexFunc(all, func(d openapi.DaemonStore) bool { return d.Dir == dir })]
@@ -83,7 +83,7 @@ func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
 	h.graven("volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB")
 	h.serve()
 	h.write()
-	disks := func() int { return len(shown[openapi.Daemon](h.site, "daemon", "show", "d1").Disks) }
+	disks := func() int { return len(h.show().daemon("d1").Disks) }
 	if disks() > 1 || !old.Running() {
 		t.Fatalf("%d disks; the older server runs: %v", disks(), old.Running())
 	}

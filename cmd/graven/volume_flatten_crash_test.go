@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -95,7 +94,7 @@ func (f *cloneChain) run(args ...string) string {
 
 func (f *cloneChain) show(name string) openapi.Volume {
 	f.t.Helper()
-	return decodedAs[openapi.Volume](f.t, mustQuery(f.t, append([]string{"volume", "show", name, "-o", "json"}, f.flags...)...))
+	return decoded[openapi.Volume](f.t, f.run("volume", "show", name, "-o", "json"))
 }
 
 func (f *cloneChain) wantSnapshot(name string) {
@@ -142,12 +141,4 @@ func (f *cloneChain) killFlatten(api string, at crashPoint) {
 	if status := p.exit(f.t); status >= 0 {
 		f.t.Fatalf("the flatten has ended with %d, and was not killed: %s", status, p.stderr())
 	}
-}
-
-func decodedAs[T any](t *testing.T, text string) (v T) {
-	t.Helper()
-	if err := json.Unmarshal([]byte(text), &v); err != nil {
-		t.Fatal(err)
-	}
-	return v
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/openapi"
 )
@@ -29,9 +28,9 @@ func (h *torture) replaceByClone() (origin string) {
 	h.t.Helper()
 	h.ok(h.fill(h.socket, h.filled))
 	h.endGateway()
-	v := shown[openapi.Volume](h.site, "volume", "show", "v1")
+	v := h.show().volume("v1")
 	h.graven("volume", "snapshot", "create", "v1@template")
-	for _, e := range shown[openapi.Volume](h.site, "volume", "show", "v1").Hosts { // the clients wait
+	for _, e := range h.show().volume("v1").Hosts { // the clients wait
 		h.graven("volume", "release", "v1", "--entry", e.EntryID)
 	}
 	h.graven("volume", "rename", "v1", "origin")
@@ -55,7 +54,7 @@ func (h *torture) flattenClone() {
 	h.t.Helper()
 	origin := h.replaceByClone()
 	h.removeOrigin()
-	clone := shown[openapi.Volume](h.site, "volume", "show", "v1").VolumeID
+	clone := h.show().volume("v1").VolumeID
 	before := objectsIn(h.t, h.store, clone)
 	p := start(h.t, nil, "volume", "flatten", "v1", "--rate", "2MiB", "--api", h.api)
 	h.until("the flatten has copied objects", func() bool { return objectsIn(h.t, h.store, clone) >= before+4 })
@@ -84,7 +83,7 @@ func (h *torture) flattenDuring(fault func()) {
 	if status := p.exit(h.t); status != 0 {
 		h.t.Fatalf("flatten: exit status %d: %s\n%s", status, p.stderr(), h.gateway.stderr())
 	}
-	if from := shown[openapi.Volume](h.site, "volume", "show", "v1").ClonedFrom; from != nil {
+	if from := h.show().volume("v1").ClonedFrom; from != nil {
 		h.t.Errorf("after the flatten, the volume is a clone of %+v", from)
 	}
 }
@@ -122,7 +121,7 @@ func TestVolumeFlatten(t *testing.T) {
 
 	h.replaceByClone()
 	h.serve()
-	if _, stderr, status := graven(t, nil, "volume", "flatten", "v1", "--api", h.api); status != ui.ExitFailed || !strings.Contains(stderr, "upgrade") {
+	if _, stderr, status := graven(t, nil, "volume", "flatten", "v1", "--api", h.api); status != exitFailed || !strings.Contains(stderr, "upgrade") {
 		t.Errorf("with an older gateway: exit status %d: %s", status, stderr)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
@@ -36,14 +35,14 @@ func TestFlattenAndOlderAgent(t *testing.T) {
 		}, c.as("late"))...)
 		p.await(t, "registered")
 		await.Until(t, p.stderr, func() bool {
-			out, _, status := query(append([]string{"daemon", "show", "late", "-o", "json"}, f.flags...)...)
-			return status == 0 && decodedAs[openapi.Daemon](t, out).Store != nil && strings.Contains(decodedAs[openapi.Daemon](t, out).Version, beforeFlatten) == isOlder
+			d, err := c.show().tryDaemon("late")
+			return err == nil && d.Store != nil && strings.Contains(d.Version, beforeFlatten) == isOlder
 		})
 		return p
 	}
 	agent := join(older, true)
 	_, stderr, status := graven(t, nil, append([]string{"volume", "flatten", "v2"}, f.flags...)...)
-	if status != ui.ExitFailed || !strings.Contains(stderr, "daemon late has release "+beforeFlatten) || !strings.Contains(stderr, "upgrade") {
+	if status != exitFailed || !strings.Contains(stderr, "daemon late has release "+beforeFlatten) || !strings.Contains(stderr, "upgrade") {
 		t.Fatalf("with an older agent: exit status %d: %s", status, stderr)
 	}
 	agent.signal(t, syscall.SIGTERM)

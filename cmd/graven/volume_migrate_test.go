@@ -11,11 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
+	"github.com/gravenio/graven/internal/qmp"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testseed"
 	"github.com/gravenio/graven/internal/words"
-	"github.com/gravenio/graven/openapi"
 )
 
 var migrations = flag.Int("migrations", 12, "how often TestVolumeMigrates moves its guest")
@@ -27,7 +26,7 @@ type vmHost struct {
 	gateway *process // nil while it should not run
 	disk    string   // QEMU's options
 	guest   *guest
-	monitor *hypervisor.Monitor
+	monitor *qmp.Monitor
 }
 
 // migrating is a cluster with a guest on one of two hosts.
@@ -169,11 +168,11 @@ func (m *migrating) restartControl() {
 
 func (m *migrating) launch(h *vmHost, options string) {
 	m.t.Helper()
-	qmp := filepath.Join(h.dir, "qmp")
-	h.guest = launch(m.t, m.initramfs, fmt.Sprintf("%s -qmp unix:%s,server=on,wait=off %s", h.disk, words.Shell(qmp), options))
+	monitor := filepath.Join(h.dir, "qmp")
+	h.guest = launch(m.t, m.initramfs, fmt.Sprintf("%s -qmp unix:%s,server=on,wait=off %s", h.disk, words.Shell(monitor), options))
 	await.Until(m.t, func() string { return "QEMU does not start: " + h.guest.qemu.stderr() + m.logs() }, func() bool {
 		var err error
-		h.monitor, err = hypervisor.DialMonitor(m.t.Context(), qmp)
+		h.monitor, err = qmp.Dial(m.t.Context(), monitor)
 		return err == nil
 	})
 	m.t.Cleanup(h.monitor.Close)
@@ -269,7 +268,7 @@ func (m *migrating) migrate(givenUp, reads bool, after func()) {
 	m.graven("volume", "release", "v1", "--hostname", m.target.name)
 	m.source.guest.must("rm -f /tmp/read; sleep 0.1; rm -f /tmp/reads")
 	m.goesOn(2)
-	if v := shown[openapi.Volume](m.site, "volume", "show", "v1"); len(v.Hosts) != 1 || v.Hosts[0].Host != m.source.name {
+	if v := m.show().volume("v1"); len(v.Hosts) != 1 || v.Hosts[0].Host != m.source.name {
 		m.t.Fatalf("the guest is on %s, and its volume on %+v", m.source.name, v.Hosts)
 	}
 }
@@ -284,7 +283,7 @@ func (m *migrating) loseHost() {
 	m.serveOn(m.target)
 	old.gateway.signal(m.t, syscall.SIGCONT)
 	var err error
-	old.monitor, err = hypervisor.DialMonitor(m.t.Context(), filepath.Join(old.dir, "qmp"))
+	old.monitor, err = qmp.Dial(m.t.Context(), filepath.Join(old.dir, "qmp"))
 	m.ok(err)
 	defer old.monitor.Close()
 	m.until("the old guest is paused by an error", func() bool {

@@ -8,8 +8,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/gravenio/graven/openapi"
 )
 
 // moveTo has the volume move, while f does something, and waits until it has arrived.
@@ -56,14 +54,14 @@ func TestVolumeMove(t *testing.T) {
 	h := newCopiesLoad(t, 3, 2)
 	h.putObjects()
 	folder := t.TempDir()
-	id := shown[openapi.Volume](h.site, "volume", "show", "v1").VolumeID
+	id := h.show().volume("v1").VolumeID
 	kill := func() {
 		h.nap(2 * time.Second)
 		h.killGateway()
 		h.serve()
 	}
 	h.moveTo("v1", folder, kill)
-	if v := shown[openapi.Volume](h.site, "volume", "show", "v1"); len(v.Copies) > 0 || len(v.Stores) != 1 || v.Stores[0].URL != "file://"+folder {
+	if v := h.show().volume("v1"); len(v.Copies) > 0 || len(v.Stores) != 1 || v.Stores[0].URL != "file://"+folder {
 		t.Errorf("after the move to a folder: %+v, copies %+v", v.Stores, v.Copies)
 	}
 	if objectsIn(t, folder, id) == 0 {
@@ -80,7 +78,7 @@ func TestVolumeMove(t *testing.T) {
 	h.compareStored()
 
 	h.moveTo("v1", folder, kill)
-	v := shown[openapi.Volume](h.site, "volume", "show", "v1")
+	v := h.show().volume("v1")
 	if !strings.HasPrefix(v.Stores[0].URL, "file://"+folder+"/v1-") {
 		t.Errorf("after the return to the folder: %+v", v.Stores)
 	}
@@ -99,9 +97,9 @@ func TestVolumeMoveToS3(t *testing.T) { // not in parallel: it sets keys in the 
 	h.putObjects()
 	fault := func() {
 		h.t.Helper()
-		first := shown[openapi.Volume](h.site, "volume", "show", "v1").Stores[0]
+		first := h.show().volume("v1").Stores[0]
 		h.until("the move has begun", func() bool {
-			v := shown[openapi.Volume](h.site, "volume", "show", "v1")
+			v := h.show().volume("v1")
 			return len(v.Stores) > 1 || v.Stores[0] != first
 		})
 		s3.Stop(t)

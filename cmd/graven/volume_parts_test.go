@@ -74,7 +74,7 @@ func (h *spreadSite) write()  { h.t.Helper(); h.fio("--do_verify=0") }
 func (h *spreadSite) verify() { h.t.Helper(); h.fio("--verify_only") }
 
 func (h *spreadSite) volume() openapi.Volume {
-	return shown[openapi.Volume](h.site, "volume", "show", "v1")
+	return h.show().volume("v1")
 }
 
 // awaitHealthy returns when each part has exactly its wanted copies, and none of them on these daemons.
@@ -184,7 +184,7 @@ func TestPartsFollowTheCluster(t *testing.T) {
 		h.fio("--size=1M")
 		h.fio("--verify_only", "--size=64M", "--rate=32m")
 		var fills []float64
-		for _, d := range shown[openapi.DaemonList](h.site, "daemon", "ls").Items {
+		for _, d := range h.show().daemons() {
 			fills = append(fills, float64(d.Store.UsedBytes)/float64(d.Store.SizeBytes))
 		}
 		return isWithin(fills, tolerance)

@@ -48,7 +48,7 @@ func newPublishedSite(t *testing.T, proxyFlags ...string) *publishedSite {
 
 func (h *publishedSite) proxy(i int) string { return net.JoinHostPort(h.ip, fmt.Sprint(7400+i)) }
 func (h *publishedSite) volume() openapi.Volume {
-	return shown[openapi.Volume](h.site, "volume", "show", "v1")
+	return h.show().volume("v1")
 }
 func clientName(n int) string { return fmt.Sprint("127.0.1.", n+1) }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/cmd/graven/internal/authcmd"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
@@ -20,13 +18,12 @@ import (
 func (c *cluster) clientFiles(t *testing.T, ca *identity.Authority, name string, validity time.Duration, groups ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	err := os.Symlink(c.own.CA, filepath.Join(dir, "ca-cert.pem"))
-	if err == nil && ca != nil {
-		r := identity.Request{Principal: identity.Principal{Name: name, Roles: []identity.Role{identity.RoleClient}, Groups: groups}, Validity: validity}
-		err = authcmd.IssueTo(ca, r, filepath.Join(dir, "client-cert.pem"), filepath.Join(dir, "client-key.pem"), false)
-	}
-	if err != nil {
+	if err := os.Symlink(c.own.CA, filepath.Join(dir, "ca-cert.pem")); err != nil {
 		t.Fatal(err)
+	}
+	if ca != nil {
+		r := identity.Request{Principal: identity.Principal{Name: name, Roles: []identity.Role{identity.RoleClient}, Groups: groups}, Validity: validity}
+		issue(t, ca, r, filepath.Join(dir, "client-cert.pem"), filepath.Join(dir, "client-key.pem"))
 	}
 	return dir
 }
@@ -35,9 +32,9 @@ func TestPublishedWithCertificates(t *testing.T) {
 	skipShort(t)
 	c := startDev(t, t.TempDir(), "--tls", "--pool-size", "512MiB")
 	admin := func(args ...string) string { t.Helper(); return must(t, append(args, c.as("admin")...)...) }
-	ca, err := authcmd.OpenAuthority(filepath.Dir(c.own.CA))
-	other, _, noOther := identity.NewAuthority("other", time.Hour)
-	if err := errors.Join(err, noOther); err != nil {
+	ca := openAuthority(t, filepath.Dir(c.own.CA))
+	other, _, err := identity.NewAuthority("other", time.Hour)
+	if err != nil {
 		t.Fatal(err)
 	}
 	expired, good := c.clientFiles(t, ca, "h0", time.Second, "vms"), c.clientFiles(t, ca, "h1", 0, "vms")

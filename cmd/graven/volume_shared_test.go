@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/test/latewrites"
 	"github.com/gravenio/graven/internal/test/testseed"
@@ -34,8 +33,7 @@ func insist(ctx context.Context, f func() error) (err error) {
 func TestSharedVolumeIsLinearizable(t *testing.T) {
 	h := newPublishedSite(t)
 	h.graven("volume", "set", "v1", "--shared")
-	api, err := (&ui.App{Endpoints: h.api}).Client()
-	h.ok(err)
+	api := h.show().client().API()
 	change := func(action openapi.ClientAction) func(int) error {
 		return func(client int) error {
 			return insist(t.Context(), func() error {

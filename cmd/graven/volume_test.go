@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"net/http"
 	"os"
 	"os/exec"
@@ -78,11 +77,7 @@ func (s *served) stop() {
 
 func (c *cluster) volume(name string) openapi.Volume {
 	c.t.Helper()
-	var v openapi.Volume
-	if err := json.Unmarshal([]byte(must(c.t, "volume", "show", name, "--api", c.api, "-o", "json")), &v); err != nil {
-		c.t.Fatalf("%v", err)
-	}
-	return v
+	return c.show().volume(name)
 }
 
 // awaitNoCopies waits until the agents have removed all copies of volumes from their disks.

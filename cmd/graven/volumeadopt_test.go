@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
@@ -44,7 +43,7 @@ func (f *family) write(volume string, n int) {
 func (f *family) add(volume string, flags ...string) {
 	f.t.Helper()
 	f.run(append([]string{"volume", "create", volume, "--capacity", "64MiB", "--replicas", "1"}, flags...)...)
-	f.ids[volume] = shown[openapi.Volume](f.site, "volume", "show", volume).VolumeID
+	f.ids[volume] = f.show().volume(volume).VolumeID
 }
 
 // newFamily makes plain, and the chain base, gone, leaf, of which gone is deleted. base has a second clone, twin, whose snapshot is deleted.
@@ -128,7 +127,7 @@ func (f *family) check(names map[string]string) {
 		f.has(name, f.content[was])
 		f.graven("volume", "check", name)
 	}
-	leaf := shown[openapi.Volume](f.site, "volume", "show", names["leaf"])
+	leaf := f.show().volume(names["leaf"])
 	if from := leaf.ClonedFrom; from == nil || from.VolumeID != f.ids["gone"] || from.Retired == nil {
 		f.t.Errorf("the origin of the clone of a deleted volume: %+v", from)
 	}
@@ -148,7 +147,7 @@ func (f *family) check(names map[string]string) {
 		f.t.Errorf("left in the store: %+v", f.stored(f.store))
 	}
 	f.until("no copy is listed", func() bool {
-		return shown[openapi.Daemon](f.site, "daemon", "show", "d1").Store.VolumeCount == 0 && len(f.stored(apicall.ClusterStore)) == 0
+		return f.show().daemon("d1").Store.VolumeCount == 0 && len(f.stored(apicall.ClusterStore)) == 0
 	})
 }
 
@@ -182,7 +181,7 @@ func TestAdoptAfterEtcdIsLost(t *testing.T) {
 			for range 2 {
 				f.graven("volume", "adopt", "--all", f.ids["plain"][:8]+"=db2", "--store", store, "--yes")
 			}
-			if v := shown[openapi.Volume](f.site, "volume", "show", "db2"); v.SizeBytes != 48<<20 || v.BlockSizeBytes != 512 || len(v.Log.Replicas) != 1 || v.Log.CapacityBytes != 64<<20 || v.Adopting {
+			if v := f.show().volume("db2"); v.SizeBytes != 48<<20 || v.BlockSizeBytes != 512 || len(v.Log.Replicas) != 1 || v.Log.CapacityBytes != 64<<20 || v.Adopting {
 				t.Errorf("the adopted volume: %+v", v)
 			}
 			f.check(map[string]string{"plain": "db2", "base": "base", "twin": "twin", "leaf": "leaf"})
@@ -229,7 +228,7 @@ func TestAdoptVolumesWithoutDescriptions(t *testing.T) {
 				f.fails("has data up to", append(plain, "--size", "4KiB")...)
 			}
 			f.graven(append(plain, "--size", "32MiB")...)
-			if v := shown[openapi.Volume](f.site, "volume", "show", "plain"); v.BlockSizeBytes != 4096 {
+			if v := f.show().volume("plain"); v.BlockSizeBytes != 4096 {
 				t.Errorf("the block size is %d", v.BlockSizeBytes)
 			}
 			f.check(map[string]string{"plain": "plain", "base": "base", "twin": "volume-" + f.ids["twin"][:8], "leaf": "leaf"})
@@ -280,10 +279,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 	// The adoption is cut off when the clone has its record.
 	var created atomic.Bool
 	cutOff := errors.New("cut off")
-	o, err := (&ui.App{Endpoints: h.api}).VolumeOptions(ui.TransportFlags{})
-	h.ok(err)
-	o.Logger = nil
-	o.API, err = openapi.NewClientWithResponses(strings.Split(h.api, ",")[0], openapi.WithRequestEditorFn(func(_ context.Context, r *http.Request) error {
+	api, err := openapi.NewClientWithResponses(strings.Split(h.api, ",")[0], openapi.WithRequestEditorFn(func(_ context.Context, r *http.Request) error {
 		if created.Load() {
 			return cutOff
 		}
@@ -291,7 +287,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 		return nil
 	}))
 	h.ok(err)
-	m, err := manage.New(o)
+	m, err := manage.New(manage.Options{API: api, Daemons: h.show().client().Daemons, Dedicated: true, OpenTimeout: -1})
 	h.ok(err)
 	_, err = m.Adopt(h.ctx(), apicall.ClusterStore, manage.AdoptOptions{Volumes: []manage.Pick{{Volume: at.VolumeID, Name: "clone"}}, LogCapacity: 64 << 20})
 	if !errors.Is(err, cutOff) {
@@ -301,7 +297,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 	h.fails("repeat `graven volume adopt clone`", "volume", "serve", "clone", "--socket", filepath.Join(t.TempDir(), "s"))
 	h.graven("volume", "adopt", "clone", "base", "--yes")
 	h.graven("volume", "reconcile", "base", "clone")
-	if v := shown[openapi.Volume](h.site, "volume", "show", "base"); !slices.ContainsFunc(v.Clones, func(c openapi.Clone) bool { return c.Held }) {
+	if v := h.show().volume("base"); !slices.ContainsFunc(v.Clones, func(c openapi.Clone) bool { return c.Held }) {
 		t.Errorf("the clones of the origin: %+v", v.Clones)
 	}
 	h.has("base", f.content["base"])

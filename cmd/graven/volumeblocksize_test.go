@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	gatewaysocket "github.com/gravenio/graven/internal/socket"
 )
 
@@ -36,7 +35,7 @@ func TestBlockSizeAcrossReleases(t *testing.T) {
 	}
 	store := " --store " + t.TempDir()
 	run("create old --block-size 4K"+store, exitOK, "")
-	run("create new --block-size 512"+store, ui.ExitUsage, "block_size_bytes")
+	run("create new --block-size 512"+store, exitUsage, "block_size_bytes")
 	run("set old --block-size 512", exitFailed, "too old")
 
 	next("graven")
@@ -44,7 +43,7 @@ func TestBlockSizeAcrossReleases(t *testing.T) {
 	run("snapshot create old@monday", exitOK, "")
 	run("create clone --from old@monday", exitOK, "block size +4096")
 	run("create new"+store, exitOK, "block size +512")
-	run("set old --block-size 1024", ui.ExitUsage, "must be 512 or 4096")
+	run("set old --block-size 1024", exitUsage, "must be 512 or 4096")
 	run("set old --block-size 512", exitOK, "block size +512")
 	run("show clone", exitOK, "block size +4096")
 	socket := filepath.Join(t.TempDir(), "s")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/clustercmd"
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/openapi"
@@ -50,7 +51,7 @@ func TestStoreDiskIsShown(t *testing.T) {
 		if err := (&ui.App{Streams: ui.Streams{Out: &out}}).ShowTable(fill); err != nil {
 			t.Fatal(err)
 		}
-		return squeezed(out.String())
+		return cmdtest.Squeezed(out.String())
 	}
 	details := shown(func(t *ui.Table) { clustercmd.DaemonDetails(t, &d) })
 	for _, want := range []string{"\nstore disk /srv/store, ext4\nstore size 8 GiB\nstore free 2 GiB\ncopies 3, 6 GiB\ndamaged objects 1\n"} {

@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/apicall"
 	gatewaysocket "github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/test/disk"
@@ -53,8 +52,8 @@ func TestVolumeHosts(t *testing.T) {
 	on("h2", "join v1", exitFailed, "no gateway serves it")
 	on("h2", "join v2", exitFailed, "`graven volume ls` lists the volumes")
 	on("h2", "release v1", exitOK, "Nothing was changed")
-	on("h2", "release v1 --entry 7", ui.ExitUsage, "must be the ID that")
-	on("h2", "serve v1 --migration-listen 0.0.0.0:7100", ui.ExitUsage, "that the other hosts can connect to")
+	on("h2", "release v1 --entry 7", exitUsage, "must be the ID that")
+	on("h2", "serve v1 --migration-listen 0.0.0.0:7100", exitUsage, "that the other hosts can connect to")
 	h1 := serve("h1", "serving")
 	h1.must("write -P 1 0 40M")
 	must(t, append([]string{"volume", "snapshot", "create", "v1@monday"}, c.as("h1")...)...)
@@ -137,14 +136,14 @@ func TestVolumeStaysWithItsHost(t *testing.T) {
 		p.await(t, "so this gateway waits")
 		return p
 	}
-	before := shown[openapi.Volume](h.site, "volume", "show", "v1").Hosts
+	before := h.show().volume("v1").Hosts
 	other := standby()
 	for i, a := range h.Agents() {
 		h.ok(a.Kill())
 		switch i {
 		case 0:
 			h.killGateway()
-			h.until("its lease ends", func() bool { return shown[openapi.Volume](h.site, "volume", "show", "v1").Log.Writer == nil })
+			h.until("its lease ends", func() bool { return h.show().volume("v1").Log.Writer == nil })
 			fallthrough
 		case 1:
 			other.signal(t, syscall.SIGKILL)
@@ -162,7 +161,7 @@ func TestVolumeStaysWithItsHost(t *testing.T) {
 	h.more()
 	h.compareDisk(h.areas...)
 	// A host that has lost the volume comes back with another entry.
-	after := shown[openapi.Volume](h.site, "volume", "show", "v1").Hosts
+	after := h.show().volume("v1").Hosts
 	if len(before) != 1 || len(after) != 1 || after[0].EntryID != before[0].EntryID {
 		t.Errorf("the volume's hosts were %+v, and are %+v", before, after)
 	}

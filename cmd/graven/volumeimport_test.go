@@ -253,7 +253,7 @@ func TestImageMustFitOnDisks(t *testing.T) {
 		s.ok(a.Start())
 	}
 	s.until("the disks are known", func() bool {
-		all := shown[openapi.DaemonList](s, "daemon", "ls").Items
+		all := s.show().daemons()
 		return len(all) == 2 && all[0].Store != nil && all[1].Store != nil
 	})
 	m := &imports{&cluster{t: t, api: s.api}, t, t.TempDir()}

@@ -169,7 +169,7 @@ func (k *killer) stopGateway() {
 		k.awaitGateway()
 		_ = k.gateway.Signal(syscall.SIGTERM)
 		status := k.gateway.exit(k.t)
-		if _, _, missing := query("volume", "show", k.volume, "--api", k.api); status == 0 || missing != 0 {
+		if _, missing := k.show().tryVolume(k.volume); status == 0 || missing != nil {
 			k.gateway = nil
 			return
 		}

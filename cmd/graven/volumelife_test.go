@@ -40,7 +40,7 @@ func newJobSite(t *testing.T) *jobSite {
 	s.up()
 	s.until("the disks are known", func() bool {
 		disks := 0
-		for _, d := range shown[openapi.DaemonList](s.site, "daemon", "ls").Items {
+		for _, d := range s.show().daemons() {
 			if d.Store != nil {
 				disks++
 			}
@@ -157,7 +157,7 @@ func TestVolumeLifeWaitsForAnAgent(t *testing.T) {
 	away := s.Agents()[0]
 	s.ok(away.Kill())
 	s.until("the daemon is down", func() bool {
-		return shown[openapi.Daemon](s.site, "daemon", "show", away.ID).State == openapi.DaemonDown
+		return s.show().daemon(away.ID).State == openapi.DaemonDown
 	})
 	script := s.startExample(lifeScript, "patient", 1)
 	await.Until(t, script.stderr, func() bool { return hasEnded(script) || strings.Contains(script.stderr(), "again after no-placement") })

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/hypervisor"
+	"github.com/gravenio/graven/internal/qmp"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 )
 
 // idleGuest is a paused QEMU with two monitors: the test's, and one for the command.
 type idleGuest struct {
-	*hypervisor.Monitor
+	*qmp.Monitor
 	t   *testing.T
 	qmp string
 }
@@ -28,7 +28,7 @@ func startIdleGuest(t *testing.T, options string) *idleGuest {
 	qemu := startProgram(t, nil, "qemu-system-x86_64", strings.Fields(fmt.Sprintf(
 		"-accel tcg -S -m 16 -nodefaults -display none -qmp unix:%s,server=on,wait=off -qmp unix:%s,server=on,wait=off %s", g.qmp, own, options))...)
 	await.Until(t, qemu.stderr, func() bool {
-		g.Monitor, _ = hypervisor.DialMonitor(t.Context(), own)
+		g.Monitor, _ = qmp.Dial(t.Context(), own)
 		return g.Monitor != nil
 	})
 	t.Cleanup(g.Close)

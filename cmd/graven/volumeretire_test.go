@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/openapi"
 )
@@ -20,14 +21,14 @@ type retireServer struct {
 
 func (s *retireServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/v1/jobs" {
-		problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
+		cmdtest.Problem(http.StatusNotFound, openapi.ProblemNotFound)(w)
 		return
 	}
 	v := newSnapshotServer().volume
 	v.State, v.SnapshotCount, v.Clones = openapi.VolumeIdle, 0, s.shown
 	s.shown = s.now
 	if r.Method == http.MethodGet {
-		answerJSON(w, http.StatusOK, v)
+		cmdtest.AnswerJSON(w, http.StatusOK, v)
 		return
 	}
 	held, waits := 0, 0
@@ -42,9 +43,9 @@ func (s *retireServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.got = append(s.got, map[bool]string{true: "retire", false: "delete"}[retires])
 	switch {
 	case retires && (held == 0 || waits > 0), !retires && held+waits > 0:
-		problem(http.StatusConflict, openapi.ProblemConflict)(w)
+		cmdtest.Problem(http.StatusConflict, openapi.ProblemConflict)(w)
 	case retires:
-		answerJSON(w, http.StatusOK, openapi.RetiredVolume{Clones: []string{}})
+		cmdtest.AnswerJSON(w, http.StatusOK, openapi.RetiredVolume{Clones: []string{}})
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
@@ -59,17 +60,17 @@ func TestDeleteWhileClonesChange(t *testing.T) {
 		status     int
 		want, got  string
 	}{
-		"the last clone is gone":         {held, nil, exitFailed, "repeat the command", "retire"},
-		"a clone has come":               {nil, held, exitOK, "removed v1", "delete retire"},
-		"a clone waits for its snapshot": {waits, waits, exitFailed, "`graven volume serve v2` makes its disk, and `graven volume rm v2` deletes it", "delete retire"},
-		"and nobody knew":                {nil, waits, exitFailed, "`graven volume serve v2` makes its disk, and `graven volume rm v2` deletes it", "delete retire"},
+		"the last clone is gone":         {held, nil, ui.ExitFailed, "repeat the command", "retire"},
+		"a clone has come":               {nil, held, ui.ExitOK, "removed v1", "delete retire"},
+		"a clone waits for its snapshot": {waits, waits, ui.ExitFailed, "`graven volume serve v2` makes its disk, and `graven volume rm v2` deletes it", "delete retire"},
+		"and nobody knew":                {nil, waits, ui.ExitFailed, "`graven volume serve v2` makes its disk, and `graven volume rm v2` deletes it", "delete retire"},
 	} {
 		s := &retireServer{shown: c.shown, now: c.now}
 		web := httptest.NewServer(s)
 		var out bytes.Buffer
 		status := run(context.Background(), []string{"volume", "rm", "v1", "--yes", "--keep-objects", "--api", web.URL}, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
 		web.Close()
-		if said, got := squeezed(out.String()), strings.Join(s.got, " "); status != c.status || !strings.Contains(said, c.want) || got != c.got {
+		if said, got := cmdtest.Squeezed(out.String()), strings.Join(s.got, " "); status != c.status || !strings.Contains(said, c.want) || got != c.got {
 			t.Errorf("%s: %d, requested %s\n%s\nwant %d, %s, %s", name, status, got, said, c.status, c.got, c.want)
 		}
 	}

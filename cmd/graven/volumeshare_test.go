@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	gatewaysocket "github.com/gravenio/graven/internal/socket"
 )
 
@@ -20,7 +19,7 @@ func TestSocketUser(t *testing.T) {
 	dir := t.TempDir()
 	socket := filepath.Join(dir, "v1")
 	_, said, status := graven(t, nil, "volume", "serve", "v1", "--api", c.api, "--socket", socket, "--socket-user", "no such user")
-	if status != ui.ExitUsage || !strings.Contains(said, "this host has no such user") {
+	if status != exitUsage || !strings.Contains(said, "this host has no such user") {
 		t.Errorf("an unknown user: %d, %s", status, said)
 	}
 	for _, user := range []string{"", "root", "64001"} {

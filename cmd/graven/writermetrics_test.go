@@ -1,15 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"io"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
-	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/test/await"
 )
 
@@ -17,24 +15,13 @@ func TestWriterMetrics(t *testing.T) {
 	skipShort(t)
 	c := startDev(t, t.TempDir(), "--pool-size", smallPool)
 	must(t, "log", "create", "l1", "--capacity", smallLog, "--api", c.api)
-	in, feed := io.Pipe()
-	url, seen := make(chan string, 1), ""
-	errs := cmdtest.WriterFunc(func(b []byte) (int, error) {
-		seen += string(b)
-		if m := regexp.MustCompile(`http://\S+/metrics`).FindString(seen); m != "" {
-			select {
-			case url <- m:
-			default:
-			}
-		}
-		return len(b), nil
-	})
-	done := make(chan int, 1)
-	var out bytes.Buffer
-	go func() {
-		done <- run(t.Context(), []string{"log", "append", "l1", "-", "--metrics-listen", "127.0.0.1:0", "-v", "--api", c.api}, ui.Streams{In: in, Out: &out, Err: errs})
-	}()
-	at := <-url
+	in, feed, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Close()
+	p := start(t, in, "log", "append", "l1", "-", "--metrics-listen", "127.0.0.1:0", "-v", "--api", c.api)
+	at := p.await(t, `http://\S+/metrics`)[0]
 	await.Until(t, func() string { return "not all replicas have been reached" }, func() bool {
 		r, err := http.Get(at)
 		if err != nil {
@@ -59,12 +46,12 @@ func TestWriterMetrics(t *testing.T) {
 			strings.Contains(string(body), `graven_writer_slowest_append_seconds{log="l1",phase="persist",rank="1"}`)
 	})
 	_ = feed.Close()
-	if status := <-done; status != 0 {
-		t.Errorf("append: exit status %d\n%s", status, seen)
+	if status := p.exit(t); status != 0 {
+		t.Errorf("append: exit status %d\n%s", status, p.stderr())
 	}
 	for _, want := range []string{"PHASE", "persist", "SLOWEST"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("append -v does not show %s:\n%s", want, &out)
+		if !strings.Contains(p.stdout(), want) {
+			t.Errorf("append -v does not show %s:\n%s", want, p.stdout())
 		}
 	}
 }

@@ -70,7 +70,7 @@ func Table() []Package {
 			"internal/words", "openapi", "pmemlog", "rdmaio/verbs", "replog", "volume/format",
 		}},
 		{Path: "cmd/graven/internal/hypervisor", Imports: []string{
-			"cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi",
+			"internal/qmp", "cmd/graven/internal/ui", "internal/fault", "internal/settings", "internal/socket", "internal/wait", "internal/words", "openapi",
 		}},
 		{Path: "cmd/graven/internal/attach", Imports: []string{
 			"cmd/graven/internal/ui", "internal/apicall", "internal/fault", "internal/socket", "internal/wait", "internal/words", "volume/kernel",
@@ -185,6 +185,7 @@ func Table() []Package {
 		{Path: "apiclient", Imports: []string{"openapi", "openapi/volumeops"}},
 		{Path: "identity", Imports: []string{"internal/textfile"}},
 		{Path: "internal/httplog"},
+		{Path: "internal/qmp"},
 		{Path: "internal/settings", Imports: []string{"internal/textfile"}},
 		{Path: "internal/textfile", Pure: true},
 		{Path: "openapi/volumeops", Imports: []string{"openapi"}},

@@ -1,6 +1,6 @@
 // Package hypervisor connects volumes with the programs that run virtual machines. It has the hook
 // that libvirt calls when a domain starts, migrates or stops, a parser for the disks in a domain's
-// XML, and a client of QEMU's monitor (QMP).
+// XML, and the commands that tell a guest a new size.
 //
 // # What it assumes
 //

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/qmp"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/internal/words"
 	"github.com/gravenio/graven/openapi"
@@ -23,7 +24,7 @@ type Guest struct {
 
 // GuestDisk is a volume as a disk of a running QEMU.
 type GuestDisk struct {
-	*Monitor
+	*qmp.Monitor
 	volume string
 	nodes  []string // by which its devices use it
 	paused string   // the domain that has to be resumed, or ""
@@ -45,7 +46,7 @@ func (g Guest) FindDisk(ctx context.Context, v *openapi.Volume) (*GuestDisk, err
 		return nil, fault.WithHint(fmt.Errorf("no gateway serves volume %s, so no guest uses it", v.Name), "start its gateway, or leave out --qmp and --domain")
 	case g.QMP != "":
 		var err error
-		if d.Monitor, err = DialMonitor(ctx, g.QMP); err != nil {
+		if d.Monitor, err = qmp.Dial(ctx, g.QMP); err != nil {
 			return nil, fault.WithHint(fmt.Errorf("--qmp: %w", err), "name a socket of QEMU's option -qmp that no other program is connected to; nothing was changed")
 		}
 	case g.Domain != "":

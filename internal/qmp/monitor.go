@@ -1,19 +1,15 @@
-package hypervisor
+package qmp
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
-	"os/exec"
-	"strings"
 	"time"
 )
 
-// monitorTime is how long a command of QEMU's monitor may take.
-const monitorTime = 30 * time.Second
+// Timeout is how long a command of QEMU's monitor may take.
+const Timeout = 30 * time.Second
 
 // Monitor sends commands to QEMU, in its machine protocol (QMP).
 type Monitor struct {
@@ -38,7 +34,7 @@ func (m *Monitor) Call(ctx context.Context, command string, arguments map[string
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, monitorTime, fmt.Errorf("no answer within %v", monitorTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, Timeout, fmt.Errorf("no answer within %v", Timeout))
 	defer cancel()
 	r, err := m.Exchange(ctx, request)
 	switch {
@@ -54,8 +50,8 @@ func (m *Monitor) Call(ctx context.Context, command string, arguments map[string
 	return json.Unmarshal(r.Return, result)
 }
 
-// DialMonitor connects to a unix socket of QEMU's option -qmp.
-func DialMonitor(ctx context.Context, path string) (*Monitor, error) {
+// Dial connects to a unix socket of QEMU's option -qmp.
+func Dial(ctx context.Context, path string) (*Monitor, error) {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", path)
 	if err != nil {
 		return nil, err
@@ -78,27 +74,4 @@ func DialMonitor(ctx context.Context, path string) (*Monitor, error) {
 		return nil, err
 	}
 	return m, nil
-}
-
-// DomainMonitor is the monitor of a guest that libvirt runs.
-func DomainMonitor(domain string) *Monitor {
-	return &Monitor{Close: func() {}, Exchange: func(ctx context.Context, request []byte) (*Reply, error) {
-		out, err := Virsh(ctx, "qemu-monitor-command", domain, "--cmd", string(request))
-		if err != nil {
-			return nil, err
-		}
-		var r Reply
-		return &r, json.Unmarshal(out, &r)
-	}}
-}
-
-// Virsh runs a command for a domain, and returns what it prints.
-func Virsh(ctx context.Context, command, domain string, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, monitorTime)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, "virsh", append([]string{command, "--domain=" + domain}, args...)...).Output()
-	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
-		return nil, fmt.Errorf("virsh %s: %s", command, cmp.Or(strings.Join(strings.Fields(string(failed.Stderr)), " "), err.Error()))
-	}
-	return out, err
 }
