@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -23,10 +22,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog"
-	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
 )
 
@@ -43,7 +42,7 @@ func TestMain(m *testing.M) {
 	}
 	disk.Temp()
 	code := m.Run()
-	sharedCluster.close()
+	closeSharedPlane()
 	if err := goleak.Find(); code == 0 && err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
@@ -51,89 +50,25 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// controlPlane is a real server over a real store and etcd.
-type controlPlane struct {
-	url   string
-	api   *openapi.ClientWithResponses
-	ends  []func() error
-	store *store.Store
+// sharedPlane is the control plane that the tests share. The first test that needs it starts it.
+var sharedPlane struct {
+	once  sync.Once
+	dir   string
+	plane *controlplane.Plane
+	err   error
 }
 
-func newControlPlane(ctx context.Context) (_ *controlPlane, err error) {
-	quiet := slog.New(slog.DiscardHandler)
-	dir, err := os.MkdirTemp("", "graven-agent")
-	if err != nil {
-		return nil, err
-	}
-	c := &controlPlane{ends: []func() error{func() error { return os.RemoveAll(dir) }}}
-	defer func() {
-		if err != nil {
-			_ = c.close() // the first error says more
-		}
-	}()
-	etcd, err := store.StartEmbedded(ctx, dir, store.EmbeddedOptions{Logger: quiet})
-	if err != nil {
-		return nil, err
-	}
-	c.ends = append(c.ends, etcd.Close)
-	if c.store, err = store.New(etcd.Client, store.Options{Logger: quiet, Lease: etcd.Lease, ReportEvery: time.Millisecond}); err != nil {
-		return nil, err
-	}
-	srv, err := server.New(c.store, server.Options{Logger: quiet})
-	if err != nil {
-		return nil, err
-	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	c.background(c.store.Run)
-	c.background(func(ctx context.Context) error { return srv.Run(ctx, ln) })
-	c.url = "http://" + ln.Addr().String()
-	if c.api, err = openapi.NewClientWithResponses(c.url, openapi.WithHTTPClient(&http.Client{Transport: &http.Transport{DisableKeepAlives: true}})); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	return c, c.store.WaitReady(ctx)
-}
-
-func (c *controlPlane) background(run func(context.Context) error) {
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- run(ctx) }()
-	c.ends = append(c.ends, func() error {
-		cancel()
-		return <-done
-	})
-}
-
-func (c *controlPlane) close() error {
-	var first error
-	for i := len(c.ends) - 1; i >= 0; i-- {
-		if err := c.ends[i](); err != nil && first == nil {
-			first = err
-		}
-	}
-	return first
-}
-
-// lazy is the control plane that the tests share; it is started by the first
-// one that needs it.
-type lazy struct {
-	once sync.Once
-	c    *controlPlane
-	err  error
-}
-
-var sharedCluster lazy
-
-func (l *lazy) close() {
-	if l.c != nil {
-		if err := l.c.close(); err != nil {
+func closeSharedPlane() {
+	if sharedPlane.plane != nil {
+		if err := sharedPlane.plane.Close(); err != nil {
 			fmt.Fprintln(os.Stderr, "control plane:", err)
 		}
 	}
+	_ = os.RemoveAll(sharedPlane.dir) // in the folder for temporary files
+}
+
+func planeOptions() controlplane.Options {
+	return controlplane.Options{Store: store.Options{ReportEvery: time.Millisecond}}
 }
 
 // cluster is what one test sees of the control plane: its own gate in front of
@@ -141,10 +76,12 @@ func (l *lazy) close() {
 type cluster struct {
 	writerLease int64 // in seconds; zero for the default
 
-	*controlPlane
-	t    *testing.T
-	gate *gate
-	name string
+	url   string
+	api   *openapi.ClientWithResponses
+	store *store.Store
+	t     *testing.T
+	gate  *gate
+	name  string
 
 	capacity int64 // of its logs, in bytes; ringSize if zero
 }
@@ -153,29 +90,31 @@ var testNumber atomic.Int64
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	sharedCluster.once.Do(func() { sharedCluster.c, sharedCluster.err = newControlPlane(context.Background()) })
-	if sharedCluster.err != nil {
-		t.Fatal(sharedCluster.err)
+	s := &sharedPlane
+	s.once.Do(func() {
+		if s.dir, s.err = os.MkdirTemp("", "graven-agent"); s.err == nil {
+			s.plane, s.err = controlplane.Open(t.Context(), s.dir, planeOptions())
+		}
+	})
+	if s.err != nil {
+		t.Fatal(s.err)
 	}
-	return &cluster{
-		controlPlane: sharedCluster.c, t: t, gate: newGate(t, sharedCluster.c.url),
-		name: fmt.Sprintf("t%d", testNumber.Add(1)),
-	}
+	return clusterOn(t, s.plane)
 }
 
 // newOwnCluster is newCluster with a control plane that no other test has.
 func newOwnCluster(t *testing.T) *cluster {
 	t.Helper()
-	c, err := newControlPlane(t.Context())
+	return clusterOn(t, controlplane.Start(t, planeOptions()))
+}
+
+func clusterOn(t *testing.T, p *controlplane.Plane) *cluster {
+	t.Helper()
+	api, err := openapi.NewClientWithResponses(p.URL, openapi.WithHTTPClient(&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := c.close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return &cluster{controlPlane: c, t: t, gate: newGate(t, c.url), name: fmt.Sprintf("t%d", testNumber.Add(1))}
+	return &cluster{url: p.URL, api: api, store: p.Store, t: t, gate: newGate(t, p.URL), name: fmt.Sprintf("t%d", testNumber.Add(1))}
 }
 
 // gate is a proxy in front of the API that can be shut, and that looks at

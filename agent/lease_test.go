@@ -214,15 +214,7 @@ func TestOtherClusterIsRefused(t *testing.T) {
 	await.Until(t, "the pool is bound", func() bool { return a.pool.Identity().Daemon != "" })
 	a.end()
 
-	other, err := newControlPlane(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := other.close(); err != nil {
-			t.Error(err)
-		}
-	})
+	other := newOwnCluster(t)
 	o.Endpoints = []string{other.url}
 	if err := start(t, o).wait(); !errors.Is(err, ErrOtherCluster) || !strings.Contains(err.Error(), c.store.ClusterID()) {
 		t.Errorf("ended with %v, want ErrOtherCluster with both IDs", err)

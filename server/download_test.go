@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
@@ -123,7 +124,7 @@ func TestBadDownloads(t *testing.T) {
 	t.Parallel()
 	c := start(t, setup{})
 	c.withSnapshots(c)
-	hasty := c.beside(server.Options{GatewayTimeout: 100 * time.Millisecond})
+	hasty := c.beside(controlplane.Options{Server: server.Options{GatewayTimeout: 100 * time.Millisecond}})
 	for path, want := range map[string]struct {
 		problem openapi.ProblemType
 		text    string
@@ -146,7 +147,7 @@ func TestBadDownloads(t *testing.T) {
 func TestDownloadFailsOver(t *testing.T) {
 	t.Parallel()
 	c := start(t, setup{server: server.Options{GatewayTimeout: 4 * time.Minute}})
-	gateway, other := c.withSnapshots(c), c.beside(server.Options{})
+	gateway, other := c.withSnapshots(c), c.beside(controlplane.Options{})
 	other.takeTransfer(asAgent, func(s *transfer.Stream) {
 		_, _ = s.Request()
 		_ = s.Fail(transfer.Failure{Detail: "not mounted"})

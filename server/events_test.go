@@ -91,7 +91,7 @@ func TestEventsGap(t *testing.T) {
 	t.Parallel()
 	c := start(t, setup{})
 	c.three()
-	if _, err := c.etcd.Client.Compact(t.Context(), c.store.View().Revision(), clientv3.WithCompactPhysical()); err != nil {
+	if _, err := c.plane.Etcd.Client.Compact(t.Context(), c.store.View().Revision(), clientv3.WithCompactPhysical()); err != nil {
 		t.Fatal(err)
 	}
 	a := c.do(http.MethodGet, "/v1/events?since=2", "")
@@ -125,7 +125,7 @@ func TestStopEndsStreams(t *testing.T) {
 	t.Parallel()
 	c := start(t, setup{})
 	r := c.follow(0)
-	c.stop()
+	c.plane.StopServer()
 	if _, err := r.Next(); !errors.Is(err, io.EOF) {
 		t.Errorf("end of the stream: %v", err)
 	}

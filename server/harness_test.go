@@ -2,7 +2,6 @@ package server_test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,13 +13,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/legacy"
-	"github.com/gravenio/graven/internal/test/testport"
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -32,15 +30,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // cluster is an etcd, a store and a server on a port of their own.
 type cluster struct {
 	t      *testing.T
+	plane  *controlplane.Plane
 	url    string
 	store  *store.Store
 	server *server.Server
-	etcd   *store.Embedded
 	http   *http.Client // checks every answer against the contract
-	stop   func()       // ends the server, as a signal would
-
-	served  chan error
-	options server.Options
 }
 
 type setup struct {
@@ -50,54 +44,23 @@ type setup struct {
 
 func start(t *testing.T, o setup) *cluster {
 	t.Helper()
-	quiet := slog.New(slog.DiscardHandler)
-	etcd, err := store.StartEmbedded(t.Context(), t.TempDir(), store.EmbeddedOptions{Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.store.Lease, o.store.Logger = etcd.Lease, quiet
 	if o.server.Logger == nil {
 		o.server.Logger = slog.New(slog.NewTextHandler(testWriter{t}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}
-	st, err := store.New(etcd.Client, o.store)
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv, err := server.New(st, o.server)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ln := testport.Listen(t, testport.Reserve(t))
-	sctx, stopStore := context.WithCancel(context.Background())
-	hctx, stopServer := context.WithCancel(context.Background())
-	stored, served := make(chan error, 1), make(chan error, 1)
-	go func() { stored <- st.Run(sctx) }()
-	go func() { served <- srv.Run(hctx, ln) }()
+	return clusterOf(t, controlplane.Start(t, controlplane.Options{Store: o.store, Server: o.server}))
+}
+
+func clusterOf(t *testing.T, p *controlplane.Plane) *cluster {
+	t.Helper()
 	transport := &checkedTransport{t: t, routes: contract(t), inner: &http.Transport{}}
-	c := &cluster{
-		t: t, url: "http://" + ln.Addr().String(), store: st, server: srv, etcd: etcd,
-		http: &http.Client{Transport: transport}, stop: stopServer, served: served, options: o.server,
-	}
-	t.Cleanup(func() {
-		transport.inner.CloseIdleConnections()
-		c.stop()
-		if err := <-c.served; err != nil {
-			t.Errorf("server: %v", err)
-		}
-		stopStore()
-		if err := <-stored; err != nil {
-			t.Errorf("store: %v", err)
-		}
-		if err := etcd.Close(); err != nil {
-			t.Errorf("etcd: %v", err)
-		}
-	})
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	if err := st.WaitReady(ctx); err != nil {
-		t.Fatal(err)
-	}
-	return c
+	t.Cleanup(transport.inner.CloseIdleConnections)
+	return &cluster{t: t, plane: p, url: p.URL, store: p.Store, server: p.Server, http: &http.Client{Transport: transport}}
+}
+
+// beside starts another server on the same etcd.
+func (c *cluster) beside(o controlplane.Options) *cluster {
+	c.t.Helper()
+	return clusterOf(c.t, c.plane.Beside(c.t, o))
 }
 
 // bare is a server without a store, for what is decided before one is asked.
@@ -119,17 +82,8 @@ func bare(t *testing.T, o server.Options) *cluster {
 // restart puts another server at the address of the one that was stopped.
 func (c *cluster) restart() {
 	c.t.Helper()
-	if err := <-c.served; err != nil {
-		c.t.Fatal(err)
-	}
-	srv, err := server.New(c.store, c.options)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	ln := testport.Listen(c.t, strings.TrimPrefix(c.url, "http://"))
-	ctx, stop := context.WithCancel(context.Background())
-	c.server, c.stop = srv, stop
-	go func() { c.served <- srv.Run(ctx, ln) }()
+	c.plane.RestartServer(c.t)
+	c.server = c.plane.Server
 }
 
 type testWriter struct{ t *testing.T }

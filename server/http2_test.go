@@ -64,7 +64,7 @@ func TestHTTP2(t *testing.T) {
 	if n := connections.Load(); n != 1 {
 		t.Errorf("%d connections", n)
 	}
-	c.stop()
+	c.plane.StopServer()
 	for _, s := range streams {
 		if _, err := io.Copy(io.Discard, s); err != nil {
 			t.Errorf("end of a stream: %v", err)

@@ -18,7 +18,7 @@ func TestListJournal(t *testing.T) {
 	c.three()
 	c.createLog("l1")
 	// By a server whose clock was ahead: its ID sorts behind all others.
-	if _, err := c.etcd.Client.Put(t.Context(), "/graven/events/fff6f0a2-6d5e-7c31-9a55-0d7f5b0c9a11",
+	if _, err := c.plane.Etcd.Client.Put(t.Context(), "/graven/events/fff6f0a2-6d5e-7c31-9a55-0d7f5b0c9a11",
 		`{"v":1,"at":"2123-05-01T00:00:00Z","kind":"log-deleted","detail":"ahead"}`); err != nil {
 		t.Fatal(err)
 	}

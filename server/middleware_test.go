@@ -180,7 +180,7 @@ func TestWithoutEtcd(t *testing.T) {
 	o.store.MaxLag = time.Second
 	c := start(t, o)
 	c.three()
-	if err := c.etcd.Close(); err != nil {
+	if err := c.plane.Etcd.Close(); err != nil {
 		t.Fatal(err)
 	}
 	await.Until(t, "the server is not ready", func() bool {

@@ -92,7 +92,7 @@ func TestPage(t *testing.T) {
 
 	browser.Look(ctx, t, "dark", browser.Dark, browser.Shows("#link", "live"))
 	browser.Accessible(ctx, t, "..", "dark")
-	c.stop()
+	c.plane.StopServer()
 	browser.Look(ctx, t, "lost", browser.Shows("#link", "connection lost"), browser.Shows("#lost", "No connection to the server"))
 	c.restart()
 	c.register(daemonSpec{id: "d6", n: 6})

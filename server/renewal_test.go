@@ -1,11 +1,8 @@
 package server_test
 
 import (
-	"context"
 	"crypto/tls"
-	"errors"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -14,7 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 	"github.com/gravenio/graven/store"
@@ -109,27 +106,10 @@ func TestServersShareExpiringCertificates(t *testing.T) {
 	member.StartTLS()
 	defer member.Close()
 
-	other := c.addServer("api2", server.Options{EtcdTLS: expiring, EtcdEndpoints: []string{member.URL}})
-	defer other()
+	c.beside(controlplane.Options{Store: store.Options{ServerName: "api2"}, Server: server.Options{EtcdTLS: expiring, EtcdEndpoints: []string{member.URL}}})
 	admin := c.as(p, "root", identity.RoleAdmin)
 	c.until("the incident names both", func() bool {
 		text := admin.certificateIncident()
 		return strings.Contains(text, "API server api2 for etcd") && strings.Contains(text, "etcd member "+member.Listener.Addr().String())
 	})
-}
-
-// addServer runs another server on the cluster's etcd.
-func (c *cluster) addServer(name string, o server.Options) (stop func()) {
-	c.t.Helper()
-	o.Logger = slog.New(slog.DiscardHandler)
-	st, err := store.New(c.etcd.Client, store.Options{Lease: c.etcd.Lease, Logger: o.Logger, ServerName: name})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	srv, err := server.New(st, o)
-	ln, lerr := net.Listen("tcp", "127.0.0.1:0")
-	if err := errors.Join(err, lerr); err != nil {
-		c.t.Fatal(err)
-	}
-	return wait.Background(c.t.Context(), func(ctx context.Context) { _ = st.Run(ctx) }, func(ctx context.Context) { _ = srv.Run(ctx, ln) })
 }

@@ -25,7 +25,7 @@ func TestRevisionsOfBeforeARestoreMatchNothing(t *testing.T) {
 
 	// What the first server to see a restore writes.
 	const cluster = "/graven/cluster"
-	old, err := c.etcd.Client.Get(t.Context(), cluster)
+	old, err := c.plane.Etcd.Client.Get(t.Context(), cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestRevisionsOfBeforeARestoreMatchNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.etcd.Client.Put(t.Context(), cluster, string(next)); err != nil {
+	if _, err := c.plane.Etcd.Client.Put(t.Context(), cluster, string(next)); err != nil {
 		t.Fatal(err)
 	}
 	now := before

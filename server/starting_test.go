@@ -1,13 +1,10 @@
 package server_test
 
 import (
-	"context"
-	"net"
 	"net/http"
 	"testing"
 
-	"github.com/gravenio/graven/server"
-	"github.com/gravenio/graven/store"
+	"github.com/gravenio/graven/internal/test/controlplane"
 )
 
 // A server that has not read the cluster's state yet denies nothing: programs that reconcile would create or delete then.
@@ -16,27 +13,7 @@ func TestStartingServerDeniesNothing(t *testing.T) {
 	c := start(t, setup{})
 	c.three()
 	c.createLog("l1")
-	st, err := store.New(c.etcd.Client, store.Options{Lease: c.etcd.Lease}) // which does not run, so its view stays empty
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv, err := server.New(st, c.options)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	served := make(chan error, 1)
-	go func() { served <- srv.Run(ctx, ln) }()
-	defer func() {
-		stop()
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-	}()
+	starting := c.beside(controlplane.Options{Starting: true})
 	for _, op := range operations(t) {
 		want := http.StatusServiceUnavailable
 		switch op.path {
@@ -46,7 +23,7 @@ func TestStartingServerDeniesNothing(t *testing.T) {
 		if op.path == "/ui/{file}" {
 			continue
 		}
-		r, err := http.NewRequestWithContext(t.Context(), op.method, "http://"+ln.Addr().String()+op.on("d1", "l1"), http.NoBody)
+		r, err := http.NewRequestWithContext(t.Context(), op.method, starting.url+op.on("d1", "l1"), http.NoBody)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -112,7 +112,7 @@ func TestOperatorEvents(t *testing.T) {
 	if a := c.do(http.MethodDelete, "/v1/operators/"+id, ""); a.status != http.StatusNoContent {
 		t.Fatalf("cancel: %d %s", a.status, a.body)
 	}
-	c.stop()
+	c.plane.StopServer()
 	c.restart()
 	events = c.follow(seen)
 	if o := state(openapi.OperatorCancelled); o.Error == "" || o.EndedAt.IsZero() {

@@ -17,6 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/internal/transfer"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -100,7 +101,7 @@ func TestStalledUpload(t *testing.T) {
 	c := start(t, setup{})
 	c.idleVolumeV1(c)
 	c.importAsAgent(discard)
-	hasty := c.beside(server.Options{BodyTimeout: 100 * time.Millisecond, GatewayTimeout: time.Minute})
+	hasty := c.beside(controlplane.Options{Server: server.Options{BodyTimeout: 100 * time.Millisecond, GatewayTimeout: time.Minute}})
 	c.wantProblem(hasty.beginUpload("", "abc")(), openapi.ProblemUploadIncomplete, "sent nothing for 100ms after 3 bytes")
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,47 +11,10 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
-	"github.com/gravenio/graven/store"
 )
-
-// beside starts another server on the same etcd.
-func (c *cluster) beside(o server.Options) *cluster {
-	c.t.Helper()
-	o.Logger = slog.New(slog.DiscardHandler)
-	st, err := store.New(c.etcd.Client, store.Options{Lease: c.etcd.Lease, Logger: o.Logger})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	srv, err := server.New(st, o)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 2)
-	go func() { ended <- st.Run(ctx) }()
-	go func() { ended <- srv.Run(ctx, ln) }()
-	c.t.Cleanup(func() {
-		c.http.CloseIdleConnections()
-		stop()
-		for range 2 {
-			if err := <-ended; err != nil {
-				c.t.Error(err)
-			}
-		}
-	})
-	if err := st.WaitReady(c.t.Context()); err != nil {
-		c.t.Fatal(err)
-	}
-	other := *c
-	other.url, other.store, other.server = "http://"+ln.Addr().String(), st, srv
-	return &other
-}
 
 // servedVolume creates a volume and opens it as its gateway does.
 func (c *cluster) servedVolume(name string) openapi.OpenedLog {
@@ -117,7 +78,7 @@ func TestSnapshots(t *testing.T) {
 	t.Parallel()
 	c := start(t, setup{})
 	w := c.servedVolume("v1")
-	c.beside(server.Options{}).serveSnapshots("v1", w)
+	c.beside(controlplane.Options{}).serveSnapshots("v1", w)
 	create := func(name, key string) answer {
 		return c.do(http.MethodPost, "/v1/volumes/v1/snapshots", `{"name":"`+name+`"}`, "Idempotency-Key", key)
 	}
@@ -220,7 +181,7 @@ func TestWaitingGatewayDoesNotHoldUpTheServer(t *testing.T) {
 		answered <- err
 	}()
 	until(t, events, "the list, after which the request is held open", func(e openapi.Event) bool { return e.Volume != nil && e.Volume.SnapshotCount == 1 })
-	c.stop()
+	c.plane.StopServer()
 	if err := <-answered; err != nil {
 		t.Error(err)
 	}

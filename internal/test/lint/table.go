@@ -78,7 +78,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
 		{Path: "cmd/graven/internal/ui", Imports: []string{".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage"}, Tests: []string{"pmemlog/format"}},
 		{Path: "internal/test/testcluster", Imports: []string{
-			".", "agent", "internal/publisher", "internal/test/testport", "internal/wait", "openapi", "server", "store", "volume/copies", "volume/manage",
+			".", "agent", "internal/publisher", "internal/test/controlplane", "internal/test/testport", "internal/wait", "openapi", "store", "volume/copies", "volume/manage",
 		}, Harness: true},
 		{Path: ".", Imports: []string{
 			"apiclient", "identity", "internal/fault", "internal/settings", "internal/textfile", "internal/words", "openapi",
@@ -153,6 +153,7 @@ func Table() []Package {
 		},
 		{Path: "replog/sim", Imports: []string{"replog/core", "pmemlog", "pmemlog/format", "pmemlog/pmemtest"}, Harness: true},
 		{Path: "replog/core", Imports: []string{"pmemlog/format"}, Pure: true},
+		{Path: "internal/test/controlplane", Imports: []string{"internal/test/await", "internal/test/testport", "server", "store"}, Harness: true},
 		{Path: "server", Imports: []string{"identity", "internal/apicall", "internal/description", "internal/httplog", "internal/roster", "internal/textfile", "internal/transfer", "openapi", "openapi/volumeops", "store", "store/history", "store/placement", "volume/hostlist", "web"}, Tests: []string{"grant", "internal/wait"}},
 		{Path: "store", Imports: []string{"grant", "identity", "internal/headroom", "internal/imported", "internal/partid", "internal/roster", "store/history", "store/internal/balance", "store/internal/etcd", "store/internal/scatter", "store/internal/schema", "store/placement", "store/planner", "volume/hostlist"}},
 		{Path: "store/internal/scatter", Pure: true},

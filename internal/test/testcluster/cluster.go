@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,9 +15,8 @@ import (
 
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/internal/wait"
-	"github.com/gravenio/graven/server"
-	"github.com/gravenio/graven/store"
 	"github.com/gravenio/graven/volume/copies"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -34,13 +31,10 @@ const (
 type Cluster struct {
 	URL string // of the API
 
-	etcd *store.Embedded
-	ends []func() error // in the order of the starts
-
-	control   *Cluster            // runs etcd and the agents' API server
-	listen    func() net.Listener // for that server; nil for any port
-	partBytes int64               // see store.Options
-	repairs   bool                // the agents repair idle volumes, and have the default lease
+	plane   *controlplane.Plane // runs etcd and the agents' API server; nil if it has failed to start
+	options controlplane.Options
+	ends    []func() error // of the agents, in the order of their starts
+	repairs bool           // the agents repair idle volumes, and have the default lease
 }
 
 // Main runs the tests of a package beside one cluster, and returns the exit status. It calls
@@ -73,6 +67,9 @@ func (c *Cluster) stop() (all error) {
 		all = errors.Join(all, end())
 	}
 	c.ends = nil
+	if c.plane != nil {
+		all = errors.Join(all, c.plane.Close())
+	}
 	return all
 }
 
@@ -87,20 +84,19 @@ func (c *Cluster) start(dir string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTime)
 	defer cancel()
 	quiet := slog.New(slog.DiscardHandler)
-	c.ends = append(c.ends, func() error { return c.control.stop() })
-	st, err := c.startControl(ctx, filepath.Join(dir, "etcd"))
-	if err != nil {
+	var err error
+	if c.plane, err = controlplane.Open(ctx, filepath.Join(dir, "etcd"), c.options); err != nil {
 		return err
 	}
-	c.URL = c.control.URL
+	c.URL = c.plane.URL
 	for i := range agents {
 		if err := c.startAgent(dir, fmt.Sprintf("d%d", i+1), quiet); err != nil {
 			return err
 		}
 	}
-	for {
-		daemons, _ := st.View().Daemons()
-		if len(daemons) == agents && st.View().HasDisks() && st.View().JobAgents() == agents && st.View().Proxies() == agents {
+	for view := c.plane.Store.View(); ; {
+		daemons, _ := view.Daemons()
+		if len(daemons) == agents && view.HasDisks() && view.JobAgents() == agents && view.Proxies() == agents {
 			return nil
 		}
 		if err := wait.Sleep(ctx, 10*time.Millisecond); err != nil {
@@ -109,52 +105,15 @@ func (c *Cluster) start(dir string) error {
 	}
 }
 
-// startControl starts etcd in a folder, and the agents' API server.
-func (c *Cluster) startControl(ctx context.Context, dir string) (_ *store.Store, err error) {
-	quiet := slog.New(slog.DiscardHandler)
-	c.control = &Cluster{listen: c.listen, partBytes: c.partBytes}
-	if c.etcd, err = store.StartEmbedded(context.WithoutCancel(ctx), dir, store.EmbeddedOptions{Logger: quiet}); err != nil {
-		return nil, err
-	}
-	c.control.etcd, c.control.ends = c.etcd, []func() error{c.etcd.Close}
-	return c.control.startServer(ctx, quiet)
-}
-
-func (c *Cluster) startServer(ctx context.Context, log *slog.Logger) (*store.Store, error) {
-	st, err := store.New(c.etcd.Client, store.Options{Logger: log, Lease: c.etcd.Lease, PartBytes: c.partBytes})
-	if err != nil {
-		return nil, err
-	}
-	srv, err := server.New(st, server.Options{Logger: log})
-	if err != nil {
-		return nil, err
-	}
-	var ln net.Listener
-	if c.listen != nil {
-		ln = c.listen()
-	} else if ln, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-		return nil, err
-	}
-	c.URL = "http://" + ln.Addr().String()
-	c.background(st.Run)
-	c.background(func(ctx context.Context) error { return srv.Run(ctx, ln) })
-	return st, st.WaitReady(ctx)
-}
-
 // AddServer runs another API server until the test ends or calls stop. The agents don't use that server.
 func (c *Cluster) AddServer(t *testing.T) (url string, stop func()) {
 	t.Helper()
-	other := &Cluster{etcd: c.etcd}
-	stop = sync.OnceFunc(func() {
-		if err := other.stop(); err != nil {
+	other := c.plane.Beside(t, controlplane.Options{})
+	return other.URL, func() {
+		if err := other.Close(); err != nil {
 			t.Error(err)
 		}
-	})
-	t.Cleanup(stop)
-	if _, err := other.startServer(t.Context(), slog.New(slog.DiscardHandler)); err != nil {
-		t.Fatal(err)
 	}
-	return other.URL, stop
 }
 
 func (c *Cluster) startAgent(dir, id string, log *slog.Logger) error {

@@ -11,7 +11,9 @@ import (
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.uber.org/zap"
 
+	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/internal/test/testport"
+	"github.com/gravenio/graven/store"
 )
 
 // Restorable runs a cluster for one test, which may back up and restore its etcd.
@@ -24,7 +26,9 @@ func Restorable(t *testing.T) *Cluster {
 func RestorableWithParts(t *testing.T, partBytes int64) *Cluster {
 	t.Helper()
 	address, dir := testport.Reserve(t), t.TempDir()
-	c := &Cluster{repairs: true, partBytes: partBytes, listen: func() net.Listener { return testport.Listen(t, address) }}
+	c := &Cluster{repairs: true, options: controlplane.Options{
+		Store: store.Options{PartBytes: partBytes}, Listen: func() net.Listener { return testport.Listen(t, address) },
+	}}
 	t.Cleanup(func() {
 		if err := c.stop(); err != nil {
 			t.Error(err)
@@ -39,7 +43,7 @@ func RestorableWithParts(t *testing.T, partBytes int64) *Cluster {
 // Backup saves a snapshot of etcd, and returns its path.
 func (c *Cluster) Backup(t *testing.T) string {
 	t.Helper()
-	r, err := c.etcd.Client.SnapshotWithVersion(t.Context())
+	r, err := c.plane.Etcd.Client.SnapshotWithVersion(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,11 +61,11 @@ func (c *Cluster) Restore(t *testing.T, backup string) {
 	t.Helper()
 	const peer = "http://127.0.0.1:0"
 	dir := t.TempDir()
-	err := errors.Join(c.control.stop(), snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
+	err := errors.Join(c.plane.Close(), snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
 		SnapshotPath: backup, OutputDataDir: filepath.Join(dir, "data"), Name: "graven", PeerURLs: []string{peer}, InitialCluster: "graven=" + peer, InitialClusterToken: dir,
 	}))
 	if err == nil {
-		_, err = c.startControl(t.Context(), dir)
+		c.plane, err = controlplane.Open(t.Context(), dir, c.options)
 	}
 	if err != nil {
 		t.Fatal(err)
