@@ -44,19 +44,19 @@ linters:
               desc: compare with go-cmp or plain Go and say what was wanted
         etcd:
           list-mode: lax
-          files: ["!**/store/*.go", "!**/store/internal/etcd/**", "!**/cmd/graven/**", "!**/internal/test/fleet/**", "!**/internal/test/soak/**", "!**/internal/test/testcluster/**", "!**/tools/bench/peers/**", "!$test"]
+          files: ["!**/store/*.go", "!**/store/internal/etcd/**", "!**/cmd/graven/**", "!**/internal/test/e2e/**", "!**/internal/test/fleet/**", "!**/internal/test/soak/**", "!**/internal/test/testcluster/**", "!**/tools/bench/peers/**", "!$test"]
           deny:
             - pkg: go.etcd.io/etcd
               desc: only store and store/internal/etcd know etcd, cmd/graven embeds it, and harnesses look at it
         flags:
           list-mode: lax
-          files: ["!**/cmd/graven/**"]
+          files: ["!**/cmd/graven/**", "!**/internal/test/e2e/etcd/**"]
           deny:
             - pkg: github.com/spf13
               desc: flags, environment and files are read in cmd/graven and handed on as Options
         http:
           list-mode: lax
-          files: ["!**/server/**", "!**/openapi/**", "!**/cmd/graven/**", "!**/tools/compat/**"]
+          files: ["!**/server/**", "!**/openapi/**", "!**/cmd/graven/**", "!**/internal/test/e2e/**", "!**/tools/compat/**"]
           deny:
             - pkg: github.com/go-chi
               desc: routing is server's

@@ -46,6 +46,8 @@ export REDOCLY_SUPPRESS_UPDATE_NOTICE := true
 # Compilers and linters take less time with more memory.
 HASTY := GOGC=400 GOMEMLIMIT=3GiB
 
+E2E := ./internal/test/e2e
+
 FUZZTIME ?= 3s
 BENCH ?= .
 BENCHTIME ?= 1s
@@ -115,7 +117,7 @@ SOAKTIME ?= 20m
 
 .PHONY: soak
 soak: ## clients on a whole cluster that is being killed, for SOAKTIME; SEED repeats the choices
-	go test ./cmd/graven -run '^TestSoak$$' -count=1 -timeout 0 -v -artifacts -outputdir $(CURDIR) -soak $(SOAKTIME) -soakseed $(SEED)
+	go test $(E2E)/clusters -run '^TestSoak$$' -count=1 -timeout 0 -v -artifacts -outputdir $(CURDIR) -soak $(SOAKTIME) -soakseed $(SEED)
 
 .PHONY: clean
 clean: ## remove what was built; graven-data and .tools stay
@@ -154,7 +156,7 @@ list-checks:
 
 .PHONY: last-release
 last-release: ## open the data of the last release, and run its command lines
-	@$(call gotest,released,$(REQUIRE),-last-release,./cmd/graven,-run '^TestReleased(Data|Volumes|Commands)$$')
+	@$(call gotest,released,$(REQUIRE),-last-release,$(E2E)/releases,-run '^TestReleased(Data|Volumes|Commands)$$')
 
 STRESSTIME ?= 3m
 # $(call typed,VARIABLE) is the variable as one word for the shell. make does not expand it, so a pattern keeps its $.
@@ -249,7 +251,7 @@ workflow-lint: ## lint the workflows for GitHub
 
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
 # programs, or move much data through code that the short tests and volume/sim run, too.
-LONG := cmd/graven pmemlog replog/sim store/planner volume volume/copyset volume/layout
+LONG := internal/test/e2e/... cmd/graven cmd/graven/internal/benchcmd pmemlog replog/sim store/planner volume volume/copyset volume/layout
 RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
 RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0
@@ -304,13 +306,12 @@ FAILOVERS ?= 4
 # Fresh seeds, except in make test-all.
 GUESTSEEDS ?= GRAVEN_FULL=1
 
-GUESTTESTS := ^TestSharedVolumeIsLinearizable$$|^TestVolume(UnderGuest(OnS3)?|PowerCut|Torture|Move(ToS3|AndRestore)|Copy(Away|Alone)|Copies(Move|AfterARestore)|Migrates|PublishedUnderGuest|SharedUnderOCFS2)$$
 GUESTARGS = -timeout 0 -guestkernel $(LINUX) -powercuts $(POWERCUTS) -migrations $(MIGRATIONS) -failovers $(FAILOVERS) $(GUESTFLAGS)
 
 .PHONY: guesttest
 guesttest: TEST_FORMAT := standard-verbose
 guesttest: prereqs $(LINUX) ## volumes under guests and under known contents while all else is killed, POWERCUTS power cuts under SQLite, and MIGRATIONS live migrations
-	@$(call gotest,guesttest,$(REQUIRE) $(GUESTSEEDS),$(GUESTARGS),./cmd/graven,$(GUESTEXEC) -count=1 -run '$(GUESTTESTS)')
+	@$(call gotest,guesttest,$(REQUIRE) $(GUESTSEEDS),$(GUESTARGS),$(E2E)/faults,$(GUESTEXEC) -count=1)
 
 .PHONY: guesttest-unless-passed
 guesttest-unless-passed: prereqs $(LINUX) $(PASSED) # the shortest guesttest
@@ -331,7 +332,7 @@ disktest-unless-passed: prereqs $(LINUX) $(PASSED)
 	@$(call unless-passed,disktest,-programs ./cmd/graven -tests ./internal/test/disktest)
 
 # $(call labtest,NAME,FLAGS) runs tests of real hosts, one after the other: an emulated guest needs a core.
-labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$(addprefix ./internal/test/e2e/,systemd kubernetes),-count=1 -p 1 $(2))
+labtest = $(call gotest,$(1),$(REQUIRE),-timeout 0 -tools $(TOOLS) -bin $(BIN),$(addprefix $(E2E)/,systemd kubernetes),-count=1 -p 1 $(2))
 
 .PHONY: realtest
 realtest kubelettest: TEST_FORMAT := standard-verbose

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/labels"
-	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/internal/test/e2e"
 )
 
 func TestLabelsHoweverTheyAreTyped(t *testing.T) {
@@ -27,7 +27,7 @@ func TestLabelsHoweverTheyAreTyped(t *testing.T) {
 	const spaced = `--label room is "main hall": a label has no spaces; write main-hall`
 	dir := t.TempDir()
 	file := func(name, text string) string {
-		writeFile(t, filepath.Join(dir, name), text)
+		e2e.WriteFile(t, filepath.Join(dir, name), text)
 		return filepath.Join(dir, name)
 	}
 	agent := func(more ...string) []string { return append([]string{"agent", "--id", "d1", "--dir", dir}, more...) }
@@ -60,7 +60,7 @@ func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	t.Setenv("AWS_PROFILE", "own")
 	a, cmd, notes := commandNamed(t, "volume serve")
 	a.Config = filepath.Join(t.TempDir(), "volume.env")
-	writeFile(t, a.Config, "# the hosts' API\r\n; another\r\n\r\nGRAVEN_HOSTNAME = \"h 1\"\r\nGRAVEN_LOG_LEVEL=warn\r\nAWS_REGION=r1\r\nAWS_PROFILE=other\r\n")
+	e2e.WriteFile(t, a.Config, "# the hosts' API\r\n; another\r\n\r\nGRAVEN_HOSTNAME = \"h 1\"\r\nGRAVEN_LOG_LEVEL=warn\r\nAWS_REGION=r1\r\nAWS_PROFILE=other\r\n")
 	if err := a.ApplySettings(cmd, []string{"GRAVEN_LOG_LEVEL=debug"}); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	if got := strings.Join([]string{flag("hostname"), flag("log-level"), os.Getenv("AWS_REGION"), os.Getenv("AWS_PROFILE"), notes.String()}, "|"); got != "h 1|debug|r1|own|" {
 		t.Errorf("it sets %q", got)
 	}
-	writeFile(t, a.Config, "hostname: h2\n") // YAML with such a name
+	e2e.WriteFile(t, a.Config, "hostname: h2\n") // YAML with such a name
 	a2, cmd, _ := commandNamed(t, "volume serve")
 	a2.Config = a.Config
 	if err := a2.ApplySettings(cmd, nil); err != nil || cmd.Flags().Lookup("hostname").Value.String() != "h2" {
@@ -76,44 +76,5 @@ func TestConfigIsAnEnvironmentFile(t *testing.T) {
 	}
 	if page, err := os.ReadFile("../../docs/operate/manual.md"); err != nil || bytes.Contains(page, []byte("env $(cat")) {
 		t.Errorf("manual.md has a shell read such a file: %v", err)
-	}
-}
-
-func TestDevStartsWithADrainedDaemon(t *testing.T) {
-	skipShort(t)
-	data := t.TempDir()
-	c := startDev(t, data, "--pool-size", "16MiB", "--ttl", "2s")
-	must(t, "daemon", "drain", "d3", "--api", c.api)
-	c.awaitState("d3", openapi.DaemonDraining)
-	if err := c.stop(); err != nil {
-		t.Fatal(err)
-	}
-	c = startDev(t, data, "--pool-size", "16MiB", "--ttl", "2s")
-	c.dev.await(t, `log create l1 --replicas 2 --ack 2`)
-	c.dev.await(t, `d3 is drained.*daemon undrain d3`)
-}
-
-func TestCheckOfAVolumeThatWasNeverServed(t *testing.T) {
-	skipShort(t)
-	c := volumeCluster(t)
-	must(t, "volume", "create", "never", "--size", "8MiB", "--capacity", "64MiB", "--api", c.api)
-	if out := must(t, "volume", "check", "never", "--api", c.api); !strings.Contains(out, "0 objects") {
-		t.Errorf("it says %s", out)
-	}
-
-	// Copies that are lost are no such case.
-	s := c.serveVolume(t, "never")
-	s.must("write 0 1M")
-	s.stop()
-	for _, lost := range c.volume("never").Copies {
-		folders, _ := filepath.Glob(filepath.Join(lost.Dir, "*", lost.CopyID))
-		for _, folder := range append(folders, filepath.Join(lost.Dir, lost.CopyID)) {
-			if err := os.RemoveAll(folder); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	if out, _, status := graven(t, nil, "volume", "check", "never", "--api", c.api); status == 0 {
-		t.Errorf("without its copies: %s", out)
 	}
 }

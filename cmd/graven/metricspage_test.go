@@ -21,11 +21,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/cmd/graven/internal/cmdtest/scene"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/cmd/graven/internal/volumecmd"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/golden"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
@@ -90,7 +92,7 @@ func TestMetricsPage(t *testing.T) {
 	_, err = copies.Format(storeDir)
 	check(err)
 	a, err := agent.New(agent.Options{
-		ID: "d1", Dir: t.TempDir(), PoolSize: 16 << 20, StoreDir: storeDir, Endpoints: []string{"http://" + freeAddress(t)},
+		ID: "d1", Dir: t.TempDir(), PoolSize: 16 << 20, StoreDir: storeDir, Endpoints: []string{"http://" + e2e.FreeAddress(t)},
 		Registry: ofAgent, CertificateExpires: time.Now, Logger: slog.New(slog.DiscardHandler),
 	})
 	check(err)
@@ -126,17 +128,17 @@ func promtool(t *testing.T, text string, args ...string) {
 // Each alarm of the contract is a series of the server, has a row in the docs, and fires one alert, with its severity, while it lasts.
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
-	s := newScene(t, 0, store.Options{})
-	rsp, err := http.Get(s.api + "/metrics")
-	s.must(err)
+	s := scene.New(t, 0, store.Options{})
+	rsp, err := http.Get(s.API + "/metrics")
+	s.Must(err)
 	metrics, err := io.ReadAll(rsp.Body)
-	s.must(errors.Join(err, rsp.Body.Close()))
+	s.Must(errors.Join(err, rsp.Body.Close()))
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
-	s.must(err)
+	s.Must(err)
 	page, err := os.ReadFile(alarmsPage)
-	s.must(err)
+	s.Must(err)
 	rules, err := filepath.Abs(alertRules)
-	s.must(err)
+	s.Must(err)
 	test := fmt.Sprintf("rule_files: [%q]\nevaluation_interval: 5m\ntests:\n", rules)
 	add := func(series, firing string) {
 		test += fmt.Sprintf("  - {interval: 5m, input_series: [%s], promql_expr_test: [\n", series)
@@ -194,4 +196,31 @@ func TestGrafanaDashboard(t *testing.T) {
 		}
 	}
 	promtool(t, rules, "check", "rules")
+}
+
+// The list of alarms has a row for each alarm, and no other. The row and the alert rule link to the
+// alarm's entry in the troubleshooting guide, under the anchor that `graven status` prints.
+func TestAlarmsAreExplained(t *testing.T) {
+	const troubleshootingPage = "docs/operate/troubleshooting.md"
+	t.Parallel()
+	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
+	if err != nil {
+		t.Fatal(err)
+	}
+	kinds := doc.Components.Schemas["AlarmKind"].Value.Enum
+	for file, link := range map[string]string{
+		alarmsPage:                     "\n| [`%[1]s`](../operate/troubleshooting.md#%[1]s) |",
+		alertRules:                     "/" + troubleshootingPage + "#%s\n",
+		"../../" + troubleshootingPage: `<a id="%s">`,
+	} {
+		text := e2e.TextOf(t, file)
+		for _, kind := range kinds {
+			if want := fmt.Sprintf(link, kind); !strings.Contains(text, want) {
+				t.Errorf("%s lacks %q", file, want)
+			}
+		}
+	}
+	if rows := strings.Count(e2e.TextOf(t, alarmsPage), "\n| [`"); rows != len(kinds) {
+		t.Errorf("%s has %d rows for %d alarms", alarmsPage, rows, len(kinds))
+	}
 }

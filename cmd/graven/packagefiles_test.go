@@ -11,13 +11,14 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/test/e2e"
 )
 
 // The settings files of the package have every setting, and each default that they show is accepted.
 func TestPackageFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(t, "package-files", dir)
+	e2e.Must(t, "package-files", dir)
 	for _, name := range []string{"man/graven-volume-serve.1.gz", "man/graven-log-append.1.gz", "completion/graven.bash", "completion/_graven"} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Size() == 0 {
 			t.Errorf("%s: %v", name, err)

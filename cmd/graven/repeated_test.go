@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
+	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -54,11 +55,11 @@ func TestLostAnswerOfARemoval(t *testing.T) {
 		t.Run(strings.Join(args, " "), func(t *testing.T) {
 			t.Parallel()
 			first, second := forgetful(t)
-			must(t, append(args, "--api", first+","+second)...)
+			e2e.Must(t, append(args, "--api", first+","+second)...)
 			if args[1] == "rm" && args[0] == "log" {
 				return // it has just seen the log there
 			}
-			if _, stderr, status := graven(t, nil, append(args, "--api", second)...); status != 1 || !strings.Contains(stderr, "not-found") {
+			if _, stderr, status := e2e.Run(t, nil, append(args, "--api", second)...); status != 1 || !strings.Contains(stderr, "not-found") {
 				t.Errorf("once more: exit status %d, %s", status, stderr)
 			}
 		})

@@ -20,6 +20,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/labels"
 	"github.com/gravenio/graven/internal/settings"
+	"github.com/gravenio/graven/internal/test/e2e"
 )
 
 // commandNamed is one of a program of its own.
@@ -79,7 +80,7 @@ func TestEveryFlagIsASetting(t *testing.T) {
 			}
 			a, cmd, _ = commandNamed(t, name)
 			a.Config = filepath.Join(t.TempDir(), "file.yaml")
-			writeFile(t, a.Config, f.Name+": "+text+"\n")
+			e2e.WriteFile(t, a.Config, f.Name+": "+text+"\n")
 			if err := a.ApplySettings(cmd, nil); err != nil {
 				t.Errorf("%s in a file: %v", f.Name, err)
 			} else if got := cmd.Flags().Lookup(f.Name).Value.String(); got != shown {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/e2e"
 )
 
 func TestVersionOfAnInstalledProgram(t *testing.T) {
@@ -29,7 +30,7 @@ func TestVersionOfAnInstalledProgram(t *testing.T) {
 		t.Errorf("what the linker said became %s %s", commit, date)
 	}
 	// This program was built without the Makefile's linker flags.
-	if got, want := must(t, "version"), "graven "+release.Version()+" ("; !strings.HasPrefix(got, want) {
+	if got, want := e2e.Must(t, "version"), "graven "+release.Version()+" ("; !strings.HasPrefix(got, want) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

@@ -3,7 +3,7 @@ package benchcmd
 import (
 	"testing"
 
-	"go.uber.org/goleak"
+	"github.com/gravenio/graven/internal/test/e2e"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { e2e.Main(m, nil) }

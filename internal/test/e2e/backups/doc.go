@@ -1,0 +1,2 @@
+// Package backups tests exports, imports and their jobs, also when they are interrupted.
+package backups

@@ -1,0 +1,112 @@
+package clients
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/gravenio/graven/apiclient"
+	"github.com/gravenio/graven/internal/test/browser"
+	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
+)
+
+// A user takes a volume through its life with the buttons, and agents do the work. A viewer and
+// another user see no buttons for that volume.
+func TestDashboardButtons(t *testing.T) {
+	e2e.Long(t)
+	ctx := browser.Start(t, chromedp.IgnoreCertErrors)
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "2GiB")
+	admin := c.As("admin")
+	tokens := map[string]string{}
+	for name, role := range map[string]string{"alice": "client", "bob": "client", "night": "viewer", "root": "admin"} {
+		tokens[name] = regexp.MustCompile(`graven_\S+`).FindString(e2e.Must(t, "token", "new", name, "--role", role, "--file", filepath.Join(c.Data, "tls", "tokens")))
+	}
+	type step = chromedp.Action[chromedp.Void]
+	look := func(name string, steps ...step) { t.Helper(); browser.Look(ctx, t, name, steps...) }
+	open := func(hash string) step { return chromedp.Navigate(c.API + "/#/" + hash) }
+	// The form is hidden while a user is signed in, but a script can send it.
+	signIn := func(name string) step {
+		return browser.Holds(`document.getElementById("token").value = "` + tokens[name] + `", document.getElementById("sign-in").requestSubmit(), true`)
+	}
+	// A redraw may replace a button at any time, so one script finds and clicks it.
+	press := func(action string) step {
+		return browser.Holds(`(b => b && (b.click(), true))(document.querySelector("button[data-action=` + action + `]"))`)
+	}
+	asks := func(text string) step { return browser.Shows("#ask[open]", text) }
+	fill := func(id, text string) step {
+		return browser.Holds(`document.getElementById("ask-` + id + `").value = ` + strconv.Quote(text))
+	}
+	send, closed := chromedp.Click("#ask-submit"), browser.Holds(`!document.getElementById("ask").open`)
+	reports := func(text string) step { return browser.Shows("#reports", text) }
+	noMarkup := browser.Holds(`!document.querySelector("main b")`)
+	volumes := func() string { return e2e.Must(t, append([]string{"volume", "ls"}, admin...)...) }
+
+	look("buttons-sign-in", open("volumes"), browser.Shows("#link", "not signed in"), signIn("alice"), press("create"), asks("Create a volume"))
+	onBothScreens(ctx, t, "create", fill("name", "db"), fill("size", "1.5"))
+	look("created", send, closed, reports("Volume db was created"), browser.Shows("[data-volume=db]", "1.5 GiB"))
+	look("name-taken", press("create"), asks("Create a volume"), fill("name", "db"), send, browser.Shows("#ask-error", "db"), chromedp.Click("#ask-cancel"), closed)
+
+	look("markup-name", press("create"), asks("Create a volume"), fill("name", "<b>db</b>"), browser.Holds(`document.getElementById("ask-name").validity.patternMismatch`),
+		browser.Holds(`document.getElementById("ask-name").removeAttribute("pattern"), true`), send, browser.Shows("#ask-error", "volume"), noMarkup, chromedp.Click("#ask-cancel"), closed)
+	image := filepath.Join(t.TempDir(), "image")
+	e2e.WriteFile(t, image, string(e2e.RandomBytes(1, 64<<20)))
+	if err := os.Truncate(image, 3<<29); err != nil {
+		t.Fatal(err)
+	}
+	e2e.Must(t, append([]string{"volume", "import", "db", image}, admin...)...)
+
+	look("snapshot", open("volumes/db"), press("snapshot"), asks("Take a snapshot of db"), fill("name", "monday"), send, closed,
+		reports("Snapshot db@monday was taken"), browser.Shows("[data-snapshot=monday]", "1.5 GiB"))
+	look("cloned", press("clone"), asks("Clone db@monday"), fill("name", "test"), send, closed, browser.Shows("[data-snapshot=monday] a", "test"), reports("Volume test was cloned"))
+	look("grow", press("grow"), asks("Grow db"), fill("size", "1"), send, browser.Shows("#ask-error", "must be more than 1.5 GiB"),
+		fill("size", "4"), send, closed, reports("Volume db has 4 GiB now"), browser.Shows("#detail", "4 GiB"))
+	look("dismiss", browser.Holds(`document.querySelector("#reports button")?.click(), !document.querySelector("#reports button")`))
+	onBothScreens(ctx, t, "snapshots", browser.Shows("#job-body", "alice"))
+
+	noButtons := browser.Holds(`document.querySelector("[data-snapshot=monday]") && !document.querySelector("button[data-action]")`)
+	look("viewer", signIn("night"), noButtons, open("volumes"), browser.Shows("#volume-body", "db"), browser.Holds(`!document.querySelector("button[data-action]")`))
+	look("other-user", signIn("bob"), browser.Holds(`document.querySelector("button[data-action=create]")`), open("volumes/db"), noButtons)
+	look("origin", signIn("alice"), open("volumes/test"), browser.Shows("#detail a[href$=db]", "db"), browser.Shows("#detail", "Origindb@monday"))
+
+	// Alice may not cancel the admin's jobs. No agent takes the first job, and the second is slow.
+	client := c.Show().Client()
+	for _, r := range []openapi.JobRequest{
+		{Kind: openapi.JobCreate, Volume: "odd", SizeBytes: 1 << 30, Store: filepath.Join(t.TempDir(), "<b>x</b>")},
+		{Kind: openapi.JobFlatten, Volume: "test", BytesPerSecond: 1 << 20},
+	} {
+		if _, err := apiclient.NewJobs(client.API()).Start(t.Context(), r, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	look("running", open(""), browser.Holds(`document.querySelector("[data-job] progress")?.position > 0`), browser.Shows("[data-job]", "<b>x</b>"), noMarkup,
+		browser.Holds(`!document.querySelector("button[data-action=cancel]")`))
+	onBothScreens(ctx, t, "jobs", signIn("root"), open("jobs"), browser.Holds(`document.querySelectorAll("button[data-action=cancel]").length === 2`))
+	cancelled := func(n string) step {
+		return browser.Holds(`[...document.querySelectorAll("[data-job] .tag")].filter(e => e.textContent.includes("cancelled")).length === ` + n)
+	}
+	look("cancelled", press("cancel"), cancelled("1"), press("cancel"), cancelled("2"), signIn("alice"))
+
+	look("second-snapshot", open("volumes/db"), browser.Shows("#detail h2", "db"), press("snapshot"), asks("Take a snapshot"), send, closed,
+		browser.Holds(`document.querySelectorAll("[data-snapshot]").length === 2`))
+	look("keep-snapshot", press("delete-snapshot"), asks("permanently"), browser.Holds(`document.activeElement.id === "ask-cancel"`), chromedp.Click("#ask-cancel"), closed)
+	look("keep-volume", press("delete"), asks("and its 2 snapshots will be deleted permanently"), fill("confirm", "test"), send, browser.Shows("#ask-error", "name is db"))
+	onBothScreens(ctx, t, "delete", asks("Its 1 clone will stay"))
+	jobs := e2e.Must(t, append([]string{"job", "ls", "--volume", "db", "-o", "json"}, admin...)...)
+	if !strings.Contains(jobs, `"grow"`) || strings.Contains(jobs, `"`+string(openapi.JobDelete)) {
+		t.Errorf("a question that was not confirmed has created a job: %s", jobs)
+	}
+	look("delete-snapshot", chromedp.Click("#ask-cancel"), closed, press("delete-snapshot"), asks("permanently"), send, closed,
+		browser.Holds(`document.querySelectorAll("[data-snapshot]").length === 1`), reports("was deleted"))
+	look("deleted", press("delete"), asks("Delete volume db"), fill("confirm", "db"), send, closed, reports("Volume db was deleted"),
+		browser.Holds(`document.querySelector("[data-volume=test]") && !document.querySelector("[data-volume=db]")`))
+	if left := volumes(); !regexp.MustCompile(`(?m)^test `).MatchString(left) || regexp.MustCompile(`(?m)^db `).MatchString(left) {
+		t.Errorf("the volumes after the deletion:\n%s", left)
+	}
+	look("deleted-origin", open("volumes/test"), browser.Shows("#detail", "the origin was deleted"))
+}

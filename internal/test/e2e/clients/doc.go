@@ -1,0 +1,2 @@
+// Package clients tests the API as curl, the TypeScript client and the dashboard use it.
+package clients

@@ -1,0 +1,94 @@
+package copies
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/disk"
+	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
+)
+
+// Two hosts have three disks each, so a copy can only move within its host.
+func TestSeveralDisksInAnAgent(t *testing.T) {
+	h := newEmptySpreadSite(t, 200)
+	for _, id := range []string{"d1", "d2"} {
+		h.StartAgent(true, "--store-size", "256MiB", "--store-dir", h.Disk(id)+"b, "+h.Disk(id)+"c")
+	}
+	disks := func() []openapi.DaemonStore { return h.Show().Daemon("d1").Disks }
+	inFolder := func(dir string) openapi.DaemonStore {
+		all := disks()
+		return all[slices.IndexFunc(all, func(d openapi.DaemonStore) bool { return d.Dir == dir })]
+	}
+	h.StartAgent(false)
+	h.Up()
+	h.Until("all disks are known", func() bool { return strings.Count(h.Graven("df"), " up ") == 6 })
+	h.Graven("volume", "create", "v1", "--size", "200MiB", "--capacity", "64MiB")
+	h.Serve()
+	h.write()
+	check := func(empty string) {
+		t.Helper()
+		await.Within(t, e2e.TendPatience, func() string { return h.Graven("df") + h.Gateway.Stderr() }, func() bool { return inFolder(empty).VolumeCount == 0 })
+		h.awaitHealthy()
+		for _, p := range h.volume().Parts {
+			if p.Copies[0].DaemonID == p.Copies[1].DaemonID {
+				t.Fatalf("one host has both copies: %+v", p)
+			}
+		}
+		h.verify()
+	}
+	t.Log(h.Graven("df"), h.Graven("daemon", "show", "d1"), h.Graven("volume", "show", "v1", "--parts"))
+
+	first, second := h.Disk("d1"), h.Disk("d1")+"b"
+	h.Graven("store", "drain", "d1:"+second+"/", "--wait")
+	check(second)
+	h.Until("the drained disk is emptied", func() bool { return inFolder(second).CopyCount == 0 })
+	h.Graven("store", "undrain", fmt.Sprint("d1:", inFolder(second).Number))
+
+	failed := inFolder(first)
+	h.Hide("d1")
+	check(first)
+	if !slices.Contains(h.Alarms(), openapi.AlarmStoreDisk) || inFolder(second).Error != "" {
+		t.Errorf("alarms %v, disks %+v", h.Alarms(), disks())
+	}
+
+	h.OK(os.Mkdir(first, 0o700))
+	e2e.Must(t, "store", "format", first)
+	h.Graven("operator", "limits", "--grace", "3s")
+	await.Within(t, e2e.TendPatience, func() string { return h.Graven("df") + h.Graven("operator", "ls") }, func() bool {
+		return len(e2e.Shown[openapi.OperatorList](h.Site, "operator", "ls", "--kind", "move-copy", "--state", "done").Items) > 0 && inFolder(first).UsedBytes > 0
+	})
+	if now := inFolder(first); now.Number != failed.Number || now.DiskID == failed.DiskID || len(disks()) != 3 {
+		t.Errorf("the new disk must replace the failed disk: %+v", disks())
+	}
+	h.Graven("operator", "limits", "--max-imbalance", "100")
+	h.awaitHealthy()
+	h.verifyWithout("d2")
+	h.Graven("volume", "check", "v1")
+}
+
+func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
+	h := newEmptySpreadSite(t, 32)
+	old := h.Servers()[1]
+	h.Serves(old, e2e.ReleasedProgram(t, release.Last().Version))
+	h.StartAgent(true, "--store-dir", h.Disk("d1")+"b")
+	h.addHost()
+	h.StartAgent(false)
+	h.Up()
+	h.Until("the first disks are known", func() bool { return len(h.Disks()) == 2 })
+	h.Graven("volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB")
+	h.Serve()
+	h.write()
+	disks := func() int { return len(h.Show().Daemon("d1").Disks) }
+	if disks() > 1 || !old.Running() {
+		t.Fatalf("%d disks; the older server runs: %v", disks(), old.Running())
+	}
+	h.Serves(old, disk.Tool(t, "graven"))
+	await.Within(t, e2e.TendPatience, func() string { return h.Graven("df") }, func() bool { return disks() == 2 })
+	h.verify()
+}

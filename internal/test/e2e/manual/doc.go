@@ -1,0 +1,2 @@
+// Package manual runs the commands and programs of the manual.
+package manual

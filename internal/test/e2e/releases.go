@@ -1,0 +1,76 @@
+package e2e
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/fleet"
+)
+
+// RefusesKey starts a server again as an older program, and waits until that refuses a key of etcd.
+func (s *Site) RefusesKey(srv *fleet.Server, program, key string) {
+	s.T.Helper()
+	refusal := key + " has schema version 2"
+	said := func() int {
+		text, err := os.ReadFile(srv.Log())
+		s.OK(err)
+		return strings.Count(string(text), refusal)
+	}
+	s.OK(srv.Stop())
+	before := said()
+	srv.Use(program)
+	s.OK(srv.Start())
+	s.Until("the older server refuses the records", func() bool { return said() > before })
+}
+
+// Serves starts a server again as a program, and waits until it is ready.
+func (s *Site) Serves(srv *fleet.Server, program string) {
+	s.T.Helper()
+	s.OK(srv.Stop())
+	srv.Use(program)
+	s.OK(srv.Start())
+	s.OK(srv.Ready(s.Ctx()))
+}
+
+// Releases with a certain lack. internal/release has their commits, and knows the last release.
+const (
+	BeforeGuard  = "0.6.0" // the last one whose servers can't read a cluster's record that stops older ones
+	BeforeShort  = "0.4.0" // the last one without short checkpoints
+	BeforeClones = "0.3.0" // the last one without clones, store disks and lists of hosts
+	FirstVolumes = "0.2.0" // the last one that makes volumes of format version 1
+)
+
+// ReleasedProgram builds the program of a release from its commit. It stays in the folder GRAVEN_RELEASES, or else in the user's cache.
+func ReleasedProgram(t *testing.T, version string) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("builds an earlier release")
+	}
+	all := release.All()
+	i := slices.IndexFunc(all, func(r release.Release) bool { return r.Version == version && r.Commit != "" })
+	if i < 0 {
+		t.Fatalf("%s is not a release: %v", version, all)
+	}
+	commit := all[i].Commit
+	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		if os.Getenv("GRAVEN_REQUIRE") == "all" {
+			t.Fatalf("this clone lacks commit %s, but GRAVEN_REQUIRE=all requires every test to run", commit)
+		}
+		t.Skipf("this clone lacks commit %s", commit)
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = programFolder
+	}
+	program := filepath.Join(cmp.Or(os.Getenv("GRAVEN_RELEASES"), filepath.Join(cache, "graven", "releases")), "graven-"+commit)
+	if out, err := exec.Command(Path("tools/release"), commit, program).CombinedOutput(); err != nil {
+		t.Fatalf("build release %s: %v\n%s", version, err, out)
+	}
+	return program
+}

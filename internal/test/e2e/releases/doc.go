@@ -1,0 +1,3 @@
+// Package releases tests this source with earlier releases: their data, their command lines, rolling
+// upgrades and downgrades.
+package releases

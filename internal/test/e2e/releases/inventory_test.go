@@ -1,0 +1,41 @@
+package releases
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/e2e"
+)
+
+func TestLastReleaseReadsCompressedInventories(t *testing.T) {
+	e2e.Long(t)
+	s := e2e.NewSite(t, 0)
+	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: s}}
+	h.StartAgent(false)
+	s.Up()
+	const logs = 130
+	for i := range logs {
+		s.Graven("log", "create", fmt.Sprint("l", i), "--replicas", "1", "--capacity", "1MiB")
+		s.Append(fmt.Sprint("l", i), "a record")
+	}
+	isReported := func() bool {
+		return s.Show().Log(fmt.Sprint("l", logs-1)).Replicas[0].Reported != nil
+	}
+	s.Until("the last replica is reported", isReported)
+	etcd := s.EtcdClient()
+	h.Serves(s.Servers()[1], e2e.ReleasedProgram(t, release.Last().Version))
+	s.API = s.URLs()[1]
+	all, err := etcd.Get(s.Ctx(), "", clientv3.WithPrefix())
+	s.OK(err)
+	packed := false
+	for _, kv := range all.Kvs {
+		packed = packed || strings.Contains(string(kv.Value), `"packed":`)
+	}
+	if !packed || !isReported() {
+		t.Errorf("compressed: %v; the last release knows the replica: %v", packed, isReported())
+	}
+}

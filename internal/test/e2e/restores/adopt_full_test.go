@@ -1,0 +1,40 @@
+package restores
+
+import (
+	"testing"
+
+	sdk "github.com/gravenio/graven"
+	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/volume/manage"
+)
+
+func TestAdoptOnDisksThatAreMoreThanHalfFull(t *testing.T) {
+	e2e.Long(t)
+	h := e2e.IdleSite{CopiesSite: &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, 0)}}}
+	for range 2 {
+		h.StartAgent(true, "--store-size", "200MiB")
+	}
+	h.Up()
+	h.Until("the disks are known", func() bool { return len(h.Disks()) == 2 })
+	content := e2e.RandomBytes(1, 120<<20)
+	h.Graven("volume", "create", "db", "--size", "120MiB", "--capacity", "64MiB", "--replicas", "1", "--store", "cluster://")
+	c, err := sdk.Connect(sdk.Config{API: h.API, Via: "tcp", NoEnvironment: true})
+	h.OK(err)
+	defer c.Close()
+	m, err := manage.New(manage.Options{API: c.API(), Daemons: c.Daemons})
+	h.OK(err)
+	db, err := m.Open(h.Ctx(), "db", manage.GatewayOptions{})
+	h.OK(err)
+	_, err = db.WriteAt(content, 0)
+	h.OK(db.Close())
+	h.OK(err)
+	awaitNames(h, "d1", "db")
+	loseEtcd(h)
+	for _, v := range storedIn(h, "cluster://") {
+		if v.Segments < 12 {
+			t.Fatalf("a checkpoint has most of the data, so the recovery has little to do: %+v", v)
+		}
+	}
+	h.Graven("volume", "adopt", "--all", "--yes")
+	h.Has("db", content)
+}

@@ -1,0 +1,60 @@
+package volumes
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
+)
+
+// A clone that was made by REST from an idle volume waits for its snapshot. No command takes that away, also not one of the release before.
+func TestWaitingCloneKeepsItsSnapshot(t *testing.T) {
+	e2e.Long(t)
+	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
+	c := e2e.VolumeCluster(t)
+	api, err := openapi.NewClientWithResponses(c.API)
+	if err != nil {
+		t.Fatal(err)
+	}
+	volume := func(args ...string) string {
+		t.Helper()
+		return e2e.Must(t, append([]string{"volume", "--api", c.API}, args...)...)
+	}
+	clone := func(name, snapshot string) {
+		t.Helper()
+		r := openapi.CreateVolumeRequest{Name: name, From: &openapi.SnapshotOf{Volume: "v1", Snapshot: snapshot}, LogCapacityBytes: 64 << 20}
+		if _, err := apicall.Checked(api.CreateVolumeWithResponse(t.Context(), nil, r)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	image, other, want := filepath.Join(t.TempDir(), "disk.raw"), filepath.Join(t.TempDir(), "other.raw"), e2e.RandomBytes(1, 1<<20)
+	e2e.WriteFile(t, image, string(want))
+	e2e.WriteFile(t, other, string(e2e.RandomBytes(2, 1<<20)))
+	isWhole := func(name string) {
+		t.Helper()
+		volume("snapshot", "create", name+"@now")
+		e2e.Compare(t, []byte(volume("export", name+"@now", "--format", "raw")), want)
+	}
+	volume("create", "v1", "--from", image, "--capacity", "64MiB")
+	volume("snapshot", "create", "v1@monday")
+	volume("snapshot", "create", "v1@tuesday")
+
+	clone("c1", "monday")
+	volume("import", "v1", other, "--yes")
+	volume("resize", "v1", "4KiB", "--shrink", "--yes")
+	volume("snapshot", "rollback", "v1@tuesday", "--yes")
+	volume("snapshot", "rm", "v1@monday")
+	isWhole("c1")
+
+	clone("c2", "tuesday")
+	p := e2e.StartProgram(t, nil, old, "volume", "snapshot", "rm", "v1@tuesday", "--api", c.API)
+	if p.Exit(t) != e2e.ExitFailed || !strings.Contains(p.Stderr(), "`graven volume serve c2`") {
+		t.Errorf("the release before deletes the snapshot:\n%s%s", p.Stdout(), p.Stderr())
+	}
+	e2e.Output(t, old, "volume", "create", "c3", "--from", "v1@tuesday", "--capacity", "64MiB", "--api", c.API) // it keeps the snapshot for both
+	e2e.Output(t, old, "volume", "snapshot", "rm", "v1@tuesday", "--api", c.API)
+	isWhole("c2")
+}

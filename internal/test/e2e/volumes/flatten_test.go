@@ -1,0 +1,98 @@
+package volumes
+
+import (
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/nbdload"
+	"github.com/gravenio/graven/internal/test/testseed"
+)
+
+// beforeFlatten is the last release that can't flatten a clone.
+const beforeFlatten = "0.8.0"
+
+// The command flattens a clone. An older gateway serves the partly flattened and the flattened
+// volume, and the older check accepts the result.
+func TestVolumeFlatten(t *testing.T) {
+	e2e.Long(t)
+	older := e2e.ReleasedProgram(t, beforeFlatten)
+	h := e2e.NewVolumeSite(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	h.Program, h.Turns = older, 1 // an interrupted command records what it has copied
+	h.FlattenClone()
+	h.More()
+	h.CompareDisk(slices.Concat(h.Areas, []nbdload.Sectors{h.Filled})...)
+	e2e.Output(t, older, "volume", "check", "v1", "--api", h.API)
+
+	h.ReplaceByClone()
+	h.Serve()
+	if _, stderr, status := e2e.Run(t, nil, "volume", "flatten", "v1", "--api", h.API); status != e2e.ExitFailed || !strings.Contains(stderr, "upgrade") {
+		t.Errorf("with an older gateway: exit status %d: %s", status, stderr)
+	}
+}
+
+// A clone in a folder is flattened under load while its gateways are killed, and is then moved.
+func TestFlattenServed(t *testing.T) {
+	e2e.Long(t)
+	h := e2e.NewVolumeSite(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	h.FlattenServed()
+	h.MoveAway()
+	h.CompareDisk(slices.Concat(h.Areas, []nbdload.Sectors{h.Filled})...)
+}
+
+// A clone on the daemons' disks is flattened under load, while its gateway and the agent of a copy
+// are killed. Each copy is whole afterwards, and the disks forget the deleted origin.
+func TestFlattenOnDisks(t *testing.T) {
+	e2e.Long(t)
+	h := e2e.NewCopiesSite(t, 3, 2)
+	origin := h.ReplaceByClone()
+	h.Serve()
+	h.RemoveOrigin()
+	h.Graven("volume", "snapshot", "create", "v1@before")
+	h.FlattenDuring(func() {
+		if _, stderr, status := e2e.Run(t, nil, "volume", "create", "v2", "--from", "v1@before", "--capacity", "64MiB", "--api", h.API); status == 0 || !strings.Contains(stderr, "flattens") {
+			t.Errorf("a clone during the flatten: exit status %d: %s", status, stderr)
+		}
+		agent := h.Agent("d2")
+		h.OK(agent.Kill())
+		h.KillGateway()
+		h.OK(agent.Start())
+		h.Serve()
+	})
+	h.TwoComplete("v1")
+	h.Until("the origin's copies are gone", func() bool { return len(h.Objects("d1", origin))+len(h.Objects("d2", origin)) == 0 })
+	h.Graven("volume", "check", "v1")
+	h.CompareStored()
+}
+
+// A clone in S3 is flattened under load, while the server is restarted.
+func TestFlattenOnS3(t *testing.T) { // not in parallel: it sets keys in the environment
+	if testing.Short() {
+		t.Skip("it takes long")
+	}
+	s3 := e2e.StartS3(t)
+	store := "s3://volumes/a?endpoint=" + s3.Endpoint
+	h := e2e.NewCopiesSite(t, 3, 0, "--store", store)
+	origin := h.ReplaceByClone()
+	h.Serve()
+	h.RemoveOrigin()
+	hasOrigin := func() bool {
+		_, err := os.Stat(s3.Folder("volumes", "a/"+origin))
+		return err == nil
+	}
+	if !hasOrigin() {
+		t.Fatal("the bucket lacks the origin before the flatten")
+	}
+	h.FlattenDuring(func() {
+		s3.Stop(t)
+		h.Nap(2 * time.Second)
+		s3.Restart(t)
+	})
+	h.Until("the origin's objects are gone", func() bool { return !hasOrigin() })
+	h.Graven("volume", "check", "v1")
+	h.CompareStored()
+}
