@@ -62,7 +62,7 @@ func fullFlag(f *pflag.FlagSet, full *percent) {
 }
 
 func downgradeFlag(f *pflag.FlagSet, allow *bool) {
-	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for releases 0.4.0 to 0.6.0; releases before 0.4.0, which destroy clones, are then not refused either")
+	f.BoolVar(allow, "allow-downgrade", false, "keep etcd readable for older API servers, even those that destroy clones, and turn off jobs and other newer features; set it only if the release notes say so")
 }
 
 // NewServer returns the command `graven server`.

@@ -42,16 +42,15 @@ that only the old log had are lost. Snapshots stay, and a volume's origins and
 clones are adopted with it.
 
 VOLUME is a name or an ID, of which the first 8 characters are enough. =NAME
-gives the volume another name. Releases before 0.7.0 stored no names: such a
-volume needs =NAME, and is called volume-ID if it is adopted as an origin or a
-clone.
+gives the volume another name. A volume whose name is not in the store needs
+=NAME, and is called volume-ID if it is adopted as an origin or a clone.
 
 Stop the volumes' gateways first, and start all agents with store disks. Never
 adopt a volume that another cluster still uses: both would damage it. If the
 command is interrupted, repeat it.`,
 		Example: `  graven volume adopt --all
   graven volume adopt db web --store s3://volumes
-  graven volume adopt 4f1c0e6a=db --size 20GiB  # stored before 0.7.0`,
+  graven volume adopt 4f1c0e6a=db --size 20GiB  # store lacks name and size`,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&r.all, "all", false, "adopt every volume whose name the store has")

@@ -33,8 +33,7 @@ The format is that of ` + "`rbd export-diff`" + `, which tools for Ceph read. Wi
 
 With --checked, the file ends with a checksum and the identity of its snapshots,
 so that an import refuses it if it is damaged or is an increment of another
-volume. Use it unless the importer is older than 0.7.0 and therefore refuses
-such a file. ` + "`rbd import-diff`" + ` reads it, and checks nothing.
+volume. ` + "`rbd import-diff`" + ` reads such a file, and checks nothing.
 
 The snapshot is read from the volume's gateway if that runs on this host, and
 from the store if that gateway ends or the volume is migrated meanwhile. A

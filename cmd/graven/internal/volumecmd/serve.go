@@ -80,7 +80,7 @@ it here, if the other host has no gateway and the volume is not pinned there.`,
 	f.Var(&fl.copyRate, "copy-rate", "how fast an incomplete copy on a daemon's disk is filled, in bytes a second")
 	f.StringVar(&fl.readCache, "read-cache", "", "`FOLDER` in which this host's gateways cache the blocks that they read from other hosts or from S3, such as /var/cache/graven (default: no cache)")
 	f.Var(&fl.readCacheSize, "read-cache-size", "size of the read cache for all its gateways together, 64MiB to 1TiB; 0 for no cache")
-	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; all hosts need 0.9.0 or later")
+	f.BoolVar(&fl.mapOnly, "map-only-snapshots", false, "make new snapshots keep only their map, which takes less space; this restricts downgrades, so upgrade all hosts first")
 	fl.transport.Register(f, verbs.Auto)
 	f.StringVar(&fl.level, "log-level", "info", "lowest `LEVEL` to log: debug, info, warn or error")
 	ui.AsSettings(f, "takeover") // as a lasting setting, it would make two gateways take the volume from each other endlessly

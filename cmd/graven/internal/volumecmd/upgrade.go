@@ -13,11 +13,10 @@ func newUpgrade(a *ui.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade NAME",
 		Short: "Upgrade a volume to the newest format",
-		Long: `Upgrade a volume from an older release to the newest format. No data is moved,
-and the upgrade takes a moment. From then on, garbage collection also
-merges partly used objects, and a disk of more than 1 TiB has shorter
-checkpoints. Release 0.2.0 can't serve the volume any more, and releases before
-0.5.0 can't serve a disk of more than 1 TiB.
+		Long: `Give a volume the newest stored format. No data is moved, and the upgrade takes
+a moment. From then on, garbage collection also merges partly used objects, and
+a disk of more than 1 TiB has short checkpoints. The upgrade can't be undone;
+docs/reference/releases.md says which release serves which format.
 
 Stop the volume's gateway first, and start it again afterwards. Guests wait
 meanwhile.`,
