@@ -222,9 +222,9 @@
 //
 // In every version a superblock has 4096 bytes and a directory entry 128. Magic, version
 // and CRC are where they are now, and the CRC covers the same bytes. So a program can tell
-// a version that it doesn't know from damage. One release reads a new version and the next
-// one writes it, so that a host can go back by one release. Version 0 was a draft and is
-// refused.
+// a version that it doesn't know from damage. A pool gets a new version only if it needs
+// that version, so a host with other pools can go back by one release. Version 0 was a draft
+// and is refused.
 //
 //	0      superblock A     4096 bytes
 //	4096   superblock B     4096 bytes
