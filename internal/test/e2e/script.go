@@ -21,6 +21,7 @@ type ScriptCommand = func(ts *testscript.TestScript, neg bool, args []string)
 
 // RunScripts runs testdata/script, with more commands. Beside testscript's own commands there are
 //
+//	graven ARGS...           as exec graven
 //	exits N graven ARGS...   run it; it must exit with N
 //	dev ARGS...              start `graven dev` in $WORK/data, wait until it is
 //	                         ready, and set GRAVEN_API
@@ -35,6 +36,11 @@ func RunScripts(t *testing.T, more map[string]ScriptCommand) {
 	t.Parallel()
 	var clusters sync.Map // of *Dev, by script
 	commands := map[string]ScriptCommand{
+		"graven": func(ts *testscript.TestScript, neg bool, args []string) {
+			if err := ts.Exec("graven", args...); (err != nil) != neg {
+				ts.Fatalf("graven: unexpected result: %v", err)
+			}
+		},
 		"exits":     exits,
 		"hurt":      hurt,
 		"remember":  remember,

@@ -120,6 +120,7 @@ func checkEmpty(t *testing.T, dir string) {
 // acknowledging, in processes of their own. The figures are for benchstat;
 // `graven bench log` sets them in relation to what the machine gives.
 func BenchmarkLog(b *testing.B) {
+	e2e.Install(b)
 	self, err := exec.LookPath("graven")
 	if err != nil {
 		b.Fatal(err)

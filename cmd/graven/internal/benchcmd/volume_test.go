@@ -64,6 +64,7 @@ func benchVolumeIn(t *testing.T, store string, flags ...string) {
 
 func TestBenchVolumeNamesMissingPrograms(t *testing.T) {
 	t.Parallel()
+	e2e.Install(t)
 	path, err := exec.LookPath("graven")
 	if err != nil {
 		t.Fatal(err)

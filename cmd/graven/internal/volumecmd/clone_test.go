@@ -37,8 +37,4 @@ func TestCloneErrors(t *testing.T) {
 			t.Errorf("%s: requested %q", c.line, s.got)
 		}
 	}
-	s := newSnapshotServer()
-	if _, said := s.graven(t, "__complete", "volume", "create", "v2", "--from=v1@"); !strings.Contains(said, "v1@monday\n") {
-		t.Errorf("completed %s", said)
-	}
 }

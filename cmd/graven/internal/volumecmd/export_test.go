@@ -34,11 +34,4 @@ func TestExportErrors(t *testing.T) {
 			t.Errorf("%s: %d\n%s\nwant %d, %s", c.line, status, said, c.status, c.want)
 		}
 	}
-	for line, want := range map[string]string{
-		"volume export v1@": "v1@monday\n", "volume export v1@tuesday --from=m": "\nmonday\n", "volume export v1@tuesday --format=": "diff\n", "volume import ": "v1\n",
-	} {
-		if _, said := newSnapshotServer().graven(t, append([]string{"__complete"}, strings.Split(line, " ")...)...); !strings.Contains("\n"+said, want) {
-			t.Errorf("%q is completed with %s, want %s", line, said, want)
-		}
-	}
 }

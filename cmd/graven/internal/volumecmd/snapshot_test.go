@@ -68,11 +68,7 @@ func (s *snapshotServer) graven(t *testing.T, args ...string) (status int, said 
 	web := httptest.NewServer(s)
 	defer web.Close()
 	var out bytes.Buffer
-	last := len(args)
-	if args[0] == "__complete" {
-		last-- // what is to be completed
-	}
-	args = slices.Insert(slices.Clone(args), last, "--api", web.URL)
+	args = append(slices.Clone(args), "--api", web.URL)
 	status = cmdtest.Command(New).Run(context.Background(), args, ui.Streams{In: strings.NewReader(""), Out: &out, Err: &out})
 	return status, cmdtest.Squeezed(out.String())
 }
@@ -90,10 +86,6 @@ func TestSnapshotCommands(t *testing.T) {
 		{"volume snapshot rm v1@00000000-0000-4000-8000-000000000002 -o json", `"v1@monday"`},
 		{"volume show v1", "\nsnapshots 1\n"},
 		{"volume rm v1 --yes --snapshots --keep-objects", "removed v1"},
-		{"__complete volume snapshot rm v", "v1@\n"},
-		{"__complete volume snapshot rm v1@", "v1@monday\n"},
-		{"__complete volume snapshot rm v1@a v1@m", "v1@monday\n"},
-		{"__complete volume snapshot ls ", "v1\n"},
 	} {
 		if status, said := s.graven(t, strings.Split(c.line, " ")...); status != 0 || !strings.Contains(said, c.want) {
 			t.Errorf("%s: %d\n%s\nwant %s", c.line, status, said, c.want)

@@ -1,4 +1,4 @@
-package doctorcmd
+package main
 
 import (
 	"archive/tar"
@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/cmd/graven/internal/cmdtest"
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest/scene"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/e2e"
@@ -69,7 +68,7 @@ func TestSupport(t *testing.T) {
 	}))
 	defer gateway.Close()
 	collect := func(file string) (string, map[string]string) {
-		out := s.Command(cmdtest.Command(NewSupport).Run, "support", file, "--settings", dir, "--logs", dir, "--logs", filepath.Join(dir, "none.log"), "--metrics", gateway.URL+"/metrics", "--token-file", filepath.Join(dir, "token"))
+		out := s.Command(run, "support", file, "--settings", dir, "--logs", dir, "--logs", filepath.Join(dir, "none.log"), "--metrics", gateway.URL+"/metrics", "--token-file", filepath.Join(dir, "token"))
 		if !strings.HasSuffix(out, "exit status 0\n") || strings.Contains(out, "SECRET") {
 			t.Fatal(out)
 		}
@@ -98,7 +97,7 @@ func TestSupport(t *testing.T) {
 	if strings.Contains(files["metrics/server-1.txt"], "(left out)") {
 		t.Error("the name of a metric was taken for a token")
 	}
-	if out := s.Command(cmdtest.Command(NewSupport).Run, "support", file); !strings.Contains(out, "already exists") {
+	if out := s.Command(run, "support", file); !strings.Contains(out, "already exists") {
 		t.Error(out)
 	}
 
