@@ -41,10 +41,10 @@ func (h *CopiesSite) TwoComplete(volume string, without ...string) {
 type CopiesSite struct{ *VolumeSite }
 
 // NewCopiesSite starts agents, of which so many have a disk for copies, and a volume on them. A copy is replaced when it has been away for some seconds.
-func NewCopiesSite(t *testing.T, agents, disks int, create ...string) *CopiesSite {
+func NewCopiesSite(t *testing.T, lease time.Duration, agents, disks int, create ...string) *CopiesSite {
 	t.Helper()
 	seed := testseed.New(t)
-	s := NewSite(t, 0)
+	s := NewSite(t, lease, 0)
 	h := &CopiesSite{&VolumeSite{Site: s, Program: "graven", Random: rand.New(rand.NewPCG(seed, 0)), Sockets: t.TempDir(), Flags: []string{"--log-level", "info"}}}
 	for i := range agents {
 		h.StartAgent(i < disks)
@@ -60,7 +60,7 @@ func (h *CopiesSite) StartAgent(disk bool, more ...string) *fleet.Agent {
 	h.T.Helper()
 	n := len(h.Agents())
 	id := fmt.Sprint("d", n+1)
-	flags := []string{"--ttl", SiteTTL.String()}
+	var flags []string
 	if disk {
 		at, err := url.Parse(h.URLs()[0])
 		h.OK(err)

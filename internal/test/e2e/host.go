@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/miniotest"
@@ -20,15 +21,16 @@ type VolumeHost struct {
 	Name    string
 	Socket  string
 	Gateway *Process
+	lease   time.Duration
 	agent1  *Process          // d1, once it was started again
 	S3      *miniotest.Server // the store's, if it is on S3
 	QEMU    string            // QEMU's options for the disk, as a shell reads them
 }
 
 // NewVolumeHost creates the volume v1 with more flags, and serves it.
-func NewVolumeHost(t *testing.T, size string, create ...string) *VolumeHost {
+func NewVolumeHost(t *testing.T, lease time.Duration, size string, create ...string) *VolumeHost {
 	t.Helper()
-	h := &VolumeHost{Dev: VolumeCluster(t), T: t, Name: "v1", Socket: filepath.Join(t.TempDir(), "v1")}
+	h := &VolumeHost{Dev: VolumeCluster(t, lease), T: t, lease: lease, Name: "v1", Socket: filepath.Join(t.TempDir(), "v1")}
 	Must(t, append([]string{"volume", "create", "v1", "--size", size, "--log-capacity", "64MiB", "--api", h.API}, create...)...)
 	h.Serve()
 	return h
@@ -73,7 +75,7 @@ func (h *VolumeHost) KillCluster() {
 // StartCluster starts what KillCluster has killed. The API has its old address, the daemons have new ones.
 func (h *VolumeHost) StartCluster() {
 	h.T.Helper()
-	h.Dev = StartDev(h.T, h.Data, "--pool-size", "512MiB", "--ttl", "2s", "--api", strings.TrimPrefix(h.API, "http://"))
+	h.Dev = StartDev(h.T, h.Data, "--pool-size", "512MiB", "--ttl", h.lease.String(), "--api", strings.TrimPrefix(h.API, "http://"))
 }
 
 // KillEverything kills the gateway and the cluster, as a power cut of all hosts does. What the kernel has in its page cache

@@ -5,15 +5,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // IdleSite has three agents, and the disks of d1 and d2 have the copies of its volumes, which no gateway serves.
 type IdleSite struct{ *CopiesSite }
 
 // NewIdleSite returns a site without volumes.
-func NewIdleSite(t *testing.T) IdleSite {
+func NewIdleSite(t *testing.T, lease time.Duration) IdleSite {
 	t.Helper()
-	h := IdleSite{&CopiesSite{&VolumeSite{Site: NewSite(t, 0)}}}
+	h := IdleSite{&CopiesSite{&VolumeSite{Site: NewSite(t, lease, 0)}}}
 	for i := range 3 {
 		h.StartAgent(i < 2)
 	}

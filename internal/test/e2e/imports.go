@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Imports is a cluster, and a folder for images and exports.
@@ -17,10 +18,10 @@ type Imports struct {
 }
 
 // NewImports starts a cluster for a long test.
-func NewImports(t *testing.T) *Imports {
+func NewImports(t *testing.T, lease time.Duration) *Imports {
 	t.Helper()
 	Long(t)
-	return &Imports{VolumeCluster(t), t, t.TempDir()}
+	return &Imports{VolumeCluster(t, lease), t, t.TempDir()}
 }
 
 // File writes a file into the folder, and returns its path.

@@ -29,11 +29,11 @@ type VolumeSite struct {
 }
 
 // NewVolumeSite starts three agents, and five clients of a volume whose store is a folder.
-func NewVolumeSite(t *testing.T, random *rand.Rand) *VolumeSite {
+func NewVolumeSite(t *testing.T, lease time.Duration, random *rand.Rand) *VolumeSite {
 	t.Helper()
-	s := NewSite(t, 0)
+	s := NewSite(t, lease, 0)
 	for i := range 3 {
-		a, err := s.AddAgent(fmt.Sprint("d", i+1), 256<<20, true, "--ttl", SiteTTL.String())
+		a, err := s.AddAgent(fmt.Sprint("d", i+1), 256<<20, true)
 		s.OK(err)
 		s.OK(a.Start())
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -20,10 +21,10 @@ type PublishedSite struct {
 }
 
 // NewPublishedSite has a volume v1 that is not yet published. proxyFlags are for d4.
-func NewPublishedSite(t *testing.T, proxyFlags ...string) *PublishedSite {
+func NewPublishedSite(t *testing.T, lease time.Duration, proxyFlags ...string) *PublishedSite {
 	t.Helper()
 	Long(t)
-	h := &PublishedSite{CopiesSite: &CopiesSite{&VolumeSite{Site: NewSite(t, 0)}}}
+	h := &PublishedSite{CopiesSite: &CopiesSite{&VolumeSite{Site: NewSite(t, lease, 0)}}}
 	h.IP, _, _ = net.SplitHostPort(strings.TrimPrefix(h.URLs()[0], "http://"))
 	for i := range 3 {
 		h.StartAgent(true, "--nbd-listen", h.Proxy(i), "--gateway-listen", h.IP+":0")

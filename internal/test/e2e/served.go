@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/miniotest"
@@ -13,10 +14,10 @@ import (
 )
 
 // VolumeCluster is a cluster whose pools have room for the logs of some volumes.
-func VolumeCluster(t *testing.T) *Dev {
+func VolumeCluster(t *testing.T, lease time.Duration) *Dev {
 	t.Helper()
 	disk.Tool(t, "qemu-io")
-	return StartDev(t, t.TempDir(), "--pool-size", "512MiB", "--ttl", "2s")
+	return StartDev(t, t.TempDir(), "--pool-size", "512MiB", "--ttl", lease.String())
 }
 
 // Gateway is a volume with its gateway.

@@ -30,9 +30,6 @@ type Site struct {
 	Control *control.Client
 }
 
-// SiteTTL is the lease of its daemons and writers.
-const SiteTTL = 2 * time.Second
-
 // EmptySite has no processes yet. It reports what goes wrong with those that it will have.
 func EmptySite(t *testing.T) *Site {
 	InstallEtcd(t)
@@ -54,25 +51,25 @@ func EmptySite(t *testing.T) *Site {
 
 // NewSite starts one etcd member, with more flags for it, two API servers and as
 // many agents.
-func NewSite(t *testing.T, agents int, etcd ...string) *Site {
+func NewSite(t *testing.T, lease time.Duration, agents int, etcd ...string) *Site {
 	t.Helper()
 	s := EmptySite(t)
 	s.OK(s.AddEtcd(1, etcd...))
 	s.OK(s.StartEtcd(s.Ctx()))
 	for range 2 {
-		srv, err := s.AddServer("--ttl", SiteTTL.String())
+		srv, err := s.AddServer("--ttl", lease.String())
 		s.OK(err)
 		s.OK(srv.Start())
 		s.OK(srv.Ready(s.Ctx()))
 	}
 	s.API = strings.Join(s.URLs(), ",")
 	for i := range agents {
-		a, err := s.AddAgent("d"+string(rune('1'+i)), 32<<20, true, "--ttl", SiteTTL.String())
+		a, err := s.AddAgent("d"+string(rune('1'+i)), 32<<20, true)
 		s.OK(err)
 		s.OK(a.Start())
 	}
 	s.Up()
-	s.Control = control.New(s.Show().Client().API(), "test", SiteTTL)
+	s.Control = control.New(s.Show().Client().API(), "test", 0)
 	return s
 }
 

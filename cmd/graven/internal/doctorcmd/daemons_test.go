@@ -18,7 +18,7 @@ import (
 // A daemon that is gone is named, and so is one that answers at another's address.
 func TestDoctorDaemons(t *testing.T) {
 	t.Parallel()
-	c := e2e.StartDev(t, t.TempDir(), "--daemons", "2", "--ttl", "2s", "--media", "volatile", "--pool-size", "16MiB")
+	c := e2e.StartDev(t, t.TempDir(), "--daemons", "2", "--ttl", e2e.ShortLease.String(), "--media", "volatile", "--pool-size", "16MiB")
 	c.Kill("d2")
 	c.AwaitState("d2", openapi.DaemonDown)
 	out, errs, status := e2e.Run(t, nil, "doctor", "--api", c.API)

@@ -39,7 +39,7 @@ func succeeds(m *e2e.Imports, err error) {
 
 // The walk through export, import, resize and snapshot rollback, and create with --from.
 func TestVolumeBackupCommands(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	mon, tue := e2e.RandomBytes(1, 1<<20), e2e.RandomBytes(2, 1<<20)
 	copy(mon, "PK\x03\x04") // without --format, this would be a zip archive
 	m.Run(mon, "create original --from - --format raw --no-space-check", e2e.ExitOK, "as a raw image")
@@ -85,7 +85,7 @@ func TestVolumeBackupCommands(t *testing.T) {
 
 // The walk through check, recover, set --store and move, and rm with --keep-objects.
 func TestVolumeStoreCommands(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	first, moved := t.TempDir(), filepath.Join(t.TempDir(), "moved")
 	m.Must("create kept --size 64MiB --store " + first)
 	succeeds(m, os.Rename(first, moved))

@@ -15,7 +15,7 @@ import (
 // Snapshots can be taken while an export waits for its reader. When the reader exits, the export
 // fails and closes the volume.
 func TestExportLosesItsReader(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	m.Must("create exported --size 4MiB")
 	m.Day("exported", "monday", 1, 4<<20)
 	r, w, err := os.Pipe()
@@ -41,7 +41,7 @@ func TestExportLosesItsReader(t *testing.T) {
 // An export does not replace a named pipe. An import that waits for a named pipe can be
 // interrupted, and repeated at once.
 func TestNamedPipe(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	raw, fifo := m.File("raw", e2e.RandomBytes(1, 8<<20+4096)), filepath.Join(m.Dir, "fifo")
 	m.Must("create images --from " + raw)
 	m.Must("snapshot create images@a")

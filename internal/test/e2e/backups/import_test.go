@@ -60,7 +60,7 @@ func awaitIdle(m *e2e.Imports, name string) {
 
 // A disk with a part of an import is not served, however the import has ended, until that is repeated or rolled back.
 func TestUnfinishedImport(t *testing.T) {
-	m := e2e.NewImports(t) // a killed command is found by the usual socket of its volume, so no other test may have these names
+	m := e2e.NewImports(t, e2e.LongLease) // a killed command is found by the usual socket of its volume, so no other test may have these names
 	m.Must("create v1 --size 8MiB")
 	mon, tue := m.Day("v1", "mon", 1, 8<<20), m.Day("v1", "tue", 2, 8<<20)
 	m.Run(m.Must("export v1@mon"), "create halved --from -", 0)
@@ -110,7 +110,7 @@ func TestUnfinishedImport(t *testing.T) {
 
 // The last release reads exports without --checked, and this one reads its exports. Its gateways don't get a disk with a part of an import.
 func TestImportBesideReleased(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
 	m.Must("create v1 --size 8MiB")
 	m.Day("v1", "mon", 1, 8<<20)
@@ -131,7 +131,7 @@ func TestImportBesideReleased(t *testing.T) {
 
 // An image that a guest writes to, and a damaged export, are refused before the volume is changed.
 func TestImportChecksSourceFirst(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	m.Must("create v1 --size 1MiB")
 	before := m.Day("v1", "a", 1, 1<<20)
 	for _, format := range []string{"qcow2", "raw"} {
@@ -152,7 +152,7 @@ func TestImportChecksSourceFirst(t *testing.T) {
 
 // An image for which the store has no room is refused: a file before anything is written, and a pipe before the store is full.
 func TestImageMustFit(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	folder := disk.Ext4(t, 100<<20)
 	data := bytes.Repeat(e2e.RandomBytes(1, 1<<20), 100)
 	raw, qcow2 := m.File("raw", data), filepath.Join(m.Dir, "qcow2")
@@ -177,7 +177,7 @@ func TestImageMustFit(t *testing.T) {
 // On the daemons' disks, an image has to fit on two.
 func TestImageMustFitOnDisks(t *testing.T) {
 	e2e.Long(t)
-	s := e2e.NewSite(t, 0)
+	s := e2e.NewSite(t, e2e.LongLease, 0)
 	for id, size := range map[string]string{"d1": "64MiB", "d2": "1GiB"} {
 		a, err := s.AddAgent(id, 128<<20, true, "--store-dir", filepath.Join(s.Dir(), id, "store"), "--store-size", size, "--store-listen", "127.0.0.1:0")
 		s.OK(err)

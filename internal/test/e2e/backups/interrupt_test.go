@@ -37,7 +37,7 @@ func exportTo(m *e2e.Imports, line string) (*e2e.Process, *os.File) {
 
 // An export whose reader has stalled can be interrupted. After a command was killed, the next ones don't take it for a gateway.
 func TestInterruptedExport(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	m.Must("create stalled --size 4MiB")
 	m.Day("stalled", "a", 1, 4<<20)
 	for _, how := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
@@ -60,7 +60,7 @@ func TestInterruptedExport(t *testing.T) {
 
 // An export goes on when its gateway is restarted, and when the volume moves to another host.
 func TestExportOutlastsGateway(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	m.Must("create v1 --size 64MiB")
 	want, socket := m.Day("v1", "a", 1, 64<<20), filepath.Join(m.Dir, "h1")
 	s := m.ServeVolumeAt(t, "v1", socket, "--hostname", "h1")
@@ -86,7 +86,7 @@ func TestExportOutlastsGateway(t *testing.T) {
 // A command that is interrupted while it opens the log has learned nothing about the daemons, and must not advise a recovery, which loses data.
 func TestInterruptedOpen(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.LongLease)
 	h.Written("v1", 4096)
 	for _, a := range h.Agents() {
 		h.OK(a.Stop())

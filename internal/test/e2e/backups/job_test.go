@@ -30,7 +30,7 @@ func jobsOf(m *e2e.Imports, flags ...string) []openapi.Job {
 
 // The walk through --no-wait and `graven job`, on a store that no agent reaches.
 func TestJobCommands(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	lines := []string{
 		"create left --size 4MiB --store " + t.TempDir(), "snapshot create left@a", "create leftclone --from left@a", "rm leftclone --yes", "resize left 8MiB",
 		"resize left 2MiB --shrink --yes", "snapshot rollback left@a --yes", "snapshot rm left@a", "check left", "upgrade left", "move left --store " + t.TempDir(),
@@ -54,7 +54,7 @@ func TestJobCommands(t *testing.T) {
 // An agent completes the rollback of a command that was killed.
 func TestJobOutlivesItsCommand(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.ShortLease)
 	want := h.Written("outlives", 4096)
 	h.Graven("volume", "snapshot", "create", "outlives@a")
 	h.Overwrite("outlives", 8192)

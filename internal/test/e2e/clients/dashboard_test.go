@@ -32,7 +32,7 @@ func TestDashboard(t *testing.T) {
 	e2e.Long(t)
 	disk.Tool(t, "qemu-io")
 	ctx := browser.Start(t, chromedp.IgnoreCertErrors)
-	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "512MiB", "--ttl", "2s")
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "512MiB", "--ttl", e2e.ShortLease.String())
 	admin := c.As("admin")
 	do := func(args ...string) string { return e2e.Must(t, append(args, admin...)...) }
 	token := regexp.MustCompile(`graven_\S+`).FindString(e2e.Must(t, "token", "new", "night", "--role", "viewer", "--file", filepath.Join(c.Data, "tls", "tokens")))

@@ -25,7 +25,7 @@ var lifeRounds = flag.Int("lives", 1, "how often TestVolumeLifeWhileProcessesDie
 func TestVolumeLifeWhileProcessesDie(t *testing.T) {
 	e2e.Long(t)
 	seed := testseed.New(t)
-	k := &killer{jobSite: newJobSite(t), random: rand.New(rand.NewPCG(seed, 0)), sockets: t.TempDir()}
+	k := &killer{jobSite: newJobSite(t, e2e.ShortLease), random: rand.New(rand.NewPCG(seed, 0)), sockets: t.TempDir()}
 	for round := range *lifeRounds {
 		k.volume = fmt.Sprint("life", round)
 		k.script = k.startExample(e2e.Path(lifeScript), k.volume, seed+uint64(round))

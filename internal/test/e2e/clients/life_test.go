@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
@@ -24,16 +25,16 @@ type jobSite struct {
 	folder string
 }
 
-func newJobSite(t *testing.T) *jobSite {
+func newJobSite(t *testing.T, lease time.Duration) *jobSite {
 	t.Helper()
-	s := &jobSite{Site: e2e.NewSite(t, 0)}
+	s := &jobSite{Site: e2e.NewSite(t, lease, 0)}
 	s.folder = filepath.Join(s.Dir(), "folder")
 	s.OK(os.Mkdir(s.folder, 0o700))
 	at, err := url.Parse(s.URLs()[0])
 	s.OK(err)
 	for i := range 3 {
 		id := fmt.Sprint("d", i+1)
-		a, err := s.AddAgent(id, 512<<20, true, "--ttl", e2e.SiteTTL.String(), "--job-store", s.folder,
+		a, err := s.AddAgent(id, 512<<20, true, "--job-store", s.folder,
 			"--store-dir", filepath.Join(s.Dir(), id, "store"), "--store-listen", net.JoinHostPort(at.Hostname(), fmt.Sprint(7200+i)))
 		s.OK(err)
 		s.OK(a.Start())
@@ -145,7 +146,7 @@ func (s *jobSite) leftovers() (left []string) {
 // Programs that have only the API take volumes through their lives. No gateway runs.
 func TestVolumeLife(t *testing.T) {
 	e2e.Long(t)
-	s := newJobSite(t)
+	s := newJobSite(t, e2e.LongLease)
 	s.wantLife(s.startExample(e2e.Path(lifeScript), "curl", 1), "curl")
 	runTypeScript(t, "volumes.test.js", "GRAVEN_API="+s.API, "GRAVEN_STORE="+s.folder) // it skips the rest if the client is not built
 	s.wantLife(s.startExample(e2e.Path("openapi/typescript/examples/volume-life.js"), "node", 2, disk.Tool(t, "node")), "node")
@@ -154,7 +155,7 @@ func TestVolumeLife(t *testing.T) {
 // The script waits for an agent without which no log can be placed.
 func TestVolumeLifeWaitsForAnAgent(t *testing.T) {
 	e2e.Long(t)
-	s := newJobSite(t)
+	s := newJobSite(t, e2e.ShortLease)
 	away := s.Agents()[0]
 	s.OK(away.Kill())
 	s.Until("the daemon is down", func() bool {

@@ -173,13 +173,13 @@ func TestFailedDevLeavesTheMediumOpen(t *testing.T) {
 func TestDevStartsWithADrainedDaemon(t *testing.T) {
 	e2e.Long(t)
 	data := t.TempDir()
-	c := e2e.StartDev(t, data, "--pool-size", "16MiB", "--ttl", "2s")
+	c := e2e.StartDev(t, data, "--pool-size", "16MiB")
 	e2e.Must(t, "daemon", "drain", "d3", "--api", c.API)
 	c.AwaitState("d3", openapi.DaemonDraining)
 	if err := c.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	c = e2e.StartDev(t, data, "--pool-size", "16MiB", "--ttl", "2s")
+	c = e2e.StartDev(t, data, "--pool-size", "16MiB")
 	c.Process.Await(t, `log create l1 --replicas 2 --ack 2`)
 	c.Process.Await(t, `d3 is drained.*daemon undrain d3`)
 }

@@ -24,7 +24,7 @@ func TestEtcdHasNoSpace(t *testing.T) {
 	}
 	t.Parallel()
 	const quota = 2 << 20
-	s := e2e.NewSite(t, 3, "--quota-backend-bytes", fmt.Sprint(quota))
+	s := e2e.NewSite(t, e2e.ShortLease, 3, "--quota-backend-bytes", fmt.Sprint(quota))
 	s.Create("l1")
 	w := s.Writer("l1")
 	s.Write(w, "before")
@@ -68,7 +68,7 @@ func TestEtcdHasNoSpace(t *testing.T) {
 			if d.State != openapi.DaemonUp {
 				t.Fatalf("%s is %s", a.ID, d.State)
 			}
-			return d.LastSeen.After(begun.Add(2 * e2e.SiteTTL))
+			return d.LastSeen.After(begun.Add(2 * e2e.ShortLease))
 		})
 	}
 	if l := s.Show().Log("l1"); l.Writer == nil {

@@ -15,7 +15,7 @@ import (
 // The authority and all certificates are replaced under a served volume, as certificates.md says. Nothing is restarted.
 func TestAuthorityIsReplacedUnderAGuest(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M", "--ttl", "2s")
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M")
 	inUse, next := filepath.Join(c.Data, "tls"), t.TempDir()
 	volume := func(args ...string) {
 		t.Helper()
@@ -65,7 +65,7 @@ func TestAuthorityIsReplacedUnderAGuest(t *testing.T) {
 // A gateway with an expired certificate keeps its volume, and takes snapshots again as soon as the certificate is renewed.
 func TestGatewayOutlastsItsCertificate(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M", "--ttl", "2s")
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M", "--ttl", e2e.ShortLease.String())
 	dir, admin := filepath.Join(c.Data, "tls"), c.As("admin")
 	issue := func(flags ...string) {
 		e2e.Must(t, append([]string{"ca", "issue", "admin", "vm-h1", "--dir", dir, "--out", dir}, flags...)...)

@@ -18,7 +18,7 @@ import (
 
 func TestCopyMovesUnderLoad(t *testing.T) {
 	e2e.Long(t)
-	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, 0), Program: "graven", Random: rand.New(rand.NewPCG(1, 0)), Sockets: t.TempDir(), Flags: []string{"--hostname", "d5"}}}
+	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.LongLease, 0), Program: "graven", Random: rand.New(rand.NewPCG(1, 0)), Sockets: t.TempDir(), Flags: []string{"--hostname", "d5"}}}
 	for range 4 {
 		h.StartAgent(true)
 	}
@@ -50,7 +50,7 @@ func TestCopyMovesUnderLoad(t *testing.T) {
 // The old hosts run the last release, so its agents carry out the moves.
 func TestNewHostGetsItsShare(t *testing.T) {
 	e2e.Long(t)
-	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, 0)}}
+	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.LongLease, 0)}}
 	for range 3 {
 		a := h.StartAgent(true, "--pool-size", "640MiB", "--store-size", "128MiB")
 		h.Up()

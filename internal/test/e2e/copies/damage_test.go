@@ -22,7 +22,7 @@ import (
 // Damage in the other copy alone waits for its daemon's scrub.
 func TestVolumeCopiesDamaged(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewCopiesSite(t, 3, 2)
+	h := e2e.NewCopiesSite(t, e2e.LongLease, 3, 2)
 	h.PutObjects()
 	h.AwaitCopies("v1", "d1", "d2")
 	v := h.Show().Volume("v1")

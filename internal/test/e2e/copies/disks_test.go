@@ -16,7 +16,7 @@ import (
 
 // Two hosts have three disks each, so a copy can only move within its host.
 func TestSeveralDisksInAnAgent(t *testing.T) {
-	h := newEmptySpreadSite(t, 200)
+	h := newEmptySpreadSite(t, e2e.ShortLease, 200)
 	for _, id := range []string{"d1", "d2"} {
 		h.StartAgent(true, "--store-size", "256MiB", "--store-dir", h.Disk(id)+"b, "+h.Disk(id)+"c")
 	}
@@ -73,7 +73,7 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 }
 
 func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
-	h := newEmptySpreadSite(t, 32)
+	h := newEmptySpreadSite(t, e2e.LongLease, 32)
 	old := h.Servers()[1]
 	h.Serves(old, e2e.ReleasedProgram(t, release.Last().Version))
 	h.StartAgent(true, "--store-dir", h.Disk("d1")+"b")

@@ -11,7 +11,7 @@ import (
 // A daemon counts as empty when no volume needs its disk, and can be removed then. A volume's only complete copy is not given up.
 func TestDrainMovesCopies(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.ShortLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "64MiB", "--capacity", "64MiB", "--replicas", "1", "--api", c.API)
 	s := c.ServeVolume(t, "v1")
 	s.Must("write -P 1 0 16M")

@@ -17,7 +17,7 @@ import (
 // newSmallSite is an idleSite on which the disk of d1 has 100 MiB.
 func newSmallSite(t *testing.T) e2e.IdleSite {
 	t.Helper()
-	h := e2e.IdleSite{CopiesSite: &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, 0)}}}
+	h := e2e.IdleSite{CopiesSite: &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.LongLease, 0)}}}
 	h.StartAgent(true, "--store-size", "100MiB")
 	h.StartAgent(true)
 	h.StartAgent(false)
@@ -107,7 +107,7 @@ func TestWaysOutOfAFullStore(t *testing.T) {
 // A host is down while a volume is emptied, and while another volume is deleted before its clone. Its disk frees that space, too.
 func TestHostReturnsToFreedSpace(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.ShortLease)
 	h.Written("origin", 8<<20)
 	h.Graven("volume", "snapshot", "create", "origin@s")
 	h.Graven("volume", "create", "clone", "--from", "origin@s", "--capacity", "64MiB")

@@ -37,7 +37,7 @@ func tended(h e2e.IdleSite, what string, cond func() bool) {
 // One copy has lost a segment, and the host of the other copy is drained. That holds for a volume that is served, and for a volume that was deleted before its clone.
 func TestDrainKeepsTheOnlyInstance(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.LongLease)
 	content := h.Written("v1", 20<<20)
 	gateway := e2e.Start(t, nil, "volume", "serve", "v1", "--socket", filepath.Join(t.TempDir(), "s"), "--api", h.API)
 	gateway.Await(t, "is ready at")
@@ -73,7 +73,7 @@ func TestDrainKeepsTheOnlyInstance(t *testing.T) {
 // A host returns from an older image while the volume is idle, and while the host with the good copy is down.
 func TestOlderImageOfAnIdleVolume(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.ShortLease)
 	h.Written("v1", 8<<20)
 	image, known := filepath.Join(t.TempDir(), "store"), filepath.Join(h.Dir(), "d1", "store-disk.json")
 	h.Tool("cp", "-a", h.Disk("d1"), image)
@@ -106,7 +106,7 @@ func TestOlderImageOfAnIdleVolume(t *testing.T) {
 // Nothing has noticed that a copy lacks a segment when the operator gives the other copy up.
 func TestLostAuditsTheRemainingCopy(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.ShortLease)
 	h.Written("v1", 20<<20)
 	h.OK(h.Agent("d2").Kill())
 	h.Until("d2 is down", func() bool { return len(h.Disks()) == 1 })
@@ -118,7 +118,7 @@ func TestLostAuditsTheRemainingCopy(t *testing.T) {
 // Each copy has another bad segment, so that all reads succeed.
 func TestCheckReadsEveryCopy(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.LongLease)
 	h.Written("v1", 20<<20)
 	missing, rotten := segmentsOf(h, "v1", "d1")[0], segmentsOf(h, "v1", "d2")[1]
 	b, err := os.ReadFile(rotten)

@@ -35,7 +35,7 @@ func fromLog(h *e2e.CopiesSite, n int) float64 {
 // The gateway sends each written byte to a host once: an agent builds segments from its replica of the log. A gateway that starts anew does so, too.
 func TestVolumeCopiesFromLog(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewCopiesSite(t, 3, 2)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 2)
 	for range 2 {
 		before := [2]float64{fromLog(h, 0), fromLog(h, 1)}
 		h.PutObjects()

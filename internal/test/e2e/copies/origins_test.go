@@ -18,7 +18,7 @@ import (
 // origin down, the clone shows that.
 func TestCopiesOfADeletedOrigin(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.ShortLease)
 	h.Written("origin", 1<<20)
 	h.Graven("volume", "snapshot", "create", "origin@s")
 	h.Graven("volume", "create", "clone", "--from", "origin@s", "--capacity", "64MiB")
@@ -46,7 +46,7 @@ func TestCopiesOfADeletedOrigin(t *testing.T) {
 // A move is interrupted, and then a host of the idle volume is drained. The agents replace its copy, and leave the other store alone.
 func TestIdleVolumeIsRepairedDuringAMove(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.LongLease)
 	content, folder := h.Written("v1", 1<<20), t.TempDir()
 	id, err := objects.CreateFolder(folder, uuid.NewString())
 	h.OK(err)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
@@ -28,9 +29,9 @@ type spreadSite struct {
 }
 
 // newSpreadSite returns a served, empty volume. fill is the share of the raw space that write will use.
-func newSpreadSite(t *testing.T, copies int, fill float64, create ...string) *spreadSite {
+func newSpreadSite(t *testing.T, lease time.Duration, copies int, fill float64, create ...string) *spreadSite {
 	t.Helper()
-	h := newEmptySpreadSite(t, int(float64(6**partDisk)*fill/float64(copies)))
+	h := newEmptySpreadSite(t, lease, int(float64(6**partDisk)*fill/float64(copies)))
 	for range 6 {
 		h.addHost()
 	}
@@ -40,12 +41,12 @@ func newSpreadSite(t *testing.T, copies int, fill float64, create ...string) *sp
 }
 
 // newEmptySpreadSite has no agents yet.
-func newEmptySpreadSite(t *testing.T, mib int) *spreadSite {
+func newEmptySpreadSite(t *testing.T, lease time.Duration, mib int) *spreadSite {
 	t.Helper()
 	e2e.Long(t)
 	disk.Tool(t, "fio")
 	return &spreadSite{
-		&e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, 0), Program: "graven", Load: &nbdload.Load{Socket: filepath.Join(t.TempDir(), "s")}, Flags: []string{"--replace-after", "5s", "--log-level", "info"}}},
+		&e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, lease, 0), Program: "graven", Load: &nbdload.Load{Socket: filepath.Join(t.TempDir(), "s")}, Flags: []string{"--replace-after", "5s", "--log-level", "info"}}},
 		mib,
 	}
 }
@@ -124,7 +125,7 @@ func (h *spreadSite) verifyWithout(ids ...string) {
 func fullest() float64 { return min(5.0/6, 0.95-100/float64(*partDisk)) }
 
 func TestVolumeLargerThanADisk(t *testing.T) {
-	h := newSpreadSite(t, 2, fullest())
+	h := newSpreadSite(t, e2e.ShortLease, 2, fullest())
 	h.write()
 	t.Log(h.Graven("volume", "show", "v1"), h.Graven("volume", "ls"), h.Graven("df"))
 	for _, a := range h.Agents() {
@@ -139,6 +140,7 @@ func TestVolumeLargerThanADisk(t *testing.T) {
 	h.addHost()
 	h.Serve()
 	h.verify()
+	h.Until("the lost daemon is down", func() bool { return h.Show().Daemon(lost).State == openapi.DaemonDown })
 	h.Graven("daemon", "rm", lost, "--lost")
 	h.awaitHealthy(lost)
 	h.Graven("volume", "check", "v1")
@@ -152,7 +154,7 @@ func TestVolumeLargerThanADisk(t *testing.T) {
 }
 
 func TestPartsWithThreeCopiesSurviveTwoHosts(t *testing.T) {
-	h := newSpreadSite(t, 3, fullest(), "--replicas", "5")
+	h := newSpreadSite(t, e2e.ShortLease, 3, fullest(), "--replicas", "5")
 	h.write()
 	h.awaitHealthy()
 	for i, a := range h.Agents() {
@@ -171,7 +173,7 @@ func TestPartsWithThreeCopiesSurviveTwoHosts(t *testing.T) {
 }
 
 func TestPartsFollowTheCluster(t *testing.T) {
-	h := newSpreadSite(t, 2, 0.4)
+	h := newSpreadSite(t, e2e.ShortLease, 2, 0.4)
 	backup := filepath.Join(h.Dir(), "yesterday")
 	h.CopyEtcd(backup)
 	for _, srv := range h.Servers() {
@@ -210,7 +212,7 @@ func TestPartsFollowTheCluster(t *testing.T) {
 
 func TestPartsOnFullDisks(t *testing.T) {
 	disk.Tool(t, "qemu-io")
-	h := newSpreadSite(t, 2, 1.2)
+	h := newSpreadSite(t, e2e.LongLease, 2, 1.2)
 	qemu := func(command string, args ...any) (string, error) {
 		out, err := exec.CommandContext(t.Context(), "qemu-io", "-f", "raw", "-d", "unmap", "-c", fmt.Sprintf(command, args...), "nbd+unix:///?socket="+h.Socket).CombinedOutput()
 		return string(out), err
@@ -235,7 +237,7 @@ func TestPartsOnFullDisks(t *testing.T) {
 }
 
 func TestPartsStopTheLastRelease(t *testing.T) {
-	h := newSpreadSite(t, 2, 0.15)
+	h := newSpreadSite(t, e2e.LongLease, 2, 0.15)
 	old := e2e.ReleasedProgram(t, release.Last().Version)
 	use := func(id, program string) {
 		a := h.Agent(id)
@@ -265,7 +267,7 @@ func TestPartsStopTheLastRelease(t *testing.T) {
 }
 
 func TestRecoveryGivesUpALostPart(t *testing.T) {
-	h := newSpreadSite(t, 2, 0.15)
+	h := newSpreadSite(t, e2e.ShortLease, 2, 0.15)
 	h.write()
 	h.Graven("volume", "snapshot", "create", "v1@s") // with its checkpoint, no open needs a segment
 	h.EndGateway()
@@ -287,7 +289,7 @@ func TestRecoveryGivesUpALostPart(t *testing.T) {
 }
 
 func TestRecoveryFindsAPartThatReturns(t *testing.T) {
-	h := newSpreadSite(t, 2, 0.15)
+	h := newSpreadSite(t, e2e.ShortLease, 2, 0.15)
 	h.write()
 	h.Graven("volume", "snapshot", "create", "v1@s")
 	h.EndGateway()
@@ -317,7 +319,7 @@ func TestRecoveryFindsAPartThatReturns(t *testing.T) {
 
 // The large disk attracts copies, and fails while it gets them.
 func TestLargeDiskFailsDuringBalance(t *testing.T) {
-	h := newSpreadSite(t, 2, 0.3)
+	h := newSpreadSite(t, e2e.ShortLease, 2, 0.3)
 	h.write()
 	large := h.addHostWith(16 * *partDisk)
 	h.EndGateway()

@@ -27,7 +27,7 @@ func (h *spreadSite) setPartSize(size string) {
 }
 
 func TestVolumeReturnsToOnePart(t *testing.T) {
-	h := newSpreadSite(t, 2, 0.1)
+	h := newSpreadSite(t, e2e.LongLease, 2, 0.1)
 	h.write()
 	h.awaitHealthy()
 	h.EndGateway()
@@ -45,7 +45,7 @@ func TestSpeedOfParts(t *testing.T) {
 	if !*partBench {
 		t.Skip("needs -partbench")
 	}
-	h := newEmptySpreadSite(t, 1024)
+	h := newEmptySpreadSite(t, e2e.LongLease, 1024)
 	for range 6 {
 		h.addHostWith(8192)
 	}

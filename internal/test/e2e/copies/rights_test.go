@@ -27,7 +27,7 @@ func TestCloneOfAnotherClient(t *testing.T) {
 }
 
 func testCloneOfAnotherClient(t *testing.T, size int, partSize string) {
-	c := e2e.StartDev(t, t.TempDir(), "--tls", "--part-size", partSize, "--ttl", "2s", "--pool-size", "512MiB")
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--part-size", partSize, "--pool-size", "512MiB")
 	dir := t.TempDir()
 	for _, name := range []string{"alice", "bob"} {
 		e2e.Must(t, "ca", "issue", "client", name, "--dir", filepath.Join(c.Data, "tls"), "--out", filepath.Join(c.Data, "tls"))

@@ -13,7 +13,7 @@ import (
 
 func TestThreeCopiesSurviveTwoHosts(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewCopiesSite(t, 5, 5, "--copies", "3", "--replicas", "5")
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 5, 5, "--copies", "3", "--replicas", "5")
 	h.PutObjects()
 	all := h.Copies("v1")
 	lost := []string{all[0].DaemonID, all[1].DaemonID}
@@ -32,7 +32,7 @@ func TestThreeCopiesSurviveTwoHosts(t *testing.T) {
 func TestThreeCopiesStopTheLastRelease(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, release.Last().Version)
-	h := e2e.NewCopiesSite(t, 3, 3)
+	h := e2e.NewCopiesSite(t, e2e.LongLease, 3, 3)
 	h.PutObjects()
 	h.Graven("volume", "set", "v1", "--copies", "3")
 	h.AwaitCopies("v1", "d1", "d2", "d3")

@@ -19,7 +19,7 @@ func TestVolumeCopiesInUse(t *testing.T) {
 	for name, args := range map[string][]string{"without certificates": nil, "with certificates": {"--tls"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := e2e.StartDev(t, t.TempDir(), append([]string{"--ttl", "2s", "--pool-size", "512MiB"}, args...)...)
+			c := e2e.StartDev(t, t.TempDir(), append([]string{"--pool-size", "512MiB"}, args...)...)
 			as := []string{"--api", c.API}
 			if len(args) > 0 {
 				as = c.As("admin")
@@ -81,7 +81,7 @@ func TestVolumeCopiesInUse(t *testing.T) {
 // A deletion waits for an agent that has opened the volume to repair it.
 func TestVolumeRmWaitsForAgent(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "1MiB", "--capacity", "64MiB", "--api", c.API)
 	api, err := openapi.NewClientWithResponses(c.API)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 // An agent with a copy is killed under load. Another one gets what is written, and goes when the first one has what it missed.
 func TestVolumeCopyAway(t *testing.T) {
 	skipUnasked(t)
-	h := e2e.NewCopiesSite(t, 3, 3)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 3)
 	v := h.Show().Volume("v1")
 	h.PutObjects()
 	away, stays := v.Copies[0].DaemonID, v.Copies[1].DaemonID
@@ -48,7 +48,7 @@ func TestVolumeCopyAlone(t *testing.T) {
 	skipUnasked(t)
 	for _, least := range []string{"1", "2"} {
 		t.Run("at least "+least, func(t *testing.T) {
-			h := e2e.NewCopiesSite(t, 3, 2, "--min-copies", least)
+			h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 2, "--min-copies", least)
 			h.PutObjects()
 			h.AwaitCopies("v1", "d1", "d2")
 			h.OK(h.Agent("d2").Kill())

@@ -13,7 +13,7 @@ import (
 // and for one that is not.
 func TestVolumeCopiesMove(t *testing.T) {
 	skipUnasked(t)
-	h := e2e.NewCopiesSite(t, 4, 4)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 4, 4)
 	image := filepath.Join(t.TempDir(), "image")
 	h.OK(os.WriteFile(image, e2e.RandomBytes(1, 20<<20), 0o600))
 	h.Graven("volume", "create", "idle", "--size", "20MiB", "--capacity", "64MiB", "--store", "cluster://")

@@ -12,7 +12,7 @@ import (
 // gateway waits for the one that the log names.
 func TestVolumeCopiesAfterARestore(t *testing.T) {
 	skipUnasked(t)
-	h := e2e.NewCopiesSite(t, 3, 3)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 3)
 	h.Flags = append(h.Flags, "--replace-after", "3s")
 	h.StopGateway()
 	h.PutObjects()

@@ -135,7 +135,7 @@ done; echo stopped >/tmp/stop`
 func TestVolumeUnderGuest(t *testing.T) {
 	e2e.Long(t)
 	initramfs := packGuest(t)
-	h := e2e.NewVolumeHost(t, "1GiB")
+	h := e2e.NewVolumeHost(t, e2e.ShortLease, "1GiB")
 	guestSurvives(h, initramfs)
 }
 
@@ -151,7 +151,7 @@ func TestVolumeUnderGuestOnS3(t *testing.T) { // not in parallel: it sets keys i
 		name, value, _ := strings.Cut(v, "=")
 		t.Setenv(name, value)
 	}
-	h := e2e.NewVolumeHost(t, "1GiB", "--store", "s3://volumes/a?endpoint="+s3.Endpoint)
+	h := e2e.NewVolumeHost(t, e2e.ShortLease, "1GiB", "--store", "s3://volumes/a?endpoint="+s3.Endpoint)
 	h.S3 = s3
 	guestSurvives(h, initramfs)
 }
@@ -240,7 +240,7 @@ func TestVolumePowerCut(t *testing.T) {
 	}
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
-	h := e2e.NewVolumeHost(t, "256MiB")
+	h := e2e.NewVolumeHost(t, e2e.ShortLease, "256MiB")
 	g := boot(h, initramfs)
 	g.must("mkfs.ext4 -q /dev/vda && mount /dev/vda /disk")
 	g.must("sqlite3 /disk/db 'CREATE TABLE t (i INTEGER PRIMARY KEY, data BLOB)'")

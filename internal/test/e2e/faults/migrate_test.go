@@ -102,7 +102,7 @@ func TestVolumeMigrates(t *testing.T) {
 
 func newMigrating(t *testing.T, initramfs string, random *rand.Rand) *migrating {
 	t.Helper()
-	c := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, 0), Random: random}}
+	c := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.ShortLease, 0), Random: random}}
 	for range 3 {
 		c.StartAgent(true)
 	}

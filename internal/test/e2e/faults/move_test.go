@@ -14,7 +14,7 @@ func TestVolumeMoveToS3(t *testing.T) { // not in parallel: it sets keys in the 
 		t.Skip("it takes long: see `make guesttest`")
 	}
 	s3 := e2e.StartS3(t)
-	h := e2e.NewCopiesSite(t, 3, 2)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 2)
 	h.PutObjects()
 	fault := func() {
 		h.T.Helper()
@@ -41,7 +41,7 @@ func TestVolumeMoveToS3(t *testing.T) { // not in parallel: it sets keys in the 
 // etcd is restored to a time before the volume was moved. Its log knows the store, so no gateway opens it elsewhere, and nothing is lost.
 func TestVolumeMoveAndRestore(t *testing.T) {
 	skipUnasked(t)
-	h := e2e.NewCopiesSite(t, 3, 2)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 2)
 	h.PutObjects()
 	folder := t.TempDir()
 	for i, to := range []string{folder, "cluster://"} {

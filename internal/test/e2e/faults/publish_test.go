@@ -31,7 +31,7 @@ func TestVolumePublishedUnderGuest(t *testing.T) {
 		return
 	}
 	e2e.Output(t, "sh", "-ec", "ip link set lo up; ip address add 192.0.2.1/32 dev lo")
-	h := e2e.NewPublishedSite(t, "--nbd-listen", "192.0.2.1", "--insecure")
+	h := e2e.NewPublishedSite(t, e2e.ShortLease, "--nbd-listen", "192.0.2.1", "--insecure")
 	options := regexp.MustCompile(`server.host=[^,]+,server.port=\d+`).ReplaceAllString(e2e.QEMUOptions(h.Graven("volume", "publish", "v1")), "server.host=192.0.2.1,server.port=10809")
 	monitor, channel := filepath.Join(t.TempDir(), "m"), "unix:"+filepath.Join(t.TempDir(), "c")
 	g := launch(t, initramfs, options+" -monitor unix:"+monitor+",server=on,wait=off", machineAt(t, "192.0.2.2"))
@@ -81,7 +81,7 @@ o2cb add-cluster c; o2cb add-node --ip 192.0.2.1 c g1; o2cb add-node --ip 192.0.
 
 func TestVolumeSharedUnderOCFS2(t *testing.T) {
 	initramfs := packGuest(t, "mkfs.ocfs2", "mount.ocfs2", "fsck.ocfs2", "o2cb", "ocfs2_hb_ctl")
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "publish", "v1", "--shared")
 	var guests []*guest
 	for i := 1; i <= 2; i++ {

@@ -29,7 +29,7 @@ func insist(ctx context.Context, f func() error) (err error) {
 }
 
 func TestSharedVolumeIsLinearizable(t *testing.T) {
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "set", "v1", "--shared")
 	api := h.Show().Client().API()
 	change := func(action openapi.ClientAction) func(int) error {

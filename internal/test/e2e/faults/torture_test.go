@@ -31,7 +31,7 @@ func TestVolumeTorture(t *testing.T) {
 		seed = testseed.New(t)
 	}
 	t.Logf("seed %d: -tortureseed repeats the requests and the faults, but not their timing", seed)
-	h := e2e.NewVolumeSite(t, rand.New(rand.NewPCG(seed, 0)))
+	h := e2e.NewVolumeSite(t, e2e.ShortLease, rand.New(rand.NewPCG(seed, 0)))
 	checkDamaged := damageObjects(h)
 	faults := []struct {
 		name string

@@ -219,9 +219,9 @@ func (h *hookHost) serves(volumes ...string) {
 }
 
 // hookCluster has two hosts and the volumes.
-func hookCluster(t *testing.T, volumes ...string) (c *e2e.Dev, h1, h2 *hookHost) {
+func hookCluster(t *testing.T, lease time.Duration, volumes ...string) (c *e2e.Dev, h1, h2 *hookHost) {
 	t.Helper()
-	c = e2e.VolumeCluster(t)
+	c = e2e.VolumeCluster(t, lease)
 	for _, name := range volumes {
 		e2e.Must(t, "volume", "create", name, "--size", "16MiB", "--capacity", "64MiB", "--api", c.API)
 	}
@@ -249,7 +249,7 @@ func isListedOn(c *e2e.Dev, want string, volumes ...string) {
 // A guest with two disks, of which it only writes one, starts, migrates, and stops.
 func TestLibvirtHookMigrates(t *testing.T) {
 	e2e.Long(t)
-	c, h1, h2 := hookCluster(t, "v1", "v2")
+	c, h1, h2 := hookCluster(t, e2e.LongLease, "v1", "v2")
 	vm := domainXML(t, "v1", "v2")
 	h1.start("vm1", vm)
 	h1.units["v1"].Must("write -P 1 0 4k")
@@ -297,7 +297,7 @@ func TestLibvirtHookMigrates(t *testing.T) {
 // A start that fails at its second disk gives the first one back.
 func TestLibvirtHookFails(t *testing.T) {
 	e2e.Long(t)
-	c, h1, _ := hookCluster(t, "v1", "v2")
+	c, h1, _ := hookCluster(t, e2e.LongLease, "v1", "v2")
 	h1.refuses("vm1", domainXML(t, "v1", "v3"), "`graven volume ls`")
 	h1.serves()
 	h1.broken = "v2"
@@ -308,7 +308,7 @@ func TestLibvirtHookFails(t *testing.T) {
 
 func TestLibvirtHookAfterLostHost(t *testing.T) {
 	e2e.Long(t)
-	c, h1, h2 := hookCluster(t, "v1")
+	c, h1, h2 := hookCluster(t, e2e.ShortLease, "v1")
 	vm := domainXML(t, "v1")
 	h1.start("vm1", vm)
 	h1.units["v1"].Must("write -P 1 0 4k")
@@ -333,7 +333,7 @@ func TestLibvirtHookAfterLostHost(t *testing.T) {
 // A unit that the operator has enabled runs on, and its guest starts even if the hook can't ask the control plane.
 func TestLibvirtHookWithEnabledUnit(t *testing.T) {
 	e2e.Long(t)
-	c, h1, _ := hookCluster(t, "v1")
+	c, h1, _ := hookCluster(t, e2e.LongLease, "v1")
 	vm := domainXML(t, "v1")
 	h1.enabled["v1"] = true
 	h1.startUnit("v1")

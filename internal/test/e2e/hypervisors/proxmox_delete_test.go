@@ -12,7 +12,7 @@ import (
 
 // Proxmox holds the cluster's storage lock during free_image, and then runs the task that this returns.
 func TestProxmoxDeletion(t *testing.T) {
-	p := newProxmox(t)
+	p := newProxmox(t, e2e.LongLease)
 	a, b := p.node("a", 15), p.node("b", 11)
 	p.vms[100] = "a"
 	store := t.TempDir()

@@ -32,7 +32,7 @@ type playedDevice struct {
 // newProxmoxWithDevices is newProxmox for the tests of block devices.
 func newProxmoxWithDevices(t *testing.T) *proxmox {
 	t.Helper()
-	p := newProxmox(t)
+	p := newProxmox(t, e2e.LongLease)
 	for _, tool := range []string{"nbdfuse", "nbdinfo", "unshare", "blockdev", "mkfs.ext4", "e2fsck", "resize2fs"} {
 		disk.Tool(t, tool)
 	}

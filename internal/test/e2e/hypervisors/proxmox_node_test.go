@@ -33,7 +33,7 @@ type proxmox struct {
 	storages map[string]map[string]any
 }
 
-func newProxmox(t *testing.T) *proxmox {
+func newProxmox(t *testing.T, lease time.Duration) *proxmox {
 	t.Helper()
 	e2e.Long(t)
 	for _, tool := range []string{"perl", "qemu-img", "qemu-system-x86_64"} {
@@ -44,7 +44,7 @@ func newProxmox(t *testing.T) *proxmox {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
-	return &proxmox{e2e.VolumeCluster(t), t, folder, map[int]string{}, map[string]map[string]any{"gv": {"type": "graven", "graven_log_size": 64}}}
+	return &proxmox{e2e.VolumeCluster(t, lease), t, folder, map[int]string{}, map[string]map[string]any{"gv": {"type": "graven", "graven_log_size": 64}}}
 }
 
 func (p *proxmox) check(err error) {

@@ -13,7 +13,7 @@ import (
 
 // A VM becomes a template, which is cloned in each way, and all are destroyed.
 func TestProxmoxTemplates(t *testing.T) {
-	p := newProxmox(t)
+	p := newProxmox(t, e2e.LongLease)
 	a, b := p.node("a", 15), p.node("b", 11)
 	const first, base, linked = "gv:vm-100-disk-0", "gv:base-100-disk-0", "gv:base-100-disk-0/vm-101-disk-0"
 	p.vms[100], p.vms[101], p.vms[102], p.vms[103] = "a", "b", "a", "b"
@@ -85,7 +85,7 @@ func TestProxmoxTemplates(t *testing.T) {
 
 // What is done to a running VM, with -drive as in Proxmox VE 8.4 and with -blockdev.
 func TestProxmoxRunningVM(t *testing.T) {
-	p := newProxmox(t)
+	p := newProxmox(t, e2e.ShortLease)
 	const volid, volume, ram, fleece = "gv:vm-100-disk-0", "vm-100-disk-0", "gv:vm-100-state-BeforeUpgrade", "gv:vm-100-fleece-0"
 	for _, n := range []*proxmoxNode{p.node("a", 11), p.node("b", 15)} {
 		p.vms[100] = n.name
@@ -147,7 +147,7 @@ func TestProxmoxRunningVM(t *testing.T) {
 
 // A VM migrates, fails to, and loses its node.
 func TestProxmoxMigration(t *testing.T) {
-	p := newProxmox(t)
+	p := newProxmox(t, e2e.ShortLease)
 	a, b, c := p.node("a", 11), p.node("b", 15), p.node("c", 15)
 	const volid, volume = "gv:vm-100-disk-0", "vm-100-disk-0"
 	p.vms[100] = "a"
@@ -241,7 +241,7 @@ func TestProxmoxMigration(t *testing.T) {
 
 // Streams, a second storage, and bad input.
 func TestProxmoxStorage(t *testing.T) {
-	p := newProxmox(t)
+	p := newProxmox(t, e2e.LongLease)
 	n := p.node("a", 15)
 	p.vms[100] = "a"
 

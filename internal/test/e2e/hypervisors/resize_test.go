@@ -18,7 +18,7 @@ import (
 func guestVolume(t *testing.T) (c *e2e.Dev, s *e2e.Gateway, nbd func(prefix string) string) {
 	t.Helper()
 	disk.Tool(t, "qemu-system-x86_64")
-	c = e2e.VolumeCluster(t)
+	c = e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "16MiB", "--capacity", "64MiB", "--api", c.API)
 	socket := filepath.Join(t.TempDir(), "v1.sock")
 	return c, c.ServeVolumeAt(t, "v1", socket), func(prefix string) string {

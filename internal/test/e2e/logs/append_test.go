@@ -57,7 +57,7 @@ func pour(t *testing.T, p *e2e.Process, w *os.File, data []byte, before int) {
 // and it comes back with the printed command.
 func TestDaemonKilledDuringAppend(t *testing.T) {
 	t.Parallel()
-	c := e2e.StartDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--capacity", e2e.SmallLog, "--api", c.API)
 	data := e2e.RandomBytes(3, 2000*e2e.TestBlock)
 	half := 1000 * e2e.TestBlock
@@ -103,7 +103,7 @@ func TestDaemonKilledDuringAppend(t *testing.T) {
 // is in the journal, once; an open that finds all as it should be is not.
 func TestRecoveryIsInTheJournal(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "operator", "pause", "--api", c.API) // no agent shall be first
 	e2e.Must(t, "log", "create", "l1", "--capacity", e2e.SmallLog, "--api", c.API)
 	data := e2e.RandomBytes(6, 200*e2e.TestBlock)
@@ -140,7 +140,7 @@ func TestRecoveryIsInTheJournal(t *testing.T) {
 func TestEverythingKilledDuringAppend(t *testing.T) {
 	e2e.Long(t)
 	dir := t.TempDir()
-	c := e2e.StartDev(t, dir, "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, dir, "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--capacity", e2e.SmallLog, "--api", c.API)
 	data := e2e.RandomBytes(4, 6000*e2e.TestBlock)
 	p := e2e.Start(t, bytes.NewReader(data), "log", "append", "l1", "--api", c.API, "--progress", "json")
@@ -150,7 +150,7 @@ func TestEverythingKilledDuringAppend(t *testing.T) {
 	p.Exit(t)
 	told := e2e.Committed(t, p)
 
-	c = e2e.StartDev(t, dir, "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c = e2e.StartDev(t, dir, "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	got := []byte(e2e.Must(t, "log", "read", "l1", "--takeover", "--api", c.API))
 	t.Logf("told of %d bytes, found %d", told.Bytes, len(got))
 	if int64(len(got)) < told.Bytes {
@@ -361,7 +361,7 @@ func TestInterruptedAppend(t *testing.T) {
 // With too few daemons a command waits, says for whom, and ends when told to.
 func TestWaitingForDaemons(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--capacity", "1MiB", "--api", c.API)
 	p, in := feed(t, c.API, "l1")
 	pour(t, p, in, e2e.RandomBytes(9, 10*e2e.TestBlock), 0)

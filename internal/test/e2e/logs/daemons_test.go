@@ -13,7 +13,7 @@ import (
 // was written for the first time counts nowhere, until it has been filled.
 func TestALiveDaemonIsNoCopy(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	run := func(args ...string) (out, errs string, status int) {
 		t.Helper()
 		return e2e.Run(t, strings.NewReader("hi"), append(args, "--api", c.API)...)
@@ -66,7 +66,7 @@ func TestADaemonThatNobodyCanDial(t *testing.T) {
 	}
 	nobody := ln.Addr().String()
 	_ = ln.Close() // so that nobody listens there
-	c := e2e.StartDev(t, t.TempDir(), "--daemons", "2", "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--daemons", "2", "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	d3 := e2e.Start(t, nil, "agent", "--id", "d3", "--dir", t.TempDir(), "--pool-size", e2e.SmallPool, "--label", "host=d3",
 		"--advertise", nobody, "--api", c.API)
 	d3.Await(t, "the advertised address can't be dialled")

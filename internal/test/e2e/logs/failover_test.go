@@ -19,17 +19,17 @@ import (
 // writer its own at the other, a watch goes on, and commands work.
 func TestServerKilled(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--daemons", "1", "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--daemons", "1", "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	etcd := c.Process.Await(t, `(?m)^etcd .* (http://\S+)$`)[1]
 	var servers [2]*e2e.Process
 	var urls [2]string
 	for i := range servers {
-		servers[i] = e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--ttl", "2s", "--etcd-endpoints", etcd)
+		servers[i] = e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--ttl", e2e.ShortLease.String(), "--etcd-endpoints", etcd)
 		urls[i] = "http://" + servers[i].Await(t, `serving the API" address=(\S+)`)[1]
 	}
 	api := urls[0] + "," + urls[1]
 	e2e.Start(t, nil, "agent", "--id", "d2", "--dir", filepath.Join(t.TempDir(), "d2"), "--listen", "127.0.0.1:0",
-		"--api", api, "--ttl", "2s", "--label", "host=d2", "--pool-size", e2e.SmallPool)
+		"--api", api, "--ttl", e2e.ShortLease.String(), "--label", "host=d2", "--pool-size", e2e.SmallPool)
 	c.AwaitState("d2", openapi.DaemonUp)
 	watch := e2e.Start(t, nil, "watch", "--since", "1", "--api", api) // whenever it begins, it misses nothing
 	e2e.Must(t, "log", "create", "l1", "--replicas", "2", "--ack", "2", "--capacity", e2e.SmallLog, "--api", api)

@@ -54,7 +54,7 @@ func revision(c *e2e.Dev) string {
 // nothing is lost.
 func TestReplaceDuringAppend(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--daemons", "5", "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--daemons", "5", "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--capacity", e2e.SmallLog, "--api", c.API)
 	before := daemonsOf(c, "l1")
 	from, to := before[1], ""
@@ -111,7 +111,7 @@ func TestReplaceDuringAppend(t *testing.T) {
 // elsewhere.
 func TestLostPoolIsReplaced(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--capacity", "8MiB", "--api", c.API)
 	c.Join("d4")
 	data := e2e.RandomBytes(11, 900*e2e.TestBlock)
@@ -200,7 +200,7 @@ func TestTwoWritersFight(t *testing.T) {
 // when they are back, the log is recovered with all that was reported.
 func TestQuorumLost(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--capacity", "8MiB", "--api", c.API)
 	data, first := e2e.RandomBytes(12, 500*e2e.TestBlock), 400*e2e.TestBlock
 	p, in := feed(t, c.API, "l1", "--quorum-timeout", "2s")
@@ -245,7 +245,7 @@ func TestQuorumLost(t *testing.T) {
 // held is given up; it is on record, and what is lost is replaced.
 func TestAcceptDataLoss(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--capacity", "8MiB", "--api", c.API)
 	data, half := e2e.RandomBytes(13, 400*e2e.TestBlock), 200*e2e.TestBlock
 	p, in := feed(t, c.API, "l1")

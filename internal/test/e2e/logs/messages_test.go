@@ -12,7 +12,7 @@ import (
 // A dead host can't be drained, so nobody is told to.
 func TestRemovalOfADeadHostIsExplained(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--daemons", "2", "--ttl", "2s", "--pool-size", e2e.SmallPool)
+	c := e2e.StartDev(t, t.TempDir(), "--daemons", "2", "--ttl", e2e.ShortLease.String(), "--pool-size", e2e.SmallPool)
 	e2e.Must(t, "log", "create", "l1", "--replicas", "2", "--capacity", e2e.SmallLog, "--api", c.API)
 	pid, _ := c.Agent("d2")
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {

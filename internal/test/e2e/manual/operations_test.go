@@ -150,9 +150,9 @@ func TestOperations(t *testing.T) {
 	}
 	t.Parallel()
 	commands := operatingCommands(t)
-	s := e2e.NewSite(t, 3)
+	s := e2e.NewSite(t, e2e.ShortLease, 3)
 	for _, id := range []string{"d4", "d5"} {
-		_, err := s.AddAgent(id, 32<<20, true, "--ttl", e2e.SiteTTL.String())
+		_, err := s.AddAgent(id, 32<<20, true)
 		s.OK(err)
 	}
 	prelude := filepath.Join(s.Dir(), "hosts.sh")

@@ -43,7 +43,7 @@ func wantFailure(h *e2e.PublishedSite, text string, args ...string) {
 }
 
 func TestPublishedVolumeOutlastsItsAgents(t *testing.T) {
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "publish", "v1")
 	c, n := connectTo(h, 0), uint64(0)
 	after := func(what string, fault func(host string, gateway int)) (former string) {
@@ -83,7 +83,7 @@ func TestPublishedVolumeOutlastsItsAgents(t *testing.T) {
 
 // An agent that stops hands the gateway on, so the last agent has it when the cluster is down.
 func TestPublicationOutlastsItsCluster(t *testing.T) {
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "publish", "v1")
 	h.Graven("volume", "evict", "v1", e2e.ClientName(2))
 	for n, end := range []func(*fleet.Process) error{(*fleet.Process).Stop, (*fleet.Process).Kill} {
@@ -106,7 +106,7 @@ func TestPublicationOutlastsItsCluster(t *testing.T) {
 }
 
 func TestPublishedVolumeRaisesAlarms(t *testing.T) {
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "publish", "v1")
 	h.Until("two machines with one name are noticed", func() bool {
 		connectTo(h, 0)
@@ -132,7 +132,7 @@ func TestPublishedVolumeRaisesAlarms(t *testing.T) {
 
 func TestPublishedVolumeGrowsUnderQEMU(t *testing.T) {
 	disk.Tool(t, "qemu-system-x86_64")
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.LongLease)
 	printed := h.Graven("volume", "publish", "v1", "--shared")
 	bridge, _ := h.Bridge("h1")
 	for _, options := range []string{e2e.QEMUOptions(printed), e2e.QEMUOptions(bridge.Stdout())} {
@@ -144,7 +144,7 @@ func TestPublishedVolumeGrowsUnderQEMU(t *testing.T) {
 }
 
 func TestPublicationOutlastsARestore(t *testing.T) {
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	backUp := func(name string) string {
 		dir := filepath.Join(h.Dir(), name)
 		h.WithoutServers(func() { h.CopyEtcd(dir) })
@@ -184,7 +184,7 @@ func TestPublicationOutlastsARestore(t *testing.T) {
 }
 
 func TestPublicationStopsTheLastRelease(t *testing.T) {
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.LongLease)
 	old, second := e2e.ReleasedProgram(t, release.Last().Version), h.Servers()[1]
 	h.Serves(second, old)
 	h.API = h.URLs()[0]

@@ -13,7 +13,7 @@ import (
 )
 
 func TestHostsShareAVolumeAndAreFenced(t *testing.T) {
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "rm", "v1", "--yes")
 	h.Graven("volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--shared")
 	connect := func(socket string) latewrites.Conn {

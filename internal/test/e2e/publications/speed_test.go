@@ -99,7 +99,7 @@ func offerToLibnbd(c *e2e.Dev, t *testing.T) {
 
 func TestSpeedOfFailover(t *testing.T) {
 	skipUnlessPublishBench(t)
-	h := e2e.NewPublishedSite(t)
+	h := e2e.NewPublishedSite(t, e2e.ShortLease)
 	h.Graven("volume", "publish", "v1")
 	commands, in := io.Pipe()
 	defer in.Close()
@@ -120,7 +120,7 @@ func TestSpeedOfFailover(t *testing.T) {
 		write("30M")
 		a := h.Agent(h.Served(0).Publication.DaemonID)
 		h.OK(a.Kill())
-		t.Logf("SIGKILL, with a lease of %v: %v", e2e.SiteTTL, max(write("4k"), write("4k")))
+		t.Logf("SIGKILL, with a lease of %v: %v", e2e.ShortLease, max(write("4k"), write("4k")))
 		h.OK(a.Start())
 		h.Up()
 		write("30M")

@@ -14,7 +14,7 @@ import (
 func TestClonesBesideReleased(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, e2e.BeforeClones)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	refused := func(name, want string) {
 		t.Helper()
 		p := e2e.StartProgram(t, nil, old, "volume", "serve", name, "--log-level", "warn", "--socket", filepath.Join(t.TempDir(), name), "--api", c.API)

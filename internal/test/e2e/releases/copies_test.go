@@ -18,7 +18,7 @@ func TestVolumeCopiesBesideReleased(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := e2e.NewSite(t, 0)
+	s := e2e.NewSite(t, e2e.LongLease, 0)
 	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: s, Program: today, Random: rand.New(rand.NewPCG(1, 0)), Sockets: t.TempDir(), Flags: []string{"--log-level", "info"}}}
 	use := func(n int, program string) { h.Serves(h.Servers()[n], program) }
 	use(1, old)

@@ -100,7 +100,7 @@ func TestLastReleaseHasData(t *testing.T) {
 
 func (r *released) start(daemons int) {
 	r.t.Helper()
-	r.Dev = e2e.StartDevOf(r.t, r.program, filepath.Join(r.dir, "data"), append([]string{"--daemons", fmt.Sprint(daemons), "--ttl", "2s", "--pool-size", "512MiB"}, r.flags...)...)
+	r.Dev = e2e.StartDevOf(r.t, r.program, filepath.Join(r.dir, "data"), append([]string{"--daemons", fmt.Sprint(daemons), "--ttl", e2e.ShortLease.String(), "--pool-size", "512MiB"}, r.flags...)...)
 }
 
 // run runs a command of the program, which has to succeed.

@@ -25,7 +25,7 @@ func TestServerTakenBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	previous, oldest := e2e.ReleasedProgram(t, e2e.BeforeGuard), e2e.ReleasedProgram(t, e2e.FirstVolumes)
-	s := e2e.NewSite(t, 0)
+	s := e2e.NewSite(t, e2e.ShortLease, 0)
 	first, second := s.Servers()[0], s.Servers()[1]
 	for _, id := range []string{"d1", "d2", "d3"} {
 		a, err := s.AddAgent(id, 256<<20, true, "--ttl", "15s") // outlasts the times without a server

@@ -9,7 +9,7 @@ import (
 
 // A checked full export records the block size in bytes that release 0.8.0 ignores.
 func TestLastReleaseReadsCheckedExports(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	old := e2e.ReleasedProgram(t, release.Last().Version)
 	m.Must("create v1 --size 1MiB --block-size 4096")
 	m.Day("v1", "mon", 1, 1<<20)

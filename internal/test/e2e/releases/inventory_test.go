@@ -13,7 +13,7 @@ import (
 
 func TestLastReleaseReadsCompressedInventories(t *testing.T) {
 	e2e.Long(t)
-	s := e2e.NewSite(t, 0)
+	s := e2e.NewSite(t, e2e.ShortLease, 0)
 	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: s}}
 	h.StartAgent(false)
 	s.Up()

@@ -25,7 +25,7 @@ func TestJobsBesideAReleaseWithout(t *testing.T) {
 	e2e.Long(t)
 	old, folder, socket := e2e.ReleasedProgram(t, beforeJobs), t.TempDir(), filepath.Join(t.TempDir(), "s")
 	today, err := exec.LookPath("graven")
-	s := e2e.NewSite(t, 0)
+	s := e2e.NewSite(t, e2e.LongLease, 0)
 	s.OK(err)
 	for _, id := range []string{"d1", "d2", "d3"} {
 		a, err := s.AddAgent(id, 256<<20, true)

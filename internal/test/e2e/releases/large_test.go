@@ -13,7 +13,7 @@ import (
 func TestLargeVolumeBesideReleased(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, e2e.BeforeShort)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	oldServes := func(name string) bool {
 		t.Helper()
 		p := e2e.StartProgram(t, nil, old, "volume", "serve", name, "--socket", filepath.Join(t.TempDir(), name), "--api", c.API)

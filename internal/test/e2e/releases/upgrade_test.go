@@ -85,7 +85,7 @@ func newUpgrade(t *testing.T, program string, random *rand.Rand) *upgrade {
 	s.OK(s.AddEtcd(1))
 	s.OK(s.StartEtcd(s.Ctx()))
 	for range 2 {
-		srv, err := s.AddServer("--ttl", e2e.SiteTTL.String())
+		srv, err := s.AddServer("--ttl", e2e.LongLease.String())
 		s.OK(err)
 		srv.Use(program)
 		s.OK(srv.Start())
@@ -93,7 +93,7 @@ func newUpgrade(t *testing.T, program string, random *rand.Rand) *upgrade {
 	}
 	s.API = strings.Join(s.URLs(), ",")
 	for i := range 3 {
-		a, err := s.AddAgent(fmt.Sprint("d", i+1), 256<<20, true, "--ttl", e2e.SiteTTL.String())
+		a, err := s.AddAgent(fmt.Sprint("d", i+1), 256<<20, true)
 		s.OK(err)
 		a.Use(program)
 		s.OK(a.Start())

@@ -13,7 +13,7 @@ import (
 func TestVolumeUpgrade(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, e2e.FirstVolumes)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	store, socket := t.TempDir(), filepath.Join(t.TempDir(), "v1")
 	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
 	serveOld := func() *e2e.Gateway {

@@ -10,7 +10,7 @@ import (
 
 func TestAdoptOnDisksThatAreMoreThanHalfFull(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.IdleSite{CopiesSite: &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, 0)}}}
+	h := e2e.IdleSite{CopiesSite: &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.ShortLease, 0)}}}
 	for range 2 {
 		h.StartAgent(true, "--store-size", "200MiB")
 	}

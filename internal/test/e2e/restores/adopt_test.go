@@ -157,7 +157,7 @@ func TestAdoptAfterEtcdIsLost(t *testing.T) {
 	e2e.Long(t)
 	for name, store := range map[string]string{"disks": apicall.ClusterStore, "folder": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
-			f := newFamily(e2e.NewIdleSite(t), store, "graven")
+			f := newFamily(e2e.NewIdleSite(t, e2e.ShortLease), store, "graven")
 			f.Graven("volume", "resize", "plain", "48MiB")
 			f.Graven("volume", "rename", "plain", "db")
 			for _, id := range []string{"d1", "d2"} {
@@ -192,7 +192,7 @@ func TestAdoptAfterEtcdIsLost(t *testing.T) {
 
 func TestAdoptFromABucket(t *testing.T) { // not in parallel: it sets keys in the environment
 	store := "s3://volumes/site?endpoint=" + e2e.StartS3(t).Endpoint
-	f := newFamily(e2e.NewIdleSite(t), store, "graven")
+	f := newFamily(e2e.NewIdleSite(t, e2e.LongLease), store, "graven")
 	loseEtcd(f.IdleSite)
 	if all := storedIn(f.IdleSite, store); len(all) != 5 || all[f.ids["leaf"]].ClonedFrom != "gone@s" {
 		t.Fatalf("the list: %+v", all)
@@ -207,7 +207,7 @@ func TestAdoptVolumesWithoutDescriptions(t *testing.T) {
 	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
 	for name, store := range map[string]string{"disks": apicall.ClusterStore, "folder": t.TempDir()} {
 		t.Run(name, func(t *testing.T) {
-			h := e2e.NewIdleSite(t)
+			h := e2e.NewIdleSite(t, e2e.ShortLease)
 			for _, a := range h.Agents() {
 				h.OK(a.Stop())
 				a.Use(old)
@@ -240,7 +240,7 @@ func TestAdoptVolumesWithoutDescriptions(t *testing.T) {
 // etcd is restored from a backup that has a volume, but not its clone. The first adoption ends after its request, and one copy of the clone is out of date.
 func TestAdoptAfterARestore(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.ShortLease)
 	f := &family{IdleSite: h, program: "graven", content: map[string][]byte{}, ids: map[string]string{}}
 	f.add("base", "--size", "32MiB", "--store", apicall.ClusterStore)
 	f.write("base", 1<<20)
@@ -307,7 +307,7 @@ func TestAdoptAfterARestore(t *testing.T) {
 
 // A move can leave a volume's objects in two stores. If the older ones were adopted first, the command must not pass over the newer ones in silence.
 func TestAdoptVolumeOfAnotherStore(t *testing.T) {
-	m := e2e.NewImports(t)
+	m := e2e.NewImports(t, e2e.LongLease)
 	here, there := t.TempDir(), t.TempDir()
 	m.Must("create v1 --store " + here + " --from " + m.File("image", e2e.RandomBytes(1, 4096)))
 	m.Must("create v2 --size 4MiB --store " + there)

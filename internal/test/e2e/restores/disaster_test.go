@@ -24,7 +24,7 @@ func TestDisaster(t *testing.T) {
 	}
 	t.Run("a snapshot restored under a token of its own", func(t *testing.T) {
 		t.Parallel()
-		s := e2e.NewSite(t, 5)
+		s := e2e.NewSite(t, e2e.ShortLease, 5)
 		disaster(s,
 			func(copied string) { s.Tool("etcdctl", "--endpoints", s.Endpoints()[0], "snapshot", "save", copied) },
 			func(copied string) {
@@ -38,13 +38,13 @@ func TestDisaster(t *testing.T) {
 	})
 	t.Run("a copied data folder", func(t *testing.T) {
 		t.Parallel()
-		s := e2e.NewSite(t, 5)
+		s := e2e.NewSite(t, e2e.ShortLease, 5)
 		disaster(s, s.CopyEtcd, s.PutEtcdBack)
 	})
 	// The servers have heard nothing of what is lost, and the daemons have.
 	t.Run("a copied data folder and new servers", func(t *testing.T) {
 		t.Parallel()
-		s := e2e.NewSite(t, 5)
+		s := e2e.NewSite(t, e2e.ShortLease, 5)
 		disaster(s, s.CopyEtcd, func(copied string) {
 			s.PutEtcdBack(copied)
 			for _, srv := range s.Servers() {
@@ -216,7 +216,7 @@ func reconciled(s *e2e.Site, deleted, unknown openapi.Log, present ...openapi.Lo
 	s.Until("the log that was deleted shows as lost", func() bool {
 		return slices.Contains(s.Alarms(), openapi.AlarmReplicaMissing)
 	})
-	short, cancel := context.WithTimeout(s.Ctx(), e2e.SiteTTL)
+	short, cancel := context.WithTimeout(s.Ctx(), e2e.ShortLease)
 	defer cancel()
 	if _, err := replog.Open(short, s.Control, replog.OpenRequest{Log: "deleted", Takeover: true}, replog.Options{}); err == nil {
 		t.Error("a log without any replica was opened")

@@ -54,7 +54,7 @@ func TestDisksOutlastPods(t *testing.T) {
 
 func TestGatewayAsAServiceGivesNoAdvice(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "1MiB", "--capacity", "64MiB", "--api", c.API)
 	for setup, advises := range map[string]bool{
 		`export JOURNAL_STREAM=1:1`:                               true, // a terminal has inherited it

@@ -14,7 +14,7 @@ import (
 func TestWaitingCloneKeepsItsSnapshot(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	api, err := openapi.NewClientWithResponses(c.API)
 	if err != nil {
 		t.Fatal(err)

@@ -30,7 +30,7 @@ type crashPoint struct {
 // next flatten frees both deleted origins.
 func TestFlattenKilledAtEachStep(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--daemons", "1", "--pool-size", "2GiB", "--ttl", "2s")
+	c := e2e.StartDev(t, t.TempDir(), "--daemons", "1", "--pool-size", "2GiB", "--ttl", e2e.ShortLease.String())
 	for name, at := range map[string]crashPoint{
 		"unregistered":   {"report", 1, false},
 		"registered":     {"flattened", 1, false},

@@ -21,7 +21,7 @@ const beforeFlatten = "0.8.0"
 func TestVolumeFlatten(t *testing.T) {
 	e2e.Long(t)
 	older := e2e.ReleasedProgram(t, beforeFlatten)
-	h := e2e.NewVolumeSite(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	h := e2e.NewVolumeSite(t, e2e.ShortLease, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	h.Program, h.Turns = older, 1 // an interrupted command records what it has copied
 	h.FlattenClone()
 	h.More()
@@ -38,7 +38,7 @@ func TestVolumeFlatten(t *testing.T) {
 // A clone in a folder is flattened under load while its gateways are killed, and is then moved.
 func TestFlattenServed(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewVolumeSite(t, rand.New(rand.NewPCG(testseed.New(t), 0)))
+	h := e2e.NewVolumeSite(t, e2e.ShortLease, rand.New(rand.NewPCG(testseed.New(t), 0)))
 	h.FlattenServed()
 	h.MoveAway()
 	h.CompareDisk(slices.Concat(h.Areas, []nbdload.Sectors{h.Filled})...)
@@ -48,7 +48,7 @@ func TestFlattenServed(t *testing.T) {
 // are killed. Each copy is whole afterwards, and the disks forget the deleted origin.
 func TestFlattenOnDisks(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewCopiesSite(t, 3, 2)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 2)
 	origin := h.ReplaceByClone()
 	h.Serve()
 	h.RemoveOrigin()
@@ -76,7 +76,7 @@ func TestFlattenOnS3(t *testing.T) { // not in parallel: it sets keys in the env
 	}
 	s3 := e2e.StartS3(t)
 	store := "s3://volumes/a?endpoint=" + s3.Endpoint
-	h := e2e.NewCopiesSite(t, 3, 0, "--store", store)
+	h := e2e.NewCopiesSite(t, e2e.LongLease, 3, 0, "--store", store)
 	origin := h.ReplaceByClone()
 	h.Serve()
 	h.RemoveOrigin()

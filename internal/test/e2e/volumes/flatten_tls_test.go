@@ -19,7 +19,7 @@ import (
 func TestFlattenAndOlderAgent(t *testing.T) {
 	e2e.Long(t)
 	older := e2e.ReleasedProgram(t, beforeFlatten)
-	c := e2e.StartDev(t, t.TempDir(), "--tls", "--ttl", "2s", "--pool-size", "512MiB")
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "512MiB")
 	f := &cloneChain{t: t, flags: c.As("admin"), content: e2e.RandomBytes(1, 1<<20)}
 	dir, disk, certificates := t.TempDir(), t.TempDir(), filepath.Join(c.Data, "tls")
 	e2e.WriteFile(t, filepath.Join(dir, "image"), string(f.content))

@@ -46,7 +46,7 @@ func (g *waitingGuest) asks(t *testing.T, command, answer string) {
 func TestNoChangeUnderGuests(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, e2e.BeforeGuard)
-	c, sockets, image := e2e.VolumeCluster(t), t.TempDir(), filepath.Join(t.TempDir(), "disk.raw")
+	c, sockets, image := e2e.VolumeCluster(t, e2e.ShortLease), t.TempDir(), filepath.Join(t.TempDir(), "disk.raw")
 	e2e.WriteFile(t, image, string(e2e.RandomBytes(1, 1<<20)))
 	volume := func(line string) {
 		t.Helper()
@@ -128,7 +128,7 @@ func TestNoChangeUnderGuests(t *testing.T) {
 // that a parallel test starts has such a copy for a moment.
 func TestClosedClientIsNoGuest(t *testing.T) {
 	e2e.Long(t)
-	c, socket := e2e.VolumeCluster(t), filepath.Join(t.TempDir(), "v1")
+	c, socket := e2e.VolumeCluster(t, e2e.LongLease), filepath.Join(t.TempDir(), "v1")
 	e2e.Must(t, "volume", "create", "v1", "--size", "8MiB", "--capacity", "64MiB", "--api", c.API)
 	s := c.ServeVolumeAt(t, "v1", socket)
 	client, err := nbdload.Dial(socket)

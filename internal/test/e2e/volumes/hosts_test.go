@@ -20,7 +20,7 @@ import (
 // The commands for a volume's hosts and their refusals, and a migration between hosts that have certificates of their own.
 func TestVolumeHosts(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M", "--ttl", "2s")
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M")
 	tls, other := filepath.Join(c.Data, "tls"), t.TempDir()
 	for _, host := range []string{"h1", "h2", "h3"} {
 		e2e.Must(t, "ca", "issue", "client", host, "--dir", tls, "--out", tls, "--group", "gateways")
@@ -101,7 +101,7 @@ func TestVolumeHosts(t *testing.T) {
 // QEMU does not start on a target where its first write would wait for ever.
 func TestTargetLacksSomething(t *testing.T) {
 	e2e.Long(t)
-	c, store := e2e.VolumeCluster(t), t.TempDir()
+	c, store := e2e.VolumeCluster(t, e2e.LongLease), t.TempDir()
 	e2e.Must(t, "volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
 	c.ServeVolume(t, "v1", "--hostname", "h1", "--migration-listen", ":0")
 	e2e.Must(t, "volume", "join", "v1", "--hostname", "h2", "--api", c.API)
@@ -130,7 +130,7 @@ func TestTargetLacksSomething(t *testing.T) {
 // Two hosts run a gateway of the volume, and are restarted one after the other under its clients. It stays where those are.
 func TestVolumeStaysWithItsHost(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewVolumeSite(t, rand.New(rand.NewPCG(1, 0)))
+	h := e2e.NewVolumeSite(t, e2e.ShortLease, rand.New(rand.NewPCG(1, 0)))
 	socket := filepath.Join(t.TempDir(), "v1")
 	standby := func() *e2e.Process {
 		p := e2e.Start(t, nil, "volume", "serve", "v1", "--api", h.API, "--socket", socket, "--hostname", "other")
@@ -175,7 +175,7 @@ func TestVolumeStaysWithItsHost(t *testing.T) {
 func TestHostsBesideReleased(t *testing.T) {
 	e2e.Long(t)
 	old := e2e.ReleasedProgram(t, e2e.BeforeClones)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "32MiB", "--capacity", "64MiB", "--store", t.TempDir(), "--api", c.API)
 	serveOld := func(flags ...string) *e2e.Gateway {
 		socket := filepath.Join(t.TempDir(), "v1")

@@ -16,7 +16,7 @@ import (
 // The calls of a program end by themselves when the daemons with all copies and most replicas are lost.
 func TestLibraryWithoutDaemons(t *testing.T) {
 	e2e.Long(t)
-	h, ctx := e2e.NewIdleSite(t), t.Context()
+	h, ctx := e2e.NewIdleSite(t, e2e.ShortLease), t.Context()
 	c, err := sdk.Connect(sdk.Config{API: h.API, Via: "tcp", NoEnvironment: true})
 	h.OK(err)
 	defer c.Close()

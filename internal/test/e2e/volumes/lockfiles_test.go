@@ -13,7 +13,7 @@ import (
 
 func TestNoLockFileIsLeft(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	name := "lock-" + filepath.Base(filepath.Dir(c.Data))[len(t.Name()):] // the usual folder is the whole machine's
 	socket := gatewaysocket.Default(name)
 	t.Cleanup(func() { _ = os.Remove(socket + ".lock"); _ = os.Remove(socket) })
@@ -55,7 +55,7 @@ func TestNoLockFileIsLeft(t *testing.T) {
 // The lock file of a crashed gateway says that it has left no guest. A volume that is renamed can still be deleted, and the file goes then.
 func TestRenameKeepsTheLockFileOfACrash(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	name := "lock-" + filepath.Base(filepath.Dir(c.Data))[len(t.Name()):] // the usual folder is the whole machine's
 	socket := gatewaysocket.Default(name)
 	t.Cleanup(func() { _ = os.Remove(socket + ".lock"); _ = os.Remove(socket) })

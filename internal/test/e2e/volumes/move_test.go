@@ -11,7 +11,7 @@ import (
 // A volume moves from the daemons' disks to a folder and back, and to the folder again, while clients use it and its gateway is killed.
 func TestVolumeMove(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewCopiesSite(t, 3, 2)
+	h := e2e.NewCopiesSite(t, e2e.ShortLease, 3, 2)
 	h.PutObjects()
 	folder := t.TempDir()
 	id := h.Show().Volume("v1").VolumeID

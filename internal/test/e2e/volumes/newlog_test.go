@@ -16,7 +16,7 @@ import (
 // All replicas of a volume's log are lost. With a new log, the disk is what the store has of it, and a gateway can serve it again.
 func TestVolumeNewLog(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.ShortLease)
 	store := t.TempDir()
 	e2e.Must(t, "volume", "create", "v1", "--size", "64MiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
 	e2e.Must(t, "volume", "create", "v2", "--size", "1MiB", "--capacity", "64MiB", "--store", store, "--api", c.API) // is recovered by jobs alone

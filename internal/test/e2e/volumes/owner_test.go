@@ -15,7 +15,7 @@ import (
 // creation, or later.
 func TestVolumeOfAnotherHost(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M", "--ttl", "2s")
+	c := e2e.StartDev(t, t.TempDir(), "--tls", "--pool-size", "256M")
 	tls := filepath.Join(c.Data, "tls")
 	e2e.Must(t, "ca", "issue", "client", "old", "--dir", tls, "--out", tls)
 	for _, host := range []string{"vm-h1", "vm-h2"} {

@@ -12,7 +12,7 @@ import (
 // TestGatewayBySettings: a gateway takes its settings from variables, and serves its disk even if the port for metrics is in use.
 func TestGatewayBySettings(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.StartDev(t, t.TempDir(), "--pool-size", "128M", "--ttl", "2s")
+	c := e2e.StartDev(t, t.TempDir(), "--pool-size", "128M")
 	e2e.Must(t, "volume", "create", "v1", "--size", "64M", "--capacity", "64M", "--api", c.API)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

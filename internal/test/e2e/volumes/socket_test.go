@@ -15,7 +15,7 @@ import (
 // The named user can use the disk, and no other one, not even of the gateway's group.
 func TestSocketUser(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "1MiB", "--capacity", "64MiB", "--api", c.API)
 	dir := t.TempDir()
 	socket := filepath.Join(dir, "v1")

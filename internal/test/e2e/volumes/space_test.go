@@ -12,7 +12,7 @@ import (
 func TestVolumeInSmallStore(t *testing.T) {
 	e2e.Long(t)
 	store := disk.Ext4(t, 160<<20)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "512MiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
 	s := c.ServeVolume(t, "v1")
 	for i := range 12 {
@@ -27,7 +27,7 @@ func TestVolumeInSmallStore(t *testing.T) {
 func TestStopWithFullStore(t *testing.T) {
 	e2e.Long(t)
 	store := disk.Ext4(t, 100<<20)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "512MiB", "--capacity", "64MiB", "--store", store, "--api", c.API)
 	s := c.ServeVolume(t, "v1")
 	for i := range 5 {

@@ -163,7 +163,7 @@ func TestVolumeSurvives(t *testing.T) {
 	e2e.Long(t)
 	seed := testseed.New(t)
 	const size = 64 << 20
-	h := e2e.NewVolumeHost(t, fmt.Sprint(size))
+	h := e2e.NewVolumeHost(t, e2e.ShortLease, fmt.Sprint(size))
 	w := newDiskWriter(t, h, size, seed)
 	w.more(20)
 	h.Gateway.Send(t, syscall.SIGTERM)
@@ -192,7 +192,7 @@ func TestVolumeSurvives(t *testing.T) {
 // the next one waits is served once the replicas are there.
 func TestVolumeGatewayKilledWhileItOpens(t *testing.T) {
 	e2e.Long(t)
-	h := e2e.NewVolumeHost(t, "1GiB")
+	h := e2e.NewVolumeHost(t, e2e.ShortLease, "1GiB")
 	h.KillGateway()
 	h.Kill("d1")
 	h.Kill("d2")

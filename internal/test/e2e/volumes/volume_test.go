@@ -31,7 +31,7 @@ func awaitNoCopies(c *e2e.Dev) {
 // A disk from its creation to its removal, with other people's tools, a crash of its gateway, and a second gateway.
 func TestVolume(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	create := []string{"volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--api", c.API}
 	if out := e2e.Must(t, create...); !strings.Contains(out, "idle") || !strings.Contains(out, "cluster") {
 		t.Errorf("create: %s", out)
@@ -91,7 +91,7 @@ func TestVolume(t *testing.T) {
 // A volume with the longest name is served where its unit says.
 func TestVolumeWithLongName(t *testing.T) {
 	e2e.Long(t)
-	c, name := e2e.VolumeCluster(t), strings.Repeat("0", 63)
+	c, name := e2e.VolumeCluster(t, e2e.LongLease), strings.Repeat("0", 63)
 	e2e.Must(t, "volume", "create", name, "--size", "1MiB", "--capacity", "64MiB", "--api", c.API)
 	short, err := os.MkdirTemp("", "") // t.TempDir has the test's name, too
 	if err != nil {
@@ -114,7 +114,7 @@ func TestVolumeWithLongName(t *testing.T) {
 func TestVolumeStoreIsFull(t *testing.T) {
 	e2e.Long(t)
 	store := disk.Ext4(t, 48<<20)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--store", store, "--api", c.API)
 	filler := filepath.Join(store, "filler")
 	if err := os.WriteFile(filler, bytes.Repeat([]byte{1}, 36<<20), 0o600); err != nil {
@@ -148,7 +148,7 @@ func TestVolumeStoreIsFull(t *testing.T) {
 // A gateway that can't begin to serve says so at once, also while the store does not work and the log has writes for it.
 func TestVolumeCannotBeServed(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	store, dir := t.TempDir(), t.TempDir()
 	e2e.Must(t, "volume", "create", "v1", "--size", "1GiB", "--log-capacity", "64MiB", "--store", store, "--api", c.API)
 	if err := os.WriteFile(filepath.Join(store, c.Volume("v1").VolumeID), nil, 0o600); err != nil { // in the place of a folder
@@ -195,7 +195,7 @@ func TestVolumeOnS3(t *testing.T) { // not in parallel: it sets keys in the envi
 		t.Skip("runs a cluster of processes")
 	}
 	s3 := e2e.StartS3(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	if _, errs, status := e2e.Run(t, nil, "volume", "create", "v1", "--size", "1GiB", "--store", "s3://nobucket?endpoint="+s3.Endpoint, "--api", c.API); status != 1 || !strings.Contains(errs, "nobucket") {
 		t.Errorf("no bucket: %d, %s", status, errs)
 	}
@@ -217,7 +217,7 @@ func TestVolumeOnS3(t *testing.T) { // not in parallel: it sets keys in the envi
 
 func TestCheckOfAVolumeThatWasNeverServed(t *testing.T) {
 	e2e.Long(t)
-	c := e2e.VolumeCluster(t)
+	c := e2e.VolumeCluster(t, e2e.LongLease)
 	e2e.Must(t, "volume", "create", "never", "--size", "8MiB", "--capacity", "64MiB", "--api", c.API)
 	if out := e2e.Must(t, "volume", "check", "never", "--api", c.API); !strings.Contains(out, "0 objects") {
 		t.Errorf("it says %s", out)

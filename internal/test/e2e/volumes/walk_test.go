@@ -14,7 +14,7 @@ import (
 // with a copy are killed, and all three still have their data.
 func TestVolumeWalk(t *testing.T) {
 	t.Parallel()
-	h := e2e.NewIdleSite(t)
+	h := e2e.NewIdleSite(t, e2e.ShortLease)
 	sockets, used := t.TempDir(), nbdload.Sectors{First: 0, End: 1 << 20 / nbdload.Sector}
 	serve := func(volume string) *e2e.Process {
 		gateway := e2e.Start(t, nil, "volume", "serve", volume, "--socket", filepath.Join(sockets, volume), "--api", h.API)
