@@ -38,7 +38,7 @@ func (m *Manager) Move(ctx context.Context, name, store string) (_ *StoreResult,
 		return nil, fault.Invalidf("the store to move volume %s to is missing", name)
 	}
 	c := m.begin()
-	v, err := c.Find(ctx, name)
+	v, err := findAfterKilled(ctx, c, name)
 	if err == nil {
 		err = reconcileForMove(ctx, c, &v, store)
 	}

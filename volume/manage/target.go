@@ -92,8 +92,9 @@ func hasOldFormat(v *openapi.Volume) bool {
 // pollTime is the pause between two requests for the record of a volume that an operation waits for.
 const pollTime = 500 * time.Millisecond
 
-// findAfterKilled returns a volume's record for an operation that does not open the volume. It
-// waits for the end of the lease of a command that was killed on this host.
+// findAfterKilled returns a volume's record for an operation that does not begin with an open,
+// which would take the volume over. It waits for the end of the lease of a command that was killed
+// on this host.
 func findAfterKilled(ctx context.Context, c *gateway.Cluster, name string) (openapi.Volume, error) {
 	v, err := c.Find(ctx, name)
 	if err == nil && gateway.WasKilledHere(&v) {

@@ -49,6 +49,7 @@ func TestInterruptedExport(t *testing.T) {
 	}
 	for _, next := range []string{
 		"snapshot rollback stalled@a --yes", "resize stalled 8MiB", "resize stalled 4MiB --shrink --yes", "snapshot create stalled@b", "snapshot rm stalled@b", "export stalled@a",
+		"check stalled", "reconcile stalled",
 		"create v2 --from stalled@a", "rm v2 --yes", "recover stalled --yes", "move stalled --store " + t.TempDir(), "rm stalled --yes --snapshots",
 	} {
 		p, _ := exportTo(m, "export stalled@a")
