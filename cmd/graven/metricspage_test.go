@@ -29,6 +29,7 @@ import (
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/internal/test/golden"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/server"
@@ -92,7 +93,7 @@ func TestMetricsPage(t *testing.T) {
 	_, err = copies.Format(storeDir)
 	check(err)
 	a, err := agent.New(agent.Options{
-		ID: "d1", Dir: t.TempDir(), PoolSize: 16 << 20, StoreDir: storeDir, Endpoints: []string{"http://" + e2e.FreeAddress(t)},
+		ID: "d1", Dir: t.TempDir(), PoolSize: 16 << 20, StoreDir: storeDir, Endpoints: []string{"http://" + testport.Reserve(t)},
 		Registry: ofAgent, CertificateExpires: time.Now, Logger: slog.New(slog.DiscardHandler),
 	})
 	check(err)

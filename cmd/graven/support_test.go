@@ -14,7 +14,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/cmdtest/scene"
 	"github.com/gravenio/graven/identity"
-	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/store"
 )
 
@@ -101,7 +101,7 @@ func TestSupport(t *testing.T) {
 		t.Error(out)
 	}
 
-	s.API = "http://" + e2e.FreeAddress(t)
+	s.API = "http://" + testport.Reserve(t)
 	if out, files := collect(file + ".2"); !strings.Contains(out, "missing: status and lists of the cluster") || files["settings.txt"] == "" {
 		t.Errorf("without an API: %s", out)
 	}

@@ -1,14 +1,15 @@
 package clusters
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 )
 
@@ -72,15 +73,11 @@ func TestGatewayOutlastsItsCertificate(t *testing.T) {
 	}
 	awaitStatus := func(texts ...string) {
 		t.Helper()
-		for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-			out, _, _ := e2e.Run(t, nil, append([]string{"status"}, admin...)...)
-			if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
-				return
-			}
-			if time.Now().After(end) {
-				t.Fatalf("the status lacks %q:\n%s", texts, out)
-			}
-		}
+		var out string
+		await.Until(t, func() string { return fmt.Sprintf("the status lacks %q:\n%s", texts, out) }, func() bool {
+			out, _, _ = e2e.Run(t, nil, append([]string{"status"}, admin...)...)
+			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) })
+		})
 	}
 	e2e.Must(t, append([]string{"volume", "create", "v1", "--size", "64M", "--capacity", "64M"}, admin...)...)
 	issue()

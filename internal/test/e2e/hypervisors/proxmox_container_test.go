@@ -17,6 +17,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -317,7 +318,7 @@ func TestProxmoxContainerMigration(t *testing.T) {
 
 	t.Log("the container restarts without the control plane")
 	root.unmount()
-	a.useAPI("http://" + e2e.FreeAddress(t))
+	a.useAPI("http://" + testport.Reserve(t))
 	a.warns("without the control plane", "activate_volumes", []string{volid})
 	a.returns(root.device, "map_volume", volid)
 }

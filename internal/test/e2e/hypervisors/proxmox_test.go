@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/testport"
 )
 
 // A VM becomes a template, which is cloned in each way, and all are destroyed.
@@ -177,7 +178,7 @@ func TestProxmoxMigration(t *testing.T) {
 	target = c.migrate(100, vm)
 	target.io("read -P 3 2M 1M")
 	vm.quit()
-	b.useAPI("http://" + e2e.FreeAddress(t))
+	b.useAPI("http://" + testport.Reserve(t))
 	b.warns("is released later", "deactivate_volumes", []string{volid})
 	b.useAPI(p.API)
 	b.poll()
@@ -210,7 +211,7 @@ func TestProxmoxMigration(t *testing.T) {
 	recovered.io("read -P 5 0 1M")
 	recovered.quit()
 
-	a.useAPI("http://" + e2e.FreeAddress(t))
+	a.useAPI("http://" + testport.Reserve(t))
 	a.warns("without the control plane", "activate_volumes", []string{volid})
 	a.refuses("GRAVEN_API in /etc/graven/volume.env", "status", "gv", p.storages["gv"])
 	a.useAPI(p.API)

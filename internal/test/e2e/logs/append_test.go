@@ -18,6 +18,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/pmemlog/format"
 	"github.com/gravenio/graven/replog"
@@ -229,7 +230,7 @@ func TestAppendGoesOnWithoutAPI(t *testing.T) {
 	srv := e2e.Start(t, nil, "server", "--listen", "127.0.0.1:0", "--etcd-endpoints", etcd)
 	api := "http://" + srv.Await(t, `serving the API" address=(\S+)`)[1]
 	d3 := []string{
-		"agent", "--id", "d3", "--dir", filepath.Join(t.TempDir(), "d3"), "--listen", e2e.FreeAddress(t),
+		"agent", "--id", "d3", "--dir", filepath.Join(t.TempDir(), "d3"), "--listen", testport.Reserve(t),
 		"--api", api, "--label", "host=d3", "--pool-size", e2e.SmallPool,
 	}
 	third := e2e.Start(t, nil, d3...)
