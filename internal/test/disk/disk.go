@@ -142,12 +142,18 @@ func Tool(t testing.TB, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
 	if err != nil {
-		if os.Getenv("GRAVEN_REQUIRE") == "all" {
-			t.Fatalf("%s is not on the PATH, but GRAVEN_REQUIRE=all requires every test to run", name)
-		}
-		t.Skipf("%s is not on the PATH", name)
+		Lacks(t, "%s is not on the PATH", name)
 	}
 	return path
+}
+
+// Lacks skips a test that needs something of the machine, and fails it under GRAVEN_REQUIRE=all.
+func Lacks(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("GRAVEN_REQUIRE") == "all" {
+		t.Fatalf(format+", but GRAVEN_REQUIRE=all requires every test to run", args...)
+	}
+	t.Skipf(format, args...)
 }
 
 // run runs a tool and fails the test if the tool fails.

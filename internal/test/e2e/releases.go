@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/release"
+	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/fleet"
 )
 
@@ -59,10 +60,7 @@ func ReleasedProgram(t *testing.T, version string) string {
 	}
 	commit := all[i].Commit
 	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		if os.Getenv("GRAVEN_REQUIRE") == "all" {
-			t.Fatalf("this clone lacks commit %s, but GRAVEN_REQUIRE=all requires every test to run", commit)
-		}
-		t.Skipf("this clone lacks commit %s", commit)
+		disk.Lacks(t, "this clone lacks commit %s", commit)
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -441,7 +441,7 @@ func TestProxmoxDetachDuringShutdown(t *testing.T) {
 	}
 	inside := []string{"--map-root-user", "--mount", "sh", "-ec"}
 	if out, err := exec.CommandContext(t.Context(), "unshare", append(inside, "mount -t tmpfs test /run")...).CombinedOutput(); err != nil {
-		t.Skipf("no namespace: %v: %s", err, out)
+		disk.Lacks(t, "no namespace: %v: %s", err, out)
 	}
 	stops := e2e.Output(t, "unshare", append(inside, `mount -t tmpfs test /run
 		mkdir -p /run/systemd/system /run/graven/disks/proxmox-test

@@ -38,7 +38,7 @@ func newProxmoxWithDevices(t *testing.T) *proxmox {
 	}
 	for _, path := range []string{"/dev/fuse", "/dev/loop-control"} {
 		if err := unix.Access(path, unix.W_OK); err != nil {
-			t.Skipf("%s: %v", path, err)
+			disk.Lacks(t, "%s: %v", path, err)
 		}
 	}
 	return p
