@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -43,12 +44,15 @@ func TestVolumeTutorial(t *testing.T) {
 	for _, tool := range []string{"nbdcopy", "mkfs.ext4", "debugfs"} {
 		disk.Tool(t, tool)
 	}
-	runTutorial(t, e2e.Path("docs/start/volumes.md"), "\nthe restored disk is identical\n")
+	out := runTutorial(t, e2e.Path("docs/start/volumes.md"), "\nthe restored disk is identical\n")
+	if !regexp.MustCompile(`(?m)^[\d.]+M\s+monday.diff\n[\d.]+K\s+tuesday.diff$`).MatchString(out) {
+		t.Errorf("the full backup has not megabytes, or the incremental backup not kilobytes:\n%s", out)
+	}
 }
 
 // runTutorial pastes all commands of a page into one shell. They must succeed, print
 // result, and leave their folder empty.
-func runTutorial(t *testing.T, page, result string) {
+func runTutorial(t *testing.T, page, result string) (output string) {
 	t.Helper()
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -76,6 +80,7 @@ func runTutorial(t *testing.T, page, result string) {
 	if err != nil || len(left) > 0 {
 		t.Errorf("the tutorial leaves %v behind (%v)", left, err)
 	}
+	return out
 }
 
 func quoted(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
