@@ -111,10 +111,9 @@
 // a newer program can prepare a downgrade by writing both header slots in a version that
 // this one reads.
 //
-// A later version takes two releases. The first reads it, and still writes the version
-// before. When all programs that read a pool or a log can read the new version, the second
-// release writes it. For records these programs are the log's writer and all its replicas:
-// a protocol version of rdmaio says which records a session may carry.
+// A program writes a later version only for data that needs it, and only when all programs
+// that read that pool or log can read the version. For records these programs are the log's
+// writer and all its replicas: a protocol version of rdmaio says which records a session may carry.
 //
 // # What a scan proves
 //
