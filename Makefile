@@ -169,7 +169,7 @@ stress: ## repeat the tests changed SINCE a commit, or those in RUN and PKG, wit
 
 .PHONY: test-all
 test-all: ## the checks and all tests, unless the same inputs have passed on this machine; as root on Debian
-	@tools/stages prereqs tools $(CHECKS) unit long $(addsuffix -unless-passed,installations vmtest guesttest disktest realtest)
+	@tools/stages prereqs tools $(CHECKS) unit long installations-unless-passed guesttest-unless-passed machines
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
@@ -342,6 +342,10 @@ realtest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## the deb under 
 .PHONY: realtest-unless-passed
 realtest-unless-passed: $(PASSED)
 	@$(call unless-passed,realtest)
+
+.PHONY: machines
+machines: prereqs build $(LINUX) # two at a time, since each keeps little more than one core busy
+	@$(MAKE) --no-print-directory -j2 --keep-going --output-sync=recurse $(addsuffix -unless-passed,realtest disktest vmtest)
 
 .PHONY: kubelettest
 kubelettest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## pods on volumes under kubelet and containerd, in a virtual machine
