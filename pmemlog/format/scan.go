@@ -254,6 +254,11 @@ func (s *scanner) lookBeyond() error {
 // lookThrough searches a chunk and returns how many bytes it has finished: usually all. If
 // a record crosses the chunk's end, it must be read again, which may overwrite the chunk.
 // Then lookThrough ends after that record's header.
+//
+// The race detector would check each probe of each empty ring, which takes a third of the time
+// of tests that open volumes. It still checks the records that the search finds.
+//
+//go:norace
 func (s *scanner) lookThrough(lsn uint64, chunk []byte) uint64 {
 	le := binary.LittleEndian
 	for i := 0; i+HeaderSize <= len(chunk); {
