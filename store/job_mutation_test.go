@@ -40,7 +40,7 @@ func jobMutations() []mutate.Mutation {
 // TestMutationOfJobs expects the scenarios to notice when one of the rules is removed.
 func TestMutationOfJobs(t *testing.T) {
 	const tests = "^Test(Jobs|GuestWaitsForARollback|ExclusiveJobs|CancelJob|NoJobSurvives|ReleaseOrigins|Flatten)"
-	mutate.Scenarios{Args: []string{"-test.run", tests}, TimeOut: "not within 30 s"}.Notice(t, "..", jobMutations())
+	mutate.Scenarios{Args: []string{"-test.run", tests}, TimeOut: "in vain"}.Notice(t, "..", jobMutations())
 }
 
 func TestMutationsFit(t *testing.T) {

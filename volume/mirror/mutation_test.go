@@ -27,7 +27,7 @@ func mutations() []mutate.Mutation {
 
 // TestMutation expects the scenarios to notice when one of the rules is removed.
 func TestMutation(t *testing.T) {
-	scenarios := mutate.Scenarios{Args: []string{"-test.run", "^Test(CopyIs|NamedCopy|EtcdRestored|Lacking|FencedGateway)"}, TimeOut: "not within a minute"}
+	scenarios := mutate.Scenarios{Args: []string{"-test.run", "^Test(CopyIs|NamedCopy|EtcdRestored|Lacking|FencedGateway)"}, TimeOut: "in vain"}
 	scenarios.Notice(t, "../..", mutations())
 }
 
