@@ -15,7 +15,7 @@ const (
 
 func childMain(dir string) int {
 	a, err := New(Options{
-		ID: os.Getenv(childID), Dir: dir, PoolSize: poolSize, Endpoints: []string{os.Getenv(childAPI)}, LeaseTTL: shortTTL,
+		ID: os.Getenv(childID), Dir: dir, PoolSize: poolSize, Endpoints: []string{os.Getenv(childAPI)}, LeaseTTL: longTTL,
 		Labels: map[string]string{"host": os.Getenv(childID), "test": os.Getenv(childID)[:len(os.Getenv(childID))-2]},
 	})
 	if err != nil {

@@ -271,6 +271,7 @@ func TestRenewalsGoOnWhileTheMediumHangs(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	o := c.options("d1")
+	o.LeaseTTL = shortTTL // six renewals outlast it
 	var medium *slow
 	o.wrap = func(m pmemlog.Medium) pmemlog.Medium {
 		medium = &slow{Medium: m, hang: make(chan struct{}, 1)}

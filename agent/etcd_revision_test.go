@@ -52,7 +52,7 @@ func TestMarkOutlivesARestart(t *testing.T) {
 		return m.load(o.Dir, a.pool.Identity().Cluster.String()) == nil && m.highest().Revision > 0
 	})
 	first := a.watermarks.highest()
-	if _, err := c.store.RotateKeys(t.Context()); err != nil { // etcd goes on
+	if _, err := c.plane.Store.RotateKeys(t.Context()); err != nil { // etcd goes on
 		t.Fatal(err)
 	}
 	await.Until(t, "a heartbeat shows a higher one", func() bool {

@@ -71,7 +71,7 @@ func (f *fleet) client(log *openapi.Log, o replog.Options) *replog.Writer {
 	if o.Dial == nil {
 		o.Dial = replog.DialTCP(f.dials)
 	}
-	w, err := replog.Open(ctx, control.New(f.api, "client", shortTTL).Proving(proof), replog.OpenRequest{Log: log.LogID}, o)
+	w, err := replog.Open(ctx, control.New(f.api, "client", longTTL).Proving(proof), replog.OpenRequest{Log: log.LogID}, o)
 	if err != nil {
 		f.t.Fatal(err)
 	}

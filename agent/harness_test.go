@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -13,6 +14,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -33,7 +35,8 @@ const (
 	patience = 30 * time.Second // for what must happen; nothing is asserted about how long it takes
 	poolSize = 8 << 20
 	ringSize = 1 << 20
-	shortTTL = 2 * time.Second
+	shortTTL = 2 * time.Second // for tests of expiry
+	longTTL  = time.Minute     // for all others; see eager
 )
 
 func TestMain(m *testing.M) {
@@ -68,7 +71,7 @@ func closeSharedPlane() {
 }
 
 func planeOptions() controlplane.Options {
-	return controlplane.Options{Store: store.Options{ReportEvery: time.Millisecond}}
+	return controlplane.Options{Store: store.Options{ReportEvery: time.Millisecond, WriterTTL: longTTL}}
 }
 
 // cluster is what one test sees of the control plane: its own gate in front of
@@ -78,7 +81,7 @@ type cluster struct {
 
 	url   string
 	api   *openapi.ClientWithResponses
-	store *store.Store
+	plane *controlplane.Plane
 	t     *testing.T
 	gate  *gate
 	name  string
@@ -110,11 +113,31 @@ func newOwnCluster(t *testing.T) *cluster {
 
 func clusterOn(t *testing.T, p *controlplane.Plane) *cluster {
 	t.Helper()
-	api, err := openapi.NewClientWithResponses(p.URL, openapi.WithHTTPClient(&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}))
+	api, err := openapi.NewClientWithResponses(p.URL, openapi.WithHTTPClient(&http.Client{Transport: eager{&http.Transport{DisableKeepAlives: true}}}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &cluster{url: p.URL, api: api, store: p.Store, t: t, gate: newGate(t, p.URL), name: fmt.Sprintf("t%d", testNumber.Add(1))}
+	return &cluster{url: p.URL, api: api, plane: p, t: t, gate: newGate(t, p.URL), name: fmt.Sprintf("t%d", testNumber.Add(1))}
+}
+
+// eager has leases of longTTL renewed as often as leases of shortTTL, since tasks arrive with the
+// answers to renewals. So no test waits long for a task, and no busy machine ends a lease.
+type eager struct{ http.RoundTripper }
+
+func (e eager) RoundTrip(r *http.Request) (*http.Response, error) {
+	rsp, err := e.RoundTripper.RoundTrip(r)
+	if err != nil || r.Method == http.MethodGet {
+		return rsp, err
+	}
+	body, err := io.ReadAll(rsp.Body)
+	if err = errors.Join(err, rsp.Body.Close()); err != nil {
+		return nil, err
+	}
+	every := func(ttl time.Duration) string { return fmt.Sprintf(`"renew_every_seconds":%g`, (ttl / 3).Seconds()) }
+	body = regexp.MustCompile(every(longTTL)+`\b`).ReplaceAll(body, []byte(every(shortTTL)))
+	rsp.Body, rsp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	rsp.Header.Del("Content-Length")
+	return rsp, nil
 }
 
 // gate is a proxy in front of the API that can be shut, and that looks at
@@ -138,7 +161,7 @@ func newGate(t *testing.T, to string) *gate {
 	g := &gate{}
 	transport := &http.Transport{}
 	proxy := httputil.NewSingleHostReverseProxy(target)
-	proxy.Transport = transport
+	proxy.Transport = eager{transport}
 	proxy.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if g.shut.Load() {
@@ -193,7 +216,7 @@ func (g *gate) onlyWithout(suffix string) {
 // options are those of a small agent of this test.
 func (c *cluster) options(id string) Options {
 	return Options{
-		ID: c.name + id, Dir: c.t.TempDir(), PoolSize: poolSize, Endpoints: []string{c.gate.url}, LeaseTTL: shortTTL,
+		ID: c.name + id, Dir: c.t.TempDir(), PoolSize: poolSize, Endpoints: []string{c.gate.url}, LeaseTTL: longTTL,
 		Labels: map[string]string{"host": c.name + id, "test": c.name}, Version: "test", Logger: testLogger(c.t),
 	}
 }

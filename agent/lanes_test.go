@@ -98,7 +98,7 @@ func TestDisksAreWrittenByTCP(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_, err := replog.Open(t.Context(), control.New(f.api, "client", shortTTL), replog.OpenRequest{Log: log.LogID}, by(cards, verbs.Verbs))
+	_, err := replog.Open(t.Context(), control.New(f.api, "client", longTTL), replog.OpenRequest{Log: log.LogID}, by(cards, verbs.Verbs))
 	if !errors.Is(err, rdmaio.ErrLane) || !strings.Contains(err.Error(), "medium file") {
 		t.Errorf("by RDMA alone: %v", err)
 	}

@@ -24,7 +24,9 @@ import (
 func TestLeaseExpiresAndComesBack(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	a := start(t, c.options("d1"))
+	o := c.options("d1")
+	o.LeaseTTL = shortTTL
+	a := start(t, o)
 	before := c.untilState(a.ID(), openapi.DaemonUp)
 	log := c.createLog("l", 1)
 	w := write(t, a.Addr(), hello(t, c.open(log), 0), nil)
@@ -191,6 +193,7 @@ func TestDeletedDaemonStops(t *testing.T) {
 	a := start(t, c.options("d1"))
 	c.untilState(a.ID(), openapi.DaemonUp)
 	c.gate.shut.Store(true)
+	c.plane.Expire(t, a.ID())
 	c.untilState(a.ID(), openapi.DaemonDown)
 	await.Until(t, "the daemon can be deleted", func() bool {
 		r, err := c.api.DeleteDaemonWithResponse(t.Context(), a.ID(), &openapi.DeleteDaemonParams{})
@@ -216,7 +219,7 @@ func TestOtherClusterIsRefused(t *testing.T) {
 
 	other := newOwnCluster(t)
 	o.Endpoints = []string{other.url}
-	if err := start(t, o).wait(); !errors.Is(err, ErrOtherCluster) || !strings.Contains(err.Error(), c.store.ClusterID()) {
+	if err := start(t, o).wait(); !errors.Is(err, ErrOtherCluster) || !strings.Contains(err.Error(), c.plane.Store.ClusterID()) {
 		t.Errorf("ended with %v, want ErrOtherCluster with both IDs", err)
 	}
 	r, err := other.api.GetDaemonWithResponse(context.Background(), o.ID)
@@ -301,6 +304,7 @@ func TestACopiedPoolIsRefused(t *testing.T) {
 	a.confirmed()
 	a.end()
 	copied := o
+	copied.LeaseTTL = shortTTL // it waits that long for the lease of an earlier start
 	copied.Dir = filepath.Join(t.TempDir(), "copy")
 	if err := os.CopyFS(copied.Dir, os.DirFS(o.Dir)); err != nil {
 		t.Fatal(err)
@@ -401,6 +405,7 @@ func TestFailureDomainSurvivesAnUpgrade(t *testing.T) {
 			t.Errorf("after the upgrade it has the labels %v", got)
 		}
 		c.gate.shut.Store(true)
+		c.plane.Expire(t, a.ID())
 		c.untilState(a.ID(), openapi.DaemonDown)
 		c.gate.shut.Store(false) // it registers again
 	}

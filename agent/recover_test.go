@@ -179,10 +179,7 @@ func TestRecoveriesOneAtATime(t *testing.T) {
 	})
 	dead := newGate(t, f.url)
 	dead.shut.Store(true)
-	spare := f.spare(func(o *Options) {
-		o.Endpoints = []string{dead.url, f.gate.url}
-		o.LeaseTTL = 15 * time.Second // it must outlast the time without heartbeats
-	})
+	spare := f.spare(func(o *Options) { o.Endpoints = []string{dead.url, f.gate.url} })
 	f.gate.onlyWithout("/heartbeat") // so that all are asked for at once
 	var learners []openapi.Replica
 	for _, log := range logs {

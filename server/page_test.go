@@ -24,13 +24,14 @@ func TestPage(t *testing.T) {
 
 	c.three()
 	c.createLog("l1")
-	c.register(daemonSpec{id: "d4", n: 4, ttl: 2, labels: map[string]string{"host": "d4"}})
+	c.register(daemonSpec{id: "d4", n: 4, labels: map[string]string{"host": "d4"}})
 	c.register(daemonSpec{id: "v1", n: 5, media: openapi.MediaVolatile})
 	o := c.open("l1", `{"writer":{"name":"<b>bold</b>","host":"h1","pid":4711}}`)
 	c.makePresent(o)
 	browser.Look(ctx, t, "cluster",
 		browser.Shows(`[data-daemon=d4]`, "up"), browser.Shows(`[data-log=l1]`, "present"), browser.Shows(`[data-log=l1]`, "<b>bold</b> on h1, pid 4711"),
 		browser.Shows(`#alarm-list`, "volatile pools lose all data"), browser.Shows(`[data-daemon=v1]`, "volatile"))
+	c.plane.Expire(t, "d4")
 	browser.Look(ctx, t, "down", browser.Shows(`[data-daemon=d4]`, "went down"), browser.Shows(`#alarm-list`, "1 of 5 hosts is down since"))
 
 	if a := c.do(http.MethodDelete, "/v1/daemons/d4", ""); a.status != http.StatusNoContent {

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/server"
@@ -71,6 +73,18 @@ func (p *Plane) RestartServer(tb testing.TB) {
 		tb.Fatal(err)
 	}
 	if err := p.serve(); err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// Expire ends a daemon's lease, as its time would.
+func (p *Plane) Expire(tb testing.TB, daemonID string) {
+	tb.Helper()
+	live, err := p.Etcd.Client.Get(tb.Context(), "/graven/live/"+daemonID)
+	if err != nil || len(live.Kvs) != 1 {
+		tb.Fatalf("daemon %s has no lease: %v", daemonID, err)
+	}
+	if _, err := p.Etcd.Client.Revoke(tb.Context(), clientv3.LeaseID(live.Kvs[0].Lease)); err != nil {
 		tb.Fatal(err)
 	}
 }
