@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -83,17 +82,24 @@ func TestPublicationWaitsForAgentsThatHaveJustStarted(t *testing.T) {
 	t.Parallel()
 	_, s := jobPair(t)
 	v, published := makeVolume(t, s), make(chan error, 1)
-	wait, stop := context.WithCancel(t.Context())
-	defer stop()
-	go func() {
-		_, err := s.Publish(t.Context(), v.VolumeID, nil, wait.Done())
+	publish := func(wait <-chan struct{}) {
+		_, err := s.Publish(t.Context(), v.VolumeID, nil, wait)
 		published <- err
-	}()
+	}
+	giveUp := make(chan struct{})
+	go publish(giveUp)
 	select {
 	case err := <-published:
 		t.Fatalf("before the first proxy: %v", err)
-	case <-time.After(3 * tendPublicationsEvery):
+	case giveUp <- struct{}{}: // only a call that waits receives it
 	}
+	if err := <-published; err == nil {
+		t.Fatal("the volume is published without a proxy")
+	}
+
+	wait, stop := context.WithCancel(t.Context())
+	defer stop()
+	go publish(wait.Done())
 	offerProxy(t, s, v)
 	await.Until(t, "the volume is published", func() bool { return s.view.route(v.VolumeID).EntryID != "" })
 	stop()
