@@ -206,10 +206,11 @@ func TestLackingEverywhere(t *testing.T) {
 	c.mu.Lock()
 	c.hosts[0].draining = true
 	c.mu.Unlock()
-	c.until("the drained copy is replaced", c.isComplete("d2", "d3"))
+	c.until("the new copy is complete", func() bool { names, _ := c.complete(); return slices.Contains(names, "d3") })
 	if lost.Load() != n.String() {
 		t.Fatalf("the alarm names %v, want %v", lost.Load(), n)
 	}
+	c.until("the drained copy is replaced", c.isComplete("d2", "d3"))
 	_, b := c.object(1, 3)
 	c.hosts[1].stop()
 	if err := os.WriteFile(c.file(c.hosts[1], n), b, 0o600); err != nil {
