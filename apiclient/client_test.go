@@ -17,6 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testport"
 	"github.com/gravenio/graven/openapi"
 )
@@ -268,9 +269,7 @@ func TestDeadlineIsShared(t *testing.T) {
 		_, text := ask(c, ctx, http.MethodGet, "")
 		done <- text
 	}()
-	for len(s.take()) == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "the request arrives", func() bool { return len(s.take()) > 0 })
 	cancel()
 	if text := <-done; !strings.Contains(text, context.Canceled.Error()) {
 		t.Errorf("cancelled: %s", text)

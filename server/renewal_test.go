@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
@@ -31,15 +32,6 @@ func (p *passport) renew(f identity.Files, with identity.PEM) {
 	p.t.Helper()
 	p.write(f.Cert, with.Cert)
 	p.write(f.Key, with.Key)
-}
-
-func (c *cluster) until(what string, ok func() bool) {
-	c.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			c.t.Fatalf("waited in vain: %s", what)
-		}
-	}
 }
 
 // certificateIncident returns the text of the incident about certificates, or "".
@@ -67,7 +59,7 @@ func TestRefusedCertificateEndsItsConnection(t *testing.T) {
 		get[openapi.Status](alice, "/v1/status")
 		p.renew(files, p.issue(p.ca, "alice", 0, identity.RoleViewer))
 		p.write(p.caFile, p.root.Cert)
-		c.until("the client has sent its new certificate", func() bool {
+		await.Until(t, "the client has sent its new certificate", func() bool {
 			a, err := alice.try(http.MethodGet, "/v1/status", "")
 			return err == nil && a.status == http.StatusOK
 		})
@@ -82,7 +74,7 @@ func TestClientCertificateThatExpiresIsNamed(t *testing.T) {
 	gateway, admin := c.keeping(p.open(files), false), c.as(p, "root", identity.RoleAdmin)
 	await := func(what string, ok func(incident string) bool) {
 		t.Helper()
-		c.until(what, func() bool { gateway.do(http.MethodGet, "/v1/logs", ""); return ok(admin.certificateIncident()) })
+		await.Until(t, what, func() bool { gateway.do(http.MethodGet, "/v1/logs", ""); return ok(admin.certificateIncident()) })
 	}
 	await("the incident names it", func(text string) bool {
 		return strings.Contains(text, "vm-h1") && strings.Contains(text, "has expired")
@@ -108,7 +100,7 @@ func TestServersShareExpiringCertificates(t *testing.T) {
 
 	c.beside(controlplane.Options{Store: store.Options{ServerName: "api2"}, Server: server.Options{EtcdTLS: expiring, EtcdEndpoints: []string{member.URL}}})
 	admin := c.as(p, "root", identity.RoleAdmin)
-	c.until("the incident names both", func() bool {
+	await.Until(t, "the incident names both", func() bool {
 		text := admin.certificateIncident()
 		return strings.Contains(text, "API server api2 for etcd") && strings.Contains(text, "etcd member "+member.Listener.Addr().String())
 	})

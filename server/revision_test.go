@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/store"
 )
@@ -41,14 +41,11 @@ func TestRevisionsOfBeforeARestoreMatchNothing(t *testing.T) {
 	if _, err := c.plane.Etcd.Client.Put(t.Context(), cluster, string(next)); err != nil {
 		t.Fatal(err)
 	}
-	now := before
-	for now.header.Get("ETag") == tag || now.status != http.StatusOK {
-		if t.Context().Err() != nil {
-			t.Fatal("the ETag is the same as before the restore")
-		}
-		time.Sleep(5 * time.Millisecond)
+	var now answer
+	await.Until(t, "the ETag differs from that before the restore", func() bool {
 		now = c.do(http.MethodGet, "/v1/logs/l1", "")
-	}
+		return now.header.Get("ETag") != tag && now.status == http.StatusOK
+	})
 	if a := c.do(http.MethodDelete, "/v1/logs/l1", "", "If-Match", tag); a.status != http.StatusPreconditionFailed ||
 		strings.Contains(a.problem(t).Detail, "at revision") { // etcd's, which is in no ETag
 		t.Errorf("the old ETag: %d %s", a.status, a.body)

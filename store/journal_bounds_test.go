@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	caller "github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
@@ -51,9 +52,7 @@ func TestTheJournalIsBounded(t *testing.T) {
 	kept := journalUntil(t, s, JournalFilter{}, func(es []JournalEntry) bool {
 		return len(es) < 12 && es[0].Epoch == 20
 	})
-	for s.JournalStats().Trimmed == 0 { // it is counted after the view has seen it
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "the trim is counted", func() bool { return s.JournalStats().Trimmed > 0 }) // it is counted after the view has seen it
 	if !slices.ContainsFunc(kept, func(e JournalEntry) bool { return e.Kind == JournalDaemonDraining }) {
 		t.Errorf("what a person decided was pushed out: %+v", kept)
 	}

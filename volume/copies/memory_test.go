@@ -6,8 +6,8 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/format"
 )
 
@@ -36,11 +36,7 @@ func TestMemoryOfPuts(t *testing.T) { // not parallel: it measures the heap
 			t.Fatal(err)
 		}
 	}
-	for begun := time.Now(); underWay(d) < maxPuts; time.Sleep(time.Millisecond) {
-		if time.Since(begun) > time.Minute {
-			t.Fatalf("%d objects are being stored", underWay(d))
-		}
-	}
+	await.Until(t, "all objects are being stored", func() bool { return underWay(d) >= maxPuts })
 	more := int64(heap() - before)
 	t.Logf("%d bytes", more)
 	if more > maxPuts<<20 {

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/volume/format"
 )
@@ -23,9 +23,7 @@ func TestPowerCut(t *testing.T) {
 	}
 	half, b := object(t, format.KindSegment, 9, 512)
 	raw(t, c, "PUT", half, fmt.Sprintf("Content-Length: %d", len(b)), b[:len(b)/2])
-	for underWay(d.Disk) == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "the object is being stored", func() bool { return underWay(d.Disk) > 0 })
 	disk.ShutDown(t, d.dir)
 
 	after := opened(t, disk.Ext4AfterPowerCut(t, d.medium), Options{})

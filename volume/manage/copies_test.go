@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -20,7 +21,7 @@ import (
 // awaitCopies returns when a volume wants n copies, and has n complete copies.
 func (c *restorable) awaitCopies(name string, n int) (v *openapi.Volume) {
 	c.t.Helper()
-	c.until(func() error {
+	await.NoError(c.t, func() error {
 		v = get(apicall.Checked(c.api.GetVolumeWithResponse(c.t.Context(), name)))(c.t).JSON200
 		if int(v.WantedCopies) != n || len(v.Copies) != n || slices.ContainsFunc(v.Copies, func(c openapi.VolumeCopy) bool { return !c.Complete || c.Bytes == 0 }) {
 			return fmt.Errorf("%d copies are wanted: %+v", v.WantedCopies, v.Copies)

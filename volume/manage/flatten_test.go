@@ -7,11 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/description"
-	"github.com/gravenio/graven/internal/wait"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -115,16 +114,13 @@ func TestFlattenServed(t *testing.T) {
 // wantClosed waits until this process has no object of a volume open, which would keep its space.
 func wantClosed(t *testing.T, volumeID string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience/4)
-	defer cancel()
-	for isOpen := func(link string) bool {
+	isOpen := func(link string) bool {
 		file, _ := os.Readlink(link) // it may have been closed
 		return strings.Contains(file, "/"+volumeID+"/")
-	}; slices.ContainsFunc(get(filepath.Glob("/proc/self/fd/*"))(t), isOpen); {
-		if wait.Sleep(ctx, 100*time.Millisecond) != nil {
-			t.Fatal("an object of the deleted volume stays open")
-		}
 	}
+	await.Within(t, patience/4, "no object of the deleted volume is open", func() bool {
+		return !slices.ContainsFunc(get(filepath.Glob("/proc/self/fd/*"))(t), isOpen)
+	})
 }
 
 func wantNoOrigins(t *testing.T, store string, d *disk, origins []string) {

@@ -15,13 +15,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -148,9 +148,11 @@ func TestGroupJobKeepsNoSnapshotOfAnEarlierOwner(t *testing.T) {
 				get(v.WriteAt(filled(2, manage.BlockSize), 0))(t)
 			}
 			must(t, open[1].Close())
-			for late := name != "late"; !late; {
-				claimAndReturn(t, job.JobID, func(c *openapi.JobClaim) { late = *c.SecondsLeft == 0 })
-				must(t, wait.Sleep(t.Context(), 250*time.Millisecond))
+			if name == "late" {
+				await.Until(t, "the job has no time left", func() (late bool) {
+					claimAndReturn(t, job.JobID, func(c *openapi.JobClaim) { late = *c.SecondsLeft == 0 })
+					return late
+				})
 			}
 
 			_, err := runToEnd(t, idle.Manager, job.JobID)

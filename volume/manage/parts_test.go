@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
@@ -55,7 +56,7 @@ func (c *restorable) largeDisk() *disk {
 // awaitParts returns a volume's parts when each has two complete copies, which their agents have reported.
 func (c *restorable) awaitParts(name string) (parts []openapi.VolumePart) {
 	c.t.Helper()
-	c.until(func() error {
+	await.NoError(c.t, func() error {
 		parts = get(apicall.Checked(c.api.GetVolumeWithResponse(c.t.Context(), name)))(c.t).JSON200.Parts
 		if len(parts) < 3 || slices.ContainsFunc(parts, func(p openapi.VolumePart) bool {
 			return len(p.Copies) != 2 || slices.ContainsFunc(p.Copies, func(c openapi.VolumeCopy) bool { return !c.Complete || c.Damaged > 0 })
@@ -95,7 +96,7 @@ func TestAgentsRepairAPartOfAnIdleVolume(t *testing.T) {
 	if found, _ := d.Check(t.Context(), d.name); len(found.DamagedCopies) != 1 {
 		t.Errorf("the check finds %+v", found)
 	}
-	c.until(func() error { return errorOf(os.Stat(file)) })
+	await.NoError(c.t, func() error { return errorOf(os.Stat(file)) })
 	c.awaitParts(d.name)
 }
 
@@ -124,7 +125,7 @@ func TestCloneFindsThePartsOfADeletedOriginAfterARestore(t *testing.T) {
 
 	c.Restore(t, backup)
 	c.awaitUnknown(id)
-	c.until(func() error {
+	await.NoError(c.t, func() error {
 		removal := remove()
 		if err := c.adopt(id, clone.name); err != nil {
 			return errors.Join(removal, err)

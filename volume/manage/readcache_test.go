@@ -3,8 +3,8 @@ package manage_test
 import (
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	filesystem "github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/miniotest"
 	"github.com/gravenio/graven/replog"
@@ -51,11 +51,7 @@ func TestReadCacheForS3(t *testing.T) {
 	} else if s.Missed < 1<<20 {
 		t.Errorf("the first gateway: %+v", s)
 	}
-	for begun := time.Now(); d.readCached(dir).Hit < 1<<20; { // a busy machine delays the cache
-		if time.Since(begun) > patience {
-			t.Fatal("later gateways don't read from the cache")
-		}
-	}
+	await.Until(t, "later gateways read from the cache", func() bool { return d.readCached(dir).Hit >= 1<<20 }) // a busy machine delays the cache
 }
 
 func TestReadCacheOptions(t *testing.T) {

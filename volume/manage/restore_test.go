@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/testcluster"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
@@ -75,17 +75,6 @@ func (c *restorable) clone(from manage.SnapshotName) *disk {
 	return d
 }
 
-// until repeats f until it succeeds.
-func (c *restorable) until(f func() error) {
-	c.t.Helper()
-	for begun := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		if err := f(); err == nil || time.Since(begun) > patience {
-			must(c.t, err)
-			return
-		}
-	}
-}
-
 // alarms returns the kinds of the alarms about a volume, or about no volume.
 func (c *restorable) alarms(volume string) (kinds []openapi.AlarmKind) {
 	c.t.Helper()
@@ -100,7 +89,7 @@ func (c *restorable) alarms(volume string) (kinds []openapi.AlarmKind) {
 // awaitUnknown returns when the store lists a volume that can be adopted.
 func (c *restorable) awaitUnknown(id string) {
 	c.t.Helper()
-	c.until(func() error {
+	await.NoError(c.t, func() error {
 		all, err := c.m.ListStore(c.t.Context(), c.store)
 		if !slices.ContainsFunc(all, func(v manage.StoredVolume) bool { return v.VolumeID == id && len(v.Daemons) != 1 && v.Problem == "" }) {
 			return errors.Join(err, fmt.Errorf("the store lists %+v", all))
@@ -188,7 +177,7 @@ func TestRestoreAdoptsNoServedVolume(t *testing.T) {
 		}
 		get(v.WriteAt(filled(2, 4096), 0))(t)
 		must(t, v.Close())
-		c.until(func() error { return c.adopt(id, d.name) })
+		await.NoError(c.t, func() error { return c.adopt(id, d.name) })
 		d.want(2, 0, 4096)
 	})
 }

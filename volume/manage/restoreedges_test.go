@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/volume/manage"
 )
 
@@ -76,7 +77,7 @@ func TestRestoreAndDeleteAtOnce(t *testing.T) {
 				get(c.api.RemoveStoredCopyWithResponse(ctx, daemon.DaemonID, one.CopyID))(t)
 			}
 		}
-		c.until(func() error { return errorOf(c.m.Delete(ctx, origin.name, manage.DeleteOptions{Snapshots: true})) })
+		await.NoError(c.t, func() error { return errorOf(c.m.Delete(ctx, origin.name, manage.DeleteOptions{Snapshots: true})) })
 	})
 }
 

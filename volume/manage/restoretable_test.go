@@ -8,6 +8,7 @@ import (
 
 	"github.com/gravenio/graven/apiclient"
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -59,7 +60,7 @@ func (s *subject) cloneAndRemove() error {
 
 // awaitRemovals returns when the agents have removed the replicas of all deleted logs.
 func (c *restorable) awaitRemovals() {
-	c.until(func() error {
+	await.NoError(c.t, func() error {
 		for _, task := range get(apicall.Checked(c.api.ListOperatorsWithResponse(c.t.Context(), nil)))(c.t).JSON200.Items {
 			if string(task.Kind) == string(openapi.OperatorRemoveReplica) {
 				return fmt.Errorf("task %+v is left", task)
@@ -159,10 +160,10 @@ func (s *subject) wantCompared() {
 		}
 	}
 	if s.differs == "" && !s.deletes {
-		s.c.until(s.isListedTruly)
+		await.NoError(s.t, s.isListedTruly)
 		return
 	}
-	s.c.until(func() error {
+	await.NoError(s.t, func() error {
 		v := get(s.Find(s.t.Context(), s.id))(s.t)
 		if alarms := s.c.alarms(v.Name); !slices.Contains(alarms, openapi.AlarmRecordOutdated) || !s.deletes && (len(v.Differences) != 1 || v.Differences[0].Kind != s.differs) {
 			return fmt.Errorf("%s: the alarms are %v, and the differences %v", s.title, alarms, v.Differences)
@@ -180,7 +181,7 @@ func (s *subject) wantRepeatable() {
 	if err := s.do(s); !errors.Is(err, s.again) {
 		s.t.Fatalf("%s: the repetition: %v, want %v", s.title, err, s.again)
 	}
-	s.c.until(s.isListedTruly)
+	await.NoError(s.t, s.isListedTruly)
 	if s.cloneID != "" {
 		(&disk{s.Manager, s.t, s.cloneID}).want(1, 0, 4096)
 	}
@@ -194,7 +195,7 @@ func (s *subject) wantRepeatable() {
 	}
 	s.want(s.holds, 0, 4096)
 	s.wantIntact()
-	s.c.until(func() error {
+	await.NoError(s.t, func() error {
 		if alarms := s.c.alarms(s.name); len(alarms) > 0 {
 			return fmt.Errorf("%s: the alarms %v stay", s.title, alarms)
 		}

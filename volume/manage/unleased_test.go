@@ -2,8 +2,8 @@ package manage_test
 
 import (
 	"testing"
-	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -18,15 +18,11 @@ func TestGatewayWithoutALeaseKeepsItsVolume(t *testing.T) {
 	get(d.CreateSnapshot(ctx, d.at("a")))(t)
 	m, cut := managerBehindAProxy(t)
 	v := (&disk{m, t, d.name}).open(socketIn(t))
-	await := func(state openapi.VolumeState) {
-		for end := time.Now().Add(patience); get(d.Find(ctx, d.name))(t).State != state; time.Sleep(50 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("the volume is not %s", state)
-			}
-		}
+	awaitState := func(state openapi.VolumeState) {
+		await.Until(t, "the volume is "+string(state), func() bool { return get(d.Find(ctx, d.name))(t).State == state })
 	}
 	cut(true)
-	await(openapi.VolumeIdle)
+	awaitState(openapi.VolumeIdle)
 	other := d.on("h2")
 	get(other.RemoveHost(ctx, d.name, "h1", ""))(t)
 	for what, err := range map[string]error{
@@ -43,6 +39,6 @@ func TestGatewayWithoutALeaseKeepsItsVolume(t *testing.T) {
 	}
 	get(v.WriteAt(filled(1, 4096), 0))(t)
 	cut(false)
-	await(openapi.VolumeServed)
+	awaitState(openapi.VolumeServed)
 	get(other.CreateSnapshot(ctx, d.at("b")))(t)
 }

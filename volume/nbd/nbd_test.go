@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -470,9 +472,7 @@ func TestOldWritesEndBeforeNewOnes(t *testing.T) {
 	old := dial(t, path)
 	old.choose()
 	old.request(0, cmdWrite, 1, 0, 3, []byte("old"))
-	for len(held) == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "the write is held", func() bool { return len(held) > 0 })
 	old.request(0, cmdWrite, 2, 0, 3, []byte("old"))
 	_ = old.Close()
 	c := dial(t, path)
@@ -515,9 +515,7 @@ func TestWritesLeftBehindAreSettled(t *testing.T) {
 	old := dial(t, path)
 	old.choose()
 	old.request(0, cmdWrite, 1, 0, 4, []byte("late"))
-	for len(disk.late) == 0 {
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "the write has begun", func() bool { return len(disk.late) > 0 })
 	_ = old.Close()
 	c := dial(t, path)
 	c.choose()
@@ -619,9 +617,7 @@ func TestRequestsThatWaitedInTheSocket(t *testing.T) {
 		killed.request(0, cmdWrite, i, 8, 1, []byte{1})
 	}
 	killed.request(0, cmdWrite, inFlight, 0, 3, []byte("old"))
-	for begun.Load() < inFlight {
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "all writes have begun", func() bool { return begun.Load() >= inFlight })
 	_ = killed.Close()
 	other.request(0, cmdWrite, 1, 0, 3, []byte("new"))
 	other.wantReply(1, OK)
@@ -685,9 +681,7 @@ func TestWritesThatWaitForSpace(t *testing.T) {
 	linux.choose()
 	other.choose()
 	linux.request(0, cmdWrite, 1, 0, MaxPayload, make([]byte, MaxPayload))
-	for disk.asked.Load() < 2 {
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "the disk is asked twice", func() bool { return disk.asked.Load() >= 2 })
 	var second bytes.Buffer
 	for _, part := range []any{uint32(magicRequest), uint16(0), uint16(cmdWrite), uint64(2), uint64(0), uint32(MaxPayload), make([]byte, MaxPayload)} {
 		_ = binary.Write(&second, binary.BigEndian, part)

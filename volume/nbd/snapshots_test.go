@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/gravenio/graven/internal/test/await"
 )
 
 // past is a snapshot. Compared with sunday, every other 2 KiB have changed; with any other snapshot, all.
@@ -80,9 +82,7 @@ func (s *snapshots) Open(ctx context.Context, name string) (Snapshot, error) {
 
 func (s *snapshots) wantClosed(t *testing.T, opened int64) {
 	t.Helper()
-	for s.opened.Load() < opened || s.open.Load() > 0 {
-		time.Sleep(time.Millisecond)
-	}
+	await.Until(t, "all snapshots are closed", func() bool { return s.opened.Load() >= opened && s.open.Load() <= 0 })
 	if n := s.opened.Load(); n != opened {
 		t.Errorf("%d snapshots were opened, want %d", n, opened)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/rdmaio/tcp"
 	"github.com/gravenio/graven/volume/hostlist"
 	"github.com/gravenio/graven/volume/internal/fastread"
@@ -373,11 +374,7 @@ func (w *world) start(name string, edit ...func(*Options)) *host {
 // until waits for a state of the gateway, of which the world gets no notice.
 func (h *host) until(what string, ok func() bool) {
 	h.w.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			h.w.t.Fatalf("waited in vain: %s", what)
-		}
-	}
+	await.Until(h.w.t, what, ok)
 }
 
 // restart starts the next gateway on the socket.

@@ -18,6 +18,7 @@ import (
 	"github.com/gravenio/graven/cmd/graven/internal/hosts/machine"
 	"github.com/gravenio/graven/cmd/graven/internal/servicecmd"
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
 )
 
@@ -61,18 +62,12 @@ func newHost(t *testing.T, network hosttest.Network, number int) *host {
 
 func (h *host) awaitStatus(t *testing.T, is func(openapi.Status) bool) {
 	t.Helper()
-	for late := time.After(2 * time.Minute); ; {
-		out, errs, _ := cmdtest.Command(clustercmd.NewStatus).Output(t, "status", "-o", "json", "--config", h.Path(machine.AdminFile))
+	var out, errs string
+	await.Until(t, func() string { return "the status stays: " + out + errs }, func() bool {
+		out, errs, _ = cmdtest.Command(clustercmd.NewStatus).Output(t, "status", "-o", "json", "--config", h.Path(machine.AdminFile))
 		var s openapi.Status
-		if json.Unmarshal([]byte(out), &s) == nil && s.Etcd != nil && is(s) {
-			return
-		}
-		select {
-		case <-late:
-			t.Fatalf("the status stays: %s%s", out, errs)
-		case <-time.After(100 * time.Millisecond):
-		}
-	}
+		return json.Unmarshal([]byte(out), &s) == nil && s.Etcd != nil && is(s)
+	})
 }
 
 func (h *host) wantFailure(t *testing.T, status int, text string, args ...string) {
@@ -171,11 +166,6 @@ func (h *host) awaitHeartbeat(t *testing.T) {
 		}
 		return d.LastSeen
 	}
-	for now := time.Now(); !seen().After(now); {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-t.Context().Done():
-			return
-		}
-	}
+	now := time.Now()
+	await.Until(t, "the daemon renews its lease", func() bool { return seen().After(now) })
 }
