@@ -251,21 +251,26 @@ workflow-lint: ## lint the workflows for GitHub
 
 # The race detector makes their long tests five to ten times slower, and finds little: they run in one goroutine, start
 # programs, or move much data through code that the short tests and volume/sim run, too.
-LONG := internal/test/e2e/... cmd/graven cmd/graven/internal/benchcmd pmemlog replog/sim store/planner volume volume/copyset volume/layout
+# The race detector runs only the short tests of SHORT_RACED.
+SHORT_RACED := volume/manage cmd/graven/internal/hosts/manager volume/serving volume pmemlog
+LONG := internal/test/e2e/... $(SHORT_RACED) cmd/graven cmd/graven/internal/benchcmd replog/sim store/planner volume/copyset volume/layout
 RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
 RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0
 
+# Tests of one package that run at a time. Most of them wait more than they compute.
+PARALLEL ?= 4
+
 # $(call gotest-unless-passed,NAME,VARIABLES,FLAGS,PACKAGES) is gotest for the packages whose inputs have not passed yet.
 gotest-unless-passed = PASSED_STATE=$$($(PASSED) state); export PASSED_STATE; \
-	$(call gotest,$(1),$(REQUIRE) $(2),-timeout 40m $(3),$(4),-exec '"$(PASSED)" binary $(1)')
+	$(call gotest,$(1),$(REQUIRE) $(2),-timeout 40m -parallel $(PARALLEL) $(3),$(4),-exec '"$(PASSED)" binary $(1)')
 
 # Some packages mostly wait, so one more runs than there are CPUs.
 .PHONY: unit
 unit: $(REDOCLY) $(PASSED) ## all tests but those of make long, with the race detector
 	@status=0; $(HASTY) go build -race $(RACED) || status=1; \
 	$(call gotest-unless-passed,unit,$(RACE),-race,-p $$(($$(nproc) + 1)) $(RACED)) || status=1; \
-	$(call gotest-unless-passed,short,$(RACE),-race -short,./pmemlog ./volume) || status=1; \
+	$(call gotest-unless-passed,short,$(RACE),-race -short,$(SHORT_RACED:%=./%)) || status=1; \
 	exit $$status
 
 .PHONY: long
