@@ -62,7 +62,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [checks, unit, long, installations, vmtest, guesttest-unless-passed, disktest, realtest]
+        stage: [checks, unit, long, installations, guesttest-unless-passed, machines]
     steps:
       - uses: actions/checkout@v4
         with:
