@@ -83,7 +83,9 @@ func (c *Client) firstTimeout(divisor time.Duration) time.Duration {
 
 // Get reads from any member.
 func (c *Client) Get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
-	return OnAnyMember(ctx, c, func(ctx context.Context) (*clientv3.GetResponse, error) { return c.client.Get(ctx, key, opts...) })
+	op := clientv3.OpGet(key, opts...) // once: options such as WithSort are not safe for concurrent use
+	resp, err := OnAnyMember(ctx, c, func(ctx context.Context) (clientv3.OpResponse, error) { return c.client.Do(ctx, op) })
+	return resp.Get(), err
 }
 
 // FailoverPause grows up to the time that etcd needs to elect a leader.

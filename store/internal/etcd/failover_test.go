@@ -1,9 +1,13 @@
 package etcd
 
 import (
+	"context"
 	"log/slog"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -38,4 +42,38 @@ func TestOutcomeOfLostWrite(t *testing.T) {
 	txn(clientv3.OpPut("space", "8"))
 	check("after another write", "journal/", rev, true)
 	check("after another write, without a unique key", "", 0, false)
+}
+
+// leaderless is a member that has no leader for the first two reads.
+type leaderless struct {
+	clientv3.KV
+	reads atomic.Int32
+}
+
+func (l *leaderless) Do(ctx context.Context, op clientv3.Op) (clientv3.OpResponse, error) {
+	if l.reads.Add(1) <= 2 {
+		return clientv3.OpResponse{}, rpctypes.ErrNoLeader
+	}
+	return (&clientv3.GetResponse{Count: 7}).OpResponse(), ctx.Err()
+}
+
+func (l *leaderless) Get(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.GetResponse, error) {
+	resp, err := l.Do(ctx, clientv3.OpGet(key, opts...))
+	return resp.Get(), err
+}
+
+// The repetitions of a read can run concurrently, and etcd's WithSort writes to its own variables.
+func TestRepeatedReadsShareNoOption(t *testing.T) {
+	t.Parallel()
+	member, client := &leaderless{}, clientv3.NewCtxClient(t.Context())
+	client.KV = member
+	c := NewClient(client, Options{CallTimeout: time.Minute})
+	resp, err := c.Get(t.Context(), "key", func(*clientv3.Op) {
+		if n := member.reads.Load(); n > 0 {
+			t.Errorf("an option is applied again after %d reads", n)
+		}
+	})
+	if err != nil || resp.Count != 7 || member.reads.Load() != 3 {
+		t.Errorf("after %d reads: %v, %v", member.reads.Load(), resp, err)
+	}
 }
