@@ -169,7 +169,7 @@ stress: ## repeat the tests changed SINCE a commit, or those in RUN and PKG, wit
 
 .PHONY: test-all
 test-all: ## the checks and all tests, unless the same inputs have passed on this machine; as root on Debian
-	@tools/stages prereqs tools $(CHECKS) unit long installations-unless-passed guesttest-unless-passed machines
+	@tools/stages prereqs tools $(CHECKS) unit-and-installations long $(addsuffix -unless-passed,vmtest guesttest disktest realtest)
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
@@ -273,6 +273,11 @@ unit: $(REDOCLY) $(PASSED) ## all tests but those of make long, with the race de
 	$(call gotest-unless-passed,short,$(RACE),-race -short,$(SHORT_RACED:%=./%)) || status=1; \
 	exit $$status
 
+# The installations mostly wait. Virtual machines run alone: two at a time take longer than one after the other.
+.PHONY: unit-and-installations
+unit-and-installations:
+	@$(MAKE) --no-print-directory -j2 --keep-going unit installations-unless-passed
+
 .PHONY: long
 long: $(REDOCLY) $(PASSED) ## clusters of programs, crash tests, searches, large volumes
 	@$(call gotest-unless-passed,long,,,$(LONG:%=./%) ./rdmaio/tcp) # sockets make other system calls without the race detector
@@ -347,10 +352,6 @@ realtest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## the deb under 
 .PHONY: realtest-unless-passed
 realtest-unless-passed: $(PASSED)
 	@$(call unless-passed,realtest)
-
-.PHONY: machines
-machines: prereqs build $(LINUX) # two at a time, since each keeps little more than one core busy
-	@$(MAKE) --no-print-directory -j2 --keep-going --output-sync=recurse $(addsuffix -unless-passed,realtest disktest vmtest)
 
 .PHONY: kubelettest
 kubelettest: prereqs packages $(DEBIAN) $(KUBERNETES) $(SIDECARS) ## pods on volumes under kubelet and containerd, in a virtual machine

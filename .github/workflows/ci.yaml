@@ -62,7 +62,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [checks, unit, long, installations, guesttest-unless-passed, machines]
+        stage: [checks, unit, installations, long, vmtest, guesttest-unless-passed, disktest, realtest]
     steps:
       - uses: actions/checkout@v4
         with:
