@@ -38,6 +38,12 @@ func TestConnectionsFollowRenewedCertificates(t *testing.T) {
 	member, err := StartEmbedded(ctx, t.TempDir(), EmbeddedOptions{TLS: files, Logger: quiet})
 	must(err)
 	defer member.Close()
+	// etcd reads its files after it is ready, and ends if it finds a new key with the old certificate.
+	first, err := identity.Load(files, quiet)
+	must(err)
+	served, err := Dial(ctx, []string{member.Endpoint()}, "k", DialOptions{TLS: first.Client, Logger: quiet})
+	must(err)
+	_ = served.Close()
 
 	issue(8 * time.Second)
 	own, err := identity.Load(files, quiet)
