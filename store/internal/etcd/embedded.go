@@ -20,7 +20,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
 	"go.etcd.io/etcd/server/v3/proxy/grpcproxy/adapter"
-	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sys/unix"
 )
 
@@ -94,7 +93,13 @@ func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedde
 		return nil, fmt.Errorf("store: start etcd in %s: %w", dir, err)
 	}
 	e := &Embedded{etcd: etcd, scheme: o.scheme(), lock: lock}
-	if err := awaitReady(ctx, etcd); err != nil {
+	select {
+	case <-etcd.Server.ReadyNotify():
+	case err = <-etcd.Err():
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	if err != nil {
 		_ = e.Close()
 		return nil, fmt.Errorf("store: start etcd in %s: %w", dir, err)
 	}
@@ -102,29 +107,6 @@ func StartEmbedded(ctx context.Context, dir string, o EmbeddedOptions) (*Embedde
 	e.Client.Maintenance = maintenance{e.Client.Maintenance, e}
 	e.Lease = adapter.LeaseServerToLeaseClient(v3rpc.NewQuotaLeaseServer(etcd.Server))
 	return e, nil
-}
-
-// awaitReady returns when the member serves. The member would wait up to a second for another
-// leader before it elects itself, so it is told to begin the election, as in a transfer of
-// leadership. It ignores that until it has read its log, and once it leads.
-func awaitReady(ctx context.Context, etcd *embed.Etcd) error {
-	self := uint64(etcd.Server.MemberID())
-	again := time.NewTicker(5 * time.Millisecond)
-	defer again.Stop()
-	for {
-		select {
-		case <-etcd.Server.ReadyNotify():
-			return nil
-		case err := <-etcd.Err():
-			return err
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-again.C:
-			if len(etcd.Server.Cluster().Members()) == 1 && etcd.Server.Lead() == 0 {
-				_ = etcd.Server.Process(ctx, &raftpb.Message{Type: new(raftpb.MsgTimeoutNow), From: &self, To: &self}) // the election timeout remains
-			}
-		}
-	}
 }
 
 // ServerConfig returns the configuration of a member that keeps its data in the folder.
