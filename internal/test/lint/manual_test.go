@@ -46,6 +46,30 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
+// The README quotes rows of a table of benchmarks. A new measurement must change both pages.
+func TestReadmeQuotesTheBenchmarks(t *testing.T) {
+	t.Parallel()
+	var pages [2]string
+	for i, name := range []string{"README.md", "docs/reference/benchmarks.md"} {
+		text, err := os.ReadFile("../../../" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages[i] = string(text)
+	}
+	readme, benchmarks := pages[0], pages[1]
+	rows := regexp.MustCompile(`(?m)^\|[^|]+(\| [\d,]+ )(\| [\d,]+ \| [\d,]+ \|)$`).FindAllStringSubmatch(readme, -1)
+	if len(rows) == 0 {
+		t.Fatal("README.md has no row with the figures of Graven and two peers")
+	}
+	for _, row := range rows {
+		// The benchmarks list Graven's reads from another host in a table without the peers.
+		if graven, peers := row[1], row[2]; !strings.Contains(benchmarks, graven+"|") || !strings.Contains(benchmarks, peers) {
+			t.Errorf("benchmarks.md does not have the figures of this row of README.md: %s", row[0])
+		}
+	}
+}
+
 // TestPagesNamedInCode follows the paths of pages in messages, help texts, rules and comments.
 func TestPagesNamedInCode(t *testing.T) {
 	t.Parallel()
