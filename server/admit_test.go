@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -122,15 +121,6 @@ func (c *cluster) over(tr *http.Transport) *cluster {
 	routes := c.http.Transport.(*checkedTransport).routes // the contract takes long to read
 	other.http = &http.Client{Transport: &checkedTransport{t: c.t, routes: routes, inner: tr}}
 	return &other
-}
-
-func contractDocument(t *testing.T) *openapi3.T {
-	t.Helper()
-	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return doc
 }
 
 // plain asks without looking at the answer's form; the contract's tests do that.

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/getkin/kin-openapi/openapi3"
-
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )
@@ -52,10 +50,7 @@ func TestEveryOperationIsAudited(t *testing.T) {
 	t.Parallel()
 	a := &trail{}
 	c := bare(t, server.Options{Logger: slog.New(slog.DiscardHandler), Audit: a.logger()})
-	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := contractDocument(t)
 	changes := 0
 	for path, item := range doc.Paths.Map() {
 		for method, op := range item.Operations() {

@@ -8,7 +8,6 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/gravenio/graven/internal/test/browser"
-	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
 )
 
@@ -26,10 +25,7 @@ func TestContractAsJSON(t *testing.T) {
 	if err := got.Validate(t.Context()); err != nil {
 		t.Error(err)
 	}
-	want, err := openapi3.NewLoader().LoadFromData(openapi.Document())
-	if err != nil {
-		t.Fatal(err)
-	}
+	want := contractDocument(t)
 	if got.Paths.Len() != want.Paths.Len() || len(got.Components.Schemas) != len(want.Components.Schemas) {
 		t.Errorf("%d paths and %d schemas, want %d and %d", got.Paths.Len(), len(got.Components.Schemas), want.Paths.Len(), len(want.Components.Schemas))
 	}

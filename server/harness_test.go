@@ -94,6 +94,19 @@ func (w testWriter) Write(p []byte) (int, error) {
 }
 
 //nolint:gochecknoglobals // read-only; with the race detector, loading it takes a second
+var parsedContract = sync.OnceValues(func() (*openapi3.T, error) { return openapi3.NewLoader().LoadFromData(openapi.Document()) })
+
+// contractDocument returns the contract as it is written. All tests share it, so none may change it.
+func contractDocument(t *testing.T) *openapi3.T {
+	t.Helper()
+	doc, err := parsedContract()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return doc
+}
+
+//nolint:gochecknoglobals // read-only
 var strictContract = sync.OnceValues(func() (routers.Router, error) {
 	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
 	if err != nil {

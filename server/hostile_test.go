@@ -64,10 +64,7 @@ type operation struct {
 
 func operations(t *testing.T) []operation {
 	t.Helper()
-	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := contractDocument(t)
 	var all []operation
 	for path, item := range doc.Paths.Map() {
 		for method, op := range item.Operations() {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/go-chi/chi/v5"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/server"
@@ -22,10 +21,7 @@ func TestRoutesAndContractAgree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	doc, err := openapi3.NewLoader().LoadFromData(openapi.Document())
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := contractDocument(t)
 	var promised []string
 	for path, item := range doc.Paths.Map() {
 		for method := range item.Operations() {
