@@ -5,6 +5,7 @@ import (
 	"flag"
 	"log/slog"
 	"maps"
+	"os/exec"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -263,5 +264,16 @@ func TestSim(t *testing.T) {
 		if t.Failed() {
 			return
 		}
+	}
+}
+
+// TestManyWorlds plays enough worlds to meet rare cases, in a program without the race detector.
+func TestManyWorlds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("plays thousands of worlds")
+	}
+	t.Parallel()
+	if out, err := exec.Command(mutate.BuildWith(t, nil), "-test.run=^TestSim$", "-test.timeout=10m", "-worlds=6300").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 }
