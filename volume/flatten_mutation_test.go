@@ -24,7 +24,8 @@ func flattenMutations() (all []mutate.Mutation) {
 
 // TestMutationOfFlatten expects the scenarios to notice when one of the rules is removed.
 func TestMutationOfFlatten(t *testing.T) {
-	mutate.Scenarios{Args: []string{"-test.run", "^Test(Flatten|SweepDuringFlatten)"}}.Notice(t, "..", flattenMutations())
+	const slow = "BetweenCrashes|AtRandom" // each mutant would run them to their end, and the other scenarios notice every mutant
+	mutate.Scenarios{Args: []string{"-test.run", "^Test(Flatten|SweepDuringFlatten)", "-test.skip", slow}}.Notice(t, "..", flattenMutations())
 }
 
 func TestMutationsFit(t *testing.T) {
