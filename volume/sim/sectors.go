@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -48,15 +49,12 @@ func (l *ledger) tick() int64 {
 func (l *ledger) begin(off, n uint64, zero bool) (p []byte, ended func(acked bool)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p = make([]byte, n)
 	value := uint64(0)
 	if !zero {
 		l.next++
 		value = l.next
-		for i := 0; i < len(p); i += 8 {
-			binary.LittleEndian.PutUint64(p[i:], value)
-		}
 	}
+	p = bytes.Repeat(binary.LittleEndian.AppendUint64(nil, value), int(n/8))
 	w, begun := make([]*write, n/sector), l.tick()
 	for i := range w {
 		w[i] = &write{value: value, begun: begun, end: never, dead: never}
@@ -108,13 +106,11 @@ func (l *ledger) check(p []byte, off uint64, begun int64) {
 	end := l.tick()
 	for i := 0; i < len(p); i += sector {
 		at := off/sector + uint64(i/sector)
-		value := binary.LittleEndian.Uint64(p[i:])
-		for j := 8; j < sector; j += 8 {
-			if binary.LittleEndian.Uint64(p[i+j:]) != value {
-				l.breaks("sector %d has parts of several writes", at)
-			}
+		words := p[i : i+sector]
+		if !bytes.Equal(words[8:], words[:sector-8]) { // each word equals the word before it; a loop is slow with the race detector
+			l.breaks("sector %d has parts of several writes", at)
 		}
-		l.checkSector(at, value, begun, end)
+		l.checkSector(at, binary.LittleEndian.Uint64(words), begun, end)
 	}
 }
 
