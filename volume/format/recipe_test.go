@@ -26,14 +26,12 @@ func (r payloads) read(p []byte, lsn uint64, off int) error {
 // fullRecipe builds a segment of true size from records of 1 to 16 blocks, of which it has some parts.
 func fullRecipe(t testing.TB, version uint32) (object []byte, name Name, sources []Source, log payloads) {
 	t.Helper()
-	random := rand.New(rand.NewPCG(1, 2))
+	random, content := rand.New(rand.NewPCG(1, 2)), rand.NewChaCha8([32]byte{1})
 	name = Name{Volume: volume, Kind: KindSegment, Number: Number{5, term}}
 	b, log, lsn, place := NewBuilder(Trailer{Name: name, Version: version, First: 64}, nil), payloads{}, uint64(64), uint64(0)
 	for b.Blocks() < MaxBlocks {
 		payload := make([]byte, (1+random.IntN(16))*BlockSize)
-		for i := range payload {
-			payload[i] = byte(random.Uint32())
-		}
+		_, _ = content.Read(payload)
 		log[lsn] = payload
 		first := random.IntN(len(payload) / BlockSize)
 		s := Source{LSN: lsn, Block: uint32(first), Blocks: uint32(min(1+random.IntN(len(payload)/BlockSize-first), MaxBlocks-b.Blocks()))}
