@@ -170,7 +170,7 @@ func TestIdentifyWithoutSignature(t *testing.T) {
 	_, data := made(t, "cp disk out")
 	var deflated bytes.Buffer
 	w := zlib.NewWriter(&deflated)
-	if _, err := w.Write(data); errors.Join(err, w.Close()) != nil {
+	if _, err := w.Write(data[:2*BeginSize]); errors.Join(err, w.Close()) != nil { // longer than what Identify sees
 		t.Fatal(err)
 	}
 	cpio := "\xc7\x71" + string(make([]byte, 18)) + "\x05\x00\x80\x00\x00\x00" // what GNU cpio writes by default
