@@ -98,6 +98,13 @@ func (h *VolumeSite) CompareDisk(parts ...nbdload.Sectors) {
 	}
 }
 
+// WithoutLoad calls f while the clients pause. They take all the CPU that they get, which proves nothing while a test waits for a timer.
+func (h *VolumeSite) WithoutLoad(f func()) {
+	h.Gate.Lock()
+	defer h.Gate.Unlock()
+	f()
+}
+
 // Nap lets a random time pass, so that a fault comes at any moment.
 func (h *VolumeSite) Nap(most time.Duration) {
 	<-time.After(time.Duration(h.Random.Int64N(int64(most))))

@@ -38,7 +38,10 @@ func TestVolumeCopyAway(t *testing.T) {
 			t.Errorf("object %s was copied again", name)
 		}
 	}
-	h.Until("the third copy is removed from its disk", func() bool { return len(h.Objects(third, v.VolumeID)) == 0 })
+	h.WithoutLoad(func() {
+		h.Until("the third copy is removed from its disk", func() bool { return len(h.Objects(third, v.VolumeID)) == 0 })
+	})
+	h.More()
 	h.CompareStored()
 	wantChanges(h, t, "complete", "remove")
 }

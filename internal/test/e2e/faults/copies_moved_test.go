@@ -37,9 +37,8 @@ func TestVolumeCopiesMove(t *testing.T) {
 	})
 	h.OK(h.Agent(stays).Start())
 	h.OK(h.Agent(wiped).Start())
-	for _, volume := range []string{"v1", "idle"} {
-		h.TwoComplete(volume, first[0].DiskID)
-	}
+	h.TwoComplete("v1", first[0].DiskID)
+	h.WithoutLoad(func() { h.TwoComplete("idle", first[0].DiskID) })
 	h.CompareStored()
 
 	lost := h.Copies("v1")[0].DaemonID
@@ -56,7 +55,7 @@ func TestVolumeCopiesMove(t *testing.T) {
 	h.Graven("daemon", "drain", drained)
 	h.TwoComplete("v1", lost, drained)
 	h.CompareStored()
-	h.TwoComplete("idle", lost, drained)
+	h.WithoutLoad(func() { h.TwoComplete("idle", lost, drained) })
 	exported := filepath.Join(t.TempDir(), "exported")
 	h.Graven("volume", "snapshot", "create", "idle@s")
 	h.Graven("volume", "export", "idle@s", "--format", "raw", "--out", exported)
