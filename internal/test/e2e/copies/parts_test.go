@@ -266,32 +266,11 @@ func TestPartsStopTheLastRelease(t *testing.T) {
 	h.Graven("volume", "check", "c1")
 }
 
-func TestRecoveryGivesUpALostPart(t *testing.T) {
+// A recovery gives up a part that is away, and finds it when it returns. Then a part is lost permanently.
+func TestRecoveryOfALostPart(t *testing.T) {
 	h := newSpreadSite(t, e2e.ShortLease, 2, 0.15)
 	h.write()
 	h.Graven("volume", "snapshot", "create", "v1@s") // with its checkpoint, no open needs a segment
-	h.EndGateway()
-	before := h.volume().Parts
-	for _, c := range before[1].Copies {
-		h.RemoveAll(filepath.Join(h.Disk(c.DaemonID), "copies", c.CopyID))
-	}
-	if p := e2e.Start(t, nil, "volume", "recover", "v1", "--api", h.API); p.Exit(t) == 0 || len(h.volume().Parts) != len(before) {
-		t.Fatalf("a part was given up without a confirmation:\n%s", p.Stderr())
-	}
-	t.Log(h.Graven("volume", "recover", "v1", "--yes"))
-	if got := len(h.volume().Parts); got != len(before)-1 {
-		t.Errorf("%d of %d parts are left", got, len(before))
-	}
-	h.Serve()
-	h.fio("--verify_only", "--size=16M")
-	h.write()
-	h.verify()
-}
-
-func TestRecoveryFindsAPartThatReturns(t *testing.T) {
-	h := newSpreadSite(t, e2e.ShortLease, 2, 0.15)
-	h.write()
-	h.Graven("volume", "snapshot", "create", "v1@s")
 	h.EndGateway()
 	before, aside := h.volume().Parts, t.TempDir()
 	move := func(rename func(onDisk, aside string) error) {
@@ -315,6 +294,23 @@ func TestRecoveryFindsAPartThatReturns(t *testing.T) {
 	h.Serve()
 	h.verify()
 	h.awaitHealthy()
+
+	h.EndGateway()
+	before = h.volume().Parts
+	for _, c := range before[1].Copies {
+		h.RemoveAll(filepath.Join(h.Disk(c.DaemonID), "copies", c.CopyID))
+	}
+	if p := e2e.Start(t, nil, "volume", "recover", "v1", "--api", h.API); p.Exit(t) == 0 || len(h.volume().Parts) != len(before) {
+		t.Fatalf("a part was given up without a confirmation:\n%s", p.Stderr())
+	}
+	t.Log(h.Graven("volume", "recover", "v1", "--yes"))
+	if got := len(h.volume().Parts); got != len(before)-1 {
+		t.Errorf("%d of %d parts are left", got, len(before))
+	}
+	h.Serve()
+	h.fio("--verify_only", "--size=16M")
+	h.write()
+	h.verify()
 }
 
 // The large disk attracts copies, and fails while it gets them.
