@@ -1,5 +1,5 @@
 // Runs each kind of job in a cluster whose API is in GRAVEN_API, and whose agents reach the folder GRAVEN_STORE.
-// The Go test TestVolumeLife starts one.
+// The Go test TestVolumeLifeInTypeScript starts one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

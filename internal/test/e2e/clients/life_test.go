@@ -143,16 +143,15 @@ func (s *jobSite) leftovers() (left []string) {
 	return left
 }
 
-// Programs that have only the API take volumes through their lives. No gateway runs.
-func TestVolumeLife(t *testing.T) {
+// Programs that have only the TypeScript client take volumes through their lives. No gateway runs.
+func TestVolumeLifeInTypeScript(t *testing.T) {
 	e2e.Long(t)
 	s := newJobSite(t, e2e.LongLease)
-	s.wantLife(s.startExample(e2e.Path(lifeScript), "curl", 1), "curl")
 	runTypeScript(t, "volumes.test.js", "GRAVEN_API="+s.API, "GRAVEN_STORE="+s.folder) // it skips the rest if the client is not built
 	s.wantLife(s.startExample(e2e.Path("openapi/typescript/examples/volume-life.js"), "node", 2, disk.Tool(t, "node")), "node")
 }
 
-// The script waits for an agent without which no log can be placed.
+// A script that has only the API takes a volume through its life, and no gateway runs. It first waits for an agent without which no log can be placed.
 func TestVolumeLifeWaitsForAnAgent(t *testing.T) {
 	e2e.Long(t)
 	s := newJobSite(t, e2e.ShortLease)
