@@ -7,8 +7,10 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
 )
 
 func TestLastReleaseReadsCompressedInventories(t *testing.T) {
@@ -18,8 +20,10 @@ func TestLastReleaseReadsCompressedInventories(t *testing.T) {
 	h.StartAgent(false)
 	s.Up()
 	const logs = 130
+	api := s.Show().Client().API()
 	for i := range logs {
-		s.Graven("log", "create", fmt.Sprint("l", i), "--replicas", "1", "--capacity", "1MiB")
+		_, err := apicall.Checked(api.CreateLogWithResponse(s.Ctx(), nil, openapi.CreateLogRequest{Name: fmt.Sprint("l", i), Replicas: 1, CapacityBytes: 1 << 20}))
+		s.OK(err)
 		s.Append(fmt.Sprint("l", i), "a record")
 	}
 	isReported := func() bool {

@@ -140,9 +140,11 @@ func TestVolumeStoreIsFull(t *testing.T) {
 		_, err := s.IO("write -P 7 " + mib(written) + " 1M")
 		return err == nil
 	})
+	var reads []string
 	for i := range written - 1 {
-		s.Must("read -P " + string(rune('1'+i%9)) + " " + mib(i) + " 1M")
+		reads = append(reads, "read -P "+string(rune('1'+i%9))+" "+mib(i)+" 1M")
 	}
+	s.Must(reads...)
 }
 
 // A gateway that can't begin to serve says so at once, also while the store does not work and the log has writes for it.
