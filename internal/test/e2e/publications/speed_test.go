@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
@@ -109,11 +110,7 @@ func TestSpeedOfFailover(t *testing.T) {
 		begun := time.Now()
 		writes++
 		_, _ = fmt.Fprintln(in, "write 0", size)
-		for ; strings.Count(qemu.Stdout(), "wrote") < writes; time.Sleep(time.Millisecond) {
-			if time.Since(begun) > e2e.Patience {
-				t.Fatal(qemu.Stdout(), qemu.Stderr())
-			}
-		}
+		await.Until(t, func() string { return qemu.Stdout() + qemu.Stderr() }, func() bool { return strings.Count(qemu.Stdout(), "wrote") >= writes })
 		return time.Since(begun)
 	}
 	for range 3 {
