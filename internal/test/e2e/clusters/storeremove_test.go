@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
 
@@ -32,11 +34,13 @@ func TestStoreRemove(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := e2e.StartDev(t, dir, args...)
-	var out string
-	await.Until(t, func() string { return "there is no alarm: " + out }, func() bool {
-		out, _, _ = e2e.Run(t, nil, "status", "--api", c.API)
-		return strings.Contains(out, "has copies that no volume lists: 1, with 0 bytes")
+	const alarm = "has copies that no volume lists: 1, with 0 bytes"
+	await.Until(t, "there is no alarm", func() bool {
+		return slices.ContainsFunc(c.Show().Status().Alarms, func(a openapi.Alarm) bool { return strings.Contains(a.Detail, alarm) })
 	})
+	if out, _, _ := e2e.Run(t, nil, "status", "--api", c.API); !strings.Contains(out, alarm) {
+		t.Errorf("the status: %s", out)
+	}
 	if out := e2e.Must(t, "daemon", "show", "d1", "--api", c.API); !strings.Contains(out, id+" of volume "+volume) {
 		t.Errorf("shown as %s", out)
 	}
