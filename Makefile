@@ -324,9 +324,9 @@ guesttest: prereqs $(LINUX) ## volumes under guests and under known contents whi
 	@$(call gotest,guesttest,$(REQUIRE) $(GUESTSEEDS),$(GUESTARGS),$(E2E)/faults,$(GUESTEXEC) -count=1)
 
 .PHONY: guesttest-unless-passed
-guesttest-unless-passed: prereqs $(LINUX) $(PASSED) # the shortest guesttest
+guesttest-unless-passed: prereqs $(LINUX) $(PASSED) # the shortest guesttest; make long has the test of linearizability
 	@mkdir -p $(TEST_RESULTS); state=$$($(PASSED) state); PASSED_STATE=$$state $(MAKE) --no-print-directory guesttest \
-		POWERCUTS=1 MIGRATIONS=6 GUESTSEEDS= GUESTFLAGS='-skip S3' GUESTEXEC='-exec "$(PASSED) binary guesttest"'
+		POWERCUTS=1 MIGRATIONS=6 GUESTSEEDS= GUESTFLAGS="-skip 'S3|Linearizable'" GUESTEXEC='-exec "$(PASSED) binary guesttest"'
 
 DISK_FILES := /etc/mke2fs.conf $(addprefix /usr/sbin/,mkfs.ext4 e2fsck resize2fs tune2fs mkfs.xfs xfs_repair xfs_growfs blkid nbd-client)
 
