@@ -17,8 +17,8 @@ const (
 
 // locality moves copies to the hosts of their gateways.
 type locality struct {
-	since map[stay]planner.Duration
-	next  planner.Duration // of the next scan
+	since   map[stay]planner.Duration // nil before the first scan
+	scanned planner.Duration          // the time of the last scan
 }
 
 // stay is a volume that is served on a host.
@@ -26,11 +26,11 @@ type stay struct{ volumeID, host string }
 
 // plan returns the moves to start.
 func (y *locality) plan(t *tables, bins []balance.Bin, l balance.Limits, now planner.Duration) (moves []balance.Move) {
-	if now < y.next {
+	if y.since != nil && now-y.scanned < l.Delay/scansPerGrace {
 		return nil
 	}
 	before, disksOn := y.since, map[string][]string{}
-	y.since, y.next = map[stay]planner.Duration{}, now+l.Delay/scansPerGrace
+	y.since, y.scanned = map[stay]planner.Duration{}, now
 	for _, b := range bins {
 		disksOn[t.hostOf(b.ID)] = append(disksOn[t.hostOf(b.ID)], b.ID)
 	}

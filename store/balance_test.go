@@ -127,6 +127,20 @@ func TestCopyFollowsItsGateway(t *testing.T) {
 	}
 }
 
+func TestShorterGraceAppliesToLocalityAtOnce(t *testing.T) {
+	t.Parallel()
+	all, b := unevenCluster(), balancer{}
+	all.planner.Limits.MaxImbalancePercent, all.disks["c"].stored = 20, 40<<30
+	all.logs["0"].writer = &writerRow{rec: &schema.WriterRecord{Writer: Writer{Name: gatewayName, Host: "c"}}}
+	if moves, _ := b.plan(all, false, 0); len(moves) > 0 {
+		t.Fatalf("moves as soon as the volume is served: %v", moves)
+	}
+	all.planner.Limits.GraceSeconds = 2
+	if moves, _ := b.plan(all, false, stayGraces*2*planner.Second); len(moves) != 1 || moves[0].Reason != planner.Locality {
+		t.Errorf("moves after %d of the new grace times: %v", stayGraces, moves)
+	}
+}
+
 func TestMoveYieldsItsAgentToARepair(t *testing.T) {
 	t.Parallel()
 	all := unevenCluster()
