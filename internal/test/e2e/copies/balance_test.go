@@ -39,9 +39,6 @@ func TestCopyMovesUnderLoad(t *testing.T) {
 	h.Graven("volume", "set", "v1", "--locality", "on")
 	near := h.StartAgent(true)
 	h.Graven("operator", "limits", "--grace", "2s")
-	h.WithoutLoad(func() {
-		h.Until("a copy begins to follow the gateway", func() bool { return strings.Contains(h.Holders("v1"), near.ID) })
-	})
 	h.Until("a copy has followed the gateway", func() bool {
 		holders := strings.Fields(h.Holders("v1"))
 		return len(holders) == 2 && slices.Contains(holders, near.ID)

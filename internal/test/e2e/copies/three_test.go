@@ -35,7 +35,7 @@ func TestThreeCopiesStopTheLastRelease(t *testing.T) {
 	h := e2e.NewCopiesSite(t, e2e.LongLease, 3, 3)
 	h.PutObjects()
 	h.Graven("volume", "set", "v1", "--copies", "3")
-	h.WithoutLoad(func() { h.AwaitCopies("v1", "d1", "d2", "d3") })
+	h.AwaitCopies("v1", "d1", "d2", "d3")
 	for _, args := range [][]string{{"serve", "--takeover", "--socket", filepath.Join(h.Sockets, "old")}, {"join"}, {"takeover"}} {
 		p := e2e.StartProgram(t, nil, old, slices.Concat([]string{"volume"}, args, []string{"v1", "--hostname", "old", "--api", h.API})...)
 		if status := p.Exit(t); status == 0 || !strings.Contains(p.Stderr(), "upgrade it to 0.9.0") {
@@ -53,11 +53,8 @@ func TestThreeCopiesStopTheLastRelease(t *testing.T) {
 	})
 
 	h.Graven("volume", "set", "v1", "--copies", "2")
-	h.WithoutLoad(func() {
-		h.OK(srv.Ready(h.Ctx()))
-		h.Until("a copy is removed", func() bool { return len(h.Show().Volume("v1").Copies) == 2 })
-	})
-	h.More()
+	h.OK(srv.Ready(h.Ctx()))
+	h.Until("a copy is removed", func() bool { return len(h.Show().Volume("v1").Copies) == 2 })
 	h.Program = old
 	h.StopGateway()
 	h.CompareStored()
