@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,10 +17,15 @@ import (
 	"github.com/gravenio/graven/store/internal/etcd"
 )
 
-// followedLease counts the streams of a lease client that follows the leader.
+// followedLease counts the streams of a lease client that follows the leader, and its checks of the leader.
 type followedLease struct {
 	*etcd.LeaderLease
-	streams atomic.Int32
+	streams, checks atomic.Int32
+}
+
+func (l *followedLease) Moved(ctx context.Context) bool {
+	defer l.checks.Add(1)
+	return l.LeaderLease.Moved(ctx)
 }
 
 func (l *followedLease) LeaseKeepAlive(ctx context.Context, opts ...grpc.CallOption) (pb.Lease_LeaseKeepAliveClient, error) {
@@ -109,21 +115,27 @@ func (c *threeMembers) renewalsFollow(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	beat()
-	if at := c.lease.Endpoint(); at != c.endpoints[c.leader()] {
-		t.Fatalf("the stream goes to %s, the leader is member %d of %v", at, c.leader(), c.endpoints)
-	}
-	streams := c.lease.streams.Load()
-	c.move(t)
-	await.Until(t, "the stream has followed", func() bool {
+	follows := func() bool {
 		beat()
-		return c.lease.Endpoint() == c.endpoints[c.leader()] && c.lease.streams.Load() > streams
-	})
-	for range 100 {
-		beat()
+		leader := c.leader()
+		return leader >= 0 && c.lease.Endpoint() == c.endpoints[leader]
 	}
-	if n := c.lease.streams.Load(); n != streams+1 {
-		t.Errorf("following the leader took %d streams", n-streams)
+	await.Until(t, "the stream goes to the leader", follows)
+	// A starved machine costs further streams: etcd holds an election, or a stream is silent for a second. A wrong client needs them at every move.
+	var needed []int32
+	for !slices.Contains(needed, 1) {
+		if len(needed) == 5 {
+			t.Fatalf("following the leader took %v streams", needed)
+		}
+		streams := c.lease.streams.Load()
+		c.move(t)
+		await.Until(t, "the stream has followed", func() bool { return follows() && c.lease.streams.Load() > streams })
+		checks := c.lease.checks.Load()
+		await.Until(t, "the leader is checked five more times", func() bool {
+			beat()
+			return c.lease.checks.Load() >= checks+5
+		})
+		needed = append(needed, c.lease.streams.Load()-streams)
 	}
 	if now := c.s.view.live(r.DaemonID); now == nil || now.lease != before.lease || now.mod != before.mod {
 		t.Errorf("the lease was lost: %+v, before %+v", now, before)

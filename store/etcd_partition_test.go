@@ -134,12 +134,13 @@ func TestAnotherServerAnswersForAMember(t *testing.T) {
 	other.Config.Protocols.SetUnencryptedHTTP2(true)
 	other.Start()
 	defer other.Close()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{other.URL, shared.etcd.Endpoint()}, Logger: zap.NewNop()})
+	e := own(t, t.TempDir()) // a late read is repeated at the only true member, which is too much for the thousands of keys of the shared etcd
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{other.URL, e.Endpoint()}, Logger: zap.NewNop()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	s, stop, err := startOn(client, shared.etcd.Lease, Options{})
+	s, stop, err := startOn(client, e.Lease, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
