@@ -253,10 +253,8 @@ workflow-lint: ## lint the workflows for GitHub
 # programs, or move much data through code that the short tests and volume/sim run, too.
 # The race detector runs only the short tests of SHORT_RACED.
 SHORT_RACED := volume/manage cmd/graven/internal/hosts/manager volume/serving volume pmemlog
-# These only compute, and don't mind a low priority.
-SEARCHES := pmemlog replog/sim volume/copyset volume/layout store/planner internal/test/lint
-LONG := internal/test/e2e/... $(filter-out $(SEARCHES),$(SHORT_RACED)) cmd/graven cmd/graven/internal/benchcmd
-RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%) $(SEARCHES:%=./%))")
+LONG := internal/test/e2e/... internal/test/lint $(SHORT_RACED) cmd/graven cmd/graven/internal/benchcmd replog/sim store/planner volume/copyset volume/layout
+RACED = $$(go list ./... | grep -vxF "$$(go list $(LONG:%=./%))")
 # By default, the race detector maps new pages for each large allocation, which takes two thirds of the time of some tests.
 RACE := GORACE='clear_shadow_mmap_threshold=1073741824 atexit_sleep_ms=0' GODEBUG=madvdontneed=0
 
@@ -280,18 +278,9 @@ unit: $(REDOCLY) $(PASSED) ## all tests but those of make long, with the race de
 unit-and-installations:
 	@$(MAKE) --no-print-directory -j2 --keep-going unit installations-unless-passed
 
-# The searches take the CPU time that the clusters leave while they wait.
 .PHONY: long
-long: ## clusters of programs, crash tests, searches, large volumes
-	@$(MAKE) --no-print-directory -j2 --keep-going clusters searches
-
-.PHONY: clusters
-clusters: $(REDOCLY) $(PASSED)
+long: $(REDOCLY) $(PASSED) ## clusters of programs, crash tests, searches, large volumes
 	@$(call gotest-unless-passed,long,,,$(LONG:%=./%) ./rdmaio/tcp) # sockets make other system calls without the race detector
-
-.PHONY: searches
-searches: $(PASSED)
-	@$(call gotest-unless-passed,searches,nice -n 10,,-p 1 $(SEARCHES:%=./%))
 
 .PHONY: unit-full
 unit-full: $(REDOCLY) ## all tests, shuffled, nothing from Go's cache, all with the race detector
