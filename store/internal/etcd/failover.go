@@ -28,7 +28,8 @@ const (
 )
 
 // OnAnyMember sends an idempotent request. If the response is late, it also sends the request to
-// the next member. It returns the first response.
+// the next member. It returns the first response. The other requests may still run then, so the
+// caller must not change a variable that request reads.
 func OnAnyMember[T any](ctx context.Context, c *Client, request func(context.Context) (T, error)) (T, error) {
 	type answer struct {
 		value T

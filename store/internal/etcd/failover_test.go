@@ -77,3 +77,30 @@ func TestRepeatedReadsShareNoOption(t *testing.T) {
 		t.Errorf("after %d reads: %v, %v", member.reads.Load(), resp, err)
 	}
 }
+
+// silentUntil is a member that never answers the requests for a lease that arrive before a time. It uses neither a counter
+// nor the context, since both would order the requests for the race detector.
+type silentUntil struct {
+	clientv3.Lease
+	until time.Time
+	ended <-chan struct{}
+}
+
+func (s silentUntil) Grant(_ context.Context, seconds int64) (*clientv3.LeaseGrantResponse, error) {
+	if time.Now().Before(s.until) {
+		<-s.ended
+		return nil, context.Canceled
+	}
+	return &clientv3.LeaseGrantResponse{ID: 7, TTL: seconds}, nil
+}
+
+// The first request still runs when GrantLease returns, so the race detector fails the test if the two share a variable.
+func TestLateGrantIsRepeated(t *testing.T) {
+	t.Parallel()
+	client := clientv3.NewCtxClient(t.Context())
+	client.Lease = silentUntil{until: time.Now().Add(50 * time.Millisecond), ended: t.Context().Done()}
+	c := NewClient(client, Options{CallTimeout: 50 * time.Millisecond})
+	if id, ttl, err := c.GrantLease(t.Context(), 1500*time.Millisecond); id != 7 || ttl != 2*time.Second || err != nil {
+		t.Errorf("lease %d for %v: %v", id, ttl, err)
+	}
+}

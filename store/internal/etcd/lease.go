@@ -19,9 +19,9 @@ func (c *Client) GrantLease(ctx context.Context, ttl time.Duration) (clientv3.Le
 	if err != nil {
 		return 0, 0, WrapError(ctx, "grant lease", err)
 	}
-	ttl = time.Duration(resp.TTL) * time.Second
-	c.renewer.recordRenewal(resp.ID, began, ttl)
-	return resp.ID, ttl, nil
+	granted := time.Duration(resp.TTL) * time.Second
+	c.renewer.recordRenewal(resp.ID, began, granted)
+	return resp.ID, granted, nil
 }
 
 // RenewLease renews a lease and returns its time to live, or zero if it has expired. A lease that
