@@ -66,9 +66,7 @@ func Dial(ctx context.Context, endpoints []string, probeKey string, o DialOption
 		config.TLS = &tls.Config{MinVersion: tls.VersionTLS13} // only enables TLS; the credentials have the configuration
 		config.DialOptions = []grpc.DialOption{grpc.WithTransportCredentials(reloadingCredentials{credentials.NewTLS(config.TLS), o.TLS})}
 	}
-	following := config // the connection for leases stays with its member
-	following.AutoSyncInterval = o.FollowEvery
-	client, err := clientv3.New(following)
+	client, err := newFollowing(config, o.FollowEvery)
 	if err != nil {
 		return nil, fmt.Errorf("store: etcd endpoints %v: %w: %w", endpoints, ErrUnavailable, err)
 	}
