@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -119,8 +120,13 @@ func TestThreeHostsLoseTheFirst(t *testing.T) {
 		h2.cluster.Must(t, "cluster", "remove", "h1", "--lost")
 	}
 	h3.awaitStatus(t, func(s openapi.Status) bool {
-		return s.Daemons == openapi.DaemonCounts{Up: 2} && len(s.Etcd.Members) == 2 && s.AlarmCount == 0
+		return s.Daemons == openapi.DaemonCounts{Up: 2} && len(s.Etcd.Members) == 2 && !slices.ContainsFunc(s.Alarms, ownAlarm)
 	})
+}
+
+// ownAlarm reports whether the cluster causes an alarm, and not the full disk of the machine that runs the test.
+func ownAlarm(a openapi.Alarm) bool {
+	return a.Kind != openapi.AlarmStoreDisk || !strings.Contains(a.Detail, "is nearly full")
 }
 
 func TestBadInputChangesNothing(t *testing.T) {
