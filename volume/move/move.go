@@ -184,7 +184,9 @@ func (s *Store) begin(ctx context.Context, p *place, named []format.ID, isNew bo
 	}
 	own := slices.DeleteFunc(slices.Clone(named), func(id format.ID) bool { return id == p.ID })
 	renamed := func() {
-		if s.current.Load() == p {
+		// The place that the log names counts before its Begin returns. Some of its parts may be
+		// rebuilding copies while another part still needs the log's names to find its copies.
+		if current := s.current.Load(); current == p || current == nil && len(named) > 0 {
 			s.hooks.Load().renamed()
 		} else { // no head names it yet, and it is compared before one does
 			p.copies.Named(p.copies.ToName())

@@ -130,7 +130,7 @@ func Table() []Package {
 		},
 		{Path: "volume", Imports: []string{"pmemlog/format", "replog", "volume/format", "volume/internal/fastread", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace", "volume/internal/readcache", "volume/internal/reserve", "volume/layout", "volume/objects"}, Tests: []string{"volume/internal/scope"}},
 		{Path: "volume/move", Imports: []string{"volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/reserve", "volume/objects"}},
-		{Path: "volume/internal/spread", Imports: []string{"internal/headroom", "internal/partid", "volume/copies", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/parts", "volume/mirror", "volume/objects"}},
+		{Path: "volume/internal/spread", Imports: []string{"internal/headroom", "internal/partid", "volume/copies", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/parts", "volume/mirror", "volume/objects"}, Tests: []string{"volume/move"}},
 		{Path: "volume/mirror", Imports: []string{"volume/internal/idle", "volume/copies", "volume/copyset", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/parts", "volume/internal/reserve", "volume/objects"}},
 		{Path: "volume/copyset", Imports: []string{"volume/format"}, Pure: true},
 		{Path: "volume/copies", Imports: []string{"grant", "internal/partid", "internal/rawsock", "volume/format", "volume/internal/gather", "volume/internal/needs", "volume/internal/pace", "volume/internal/parts", "volume/internal/reserve", "volume/internal/scope", "volume/objects"}, Tests: []string{"volume/layout"}},

@@ -35,6 +35,8 @@ type cluster struct {
 	away    bool // the control plane does not answer
 	spare   int  // disks for further copies
 	objects uint64
+
+	reported []mirror.Copy // by their daemons, so that a gateway can have them registered
 }
 
 type host struct {
@@ -121,6 +123,11 @@ func (c *cluster) apply(p *mirror.Part, ch *mirror.Change) {
 	for i := range p.Copies {
 		o := &p.Copies[i]
 		o.Complete = o.Complete && !slices.Contains(ch.Incomplete, o.ID) || slices.Contains(ch.Complete, o.ID)
+	}
+	for _, o := range c.reported {
+		if slices.Contains(ch.Adopt, o.ID) {
+			p.Copies = append(p.Copies, o)
+		}
 	}
 	if ch.Add {
 		p.Copies = append(p.Copies, c.newCopy(p.ID))

@@ -20,6 +20,9 @@ func mutations() []mutate.Mutation {
 		one("a listing has each name once", "read.go", "visited[keyOf(n)] = true", ""),
 		one("a repair asks the other parts", "part.go", "if other == p ||", "if true ||"),
 		one("a copy that can't be listed may be needed", "part.go", "if !p.family.isSpread() || p.Survey(ctx) {", "if true {"),
+		{Rule: "only a head names copies during an open", Patches: []mutate.Patch{
+			{File: "volume/move/move.go", Old: " || current == nil && len(named) > 0", New: ""},
+		}},
 	}
 }
 
