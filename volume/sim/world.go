@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -165,7 +166,8 @@ func run(seed uint64, s scale) string {
 			select {
 			case <-ended:
 			case <-time.After(endless):
-				panic("violated: the volume hangs" + c.story())
+				debug.SetTraceback("all") // the stacks show who waits
+				panic(fmt.Sprintf("seed %d: violated: the volume hangs%s", seed, c.story()))
 			}
 		}()
 	}
