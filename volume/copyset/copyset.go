@@ -39,7 +39,7 @@ type Set struct {
 	puts   map[format.Name]*put
 	named  int         // how many copies the newest head names
 	found  int         // how often a copy was found to lack an object
-	known  []format.ID // the copies that were complete when the record last had any
+	known  []format.ID // the copies that were complete, or may have been, when the record last had any
 }
 
 type member struct {
@@ -50,6 +50,11 @@ type member struct {
 	left     bool // out of a head that may have been committed since, or be committed soon
 	claimed  bool // a request to call it complete may still take effect
 }
+
+// mayBeComplete reports whether etcd may call the copy complete without this gateway knowing. No PUT
+// has succeeded without the copy since it was claimed, so heads continue to name it. A copy that was
+// gone from its disk does not count, even if it is created again.
+func (m *member) mayBeComplete() bool { return m.claimed && m.compared && m.named && !m.left }
 
 // put is an object that is being stored.
 type put struct {
@@ -65,6 +70,13 @@ func New(r Record) *Set {
 
 // Learn takes the record as it is now.
 func (s *Set) Learn(r Record) {
+	if len(s.Complete()) > 0 { // if r is a restored record, it does not say how claims have ended
+		for _, id := range s.IDs() {
+			if m := s.copies[id]; !m.Complete && m.mayBeComplete() {
+				s.known = append(s.known, id)
+			}
+		}
+	}
 	old, same := s.copies, s.number == r.Number
 	s.number, s.wanted, s.copies = r.Number, r.Wanted, map[format.ID]*member{}
 	for _, c := range r.Copies {
@@ -196,7 +208,7 @@ func (s *Set) ToName() (all []format.ID) {
 	}
 	var others []format.ID
 	for _, id := range s.IDs() {
-		if m := s.copies[id]; m.Complete || m.compared && len(m.lacks) == 0 {
+		if m := s.copies[id]; m.Complete || m.mayBeComplete() || m.compared && len(m.lacks) == 0 {
 			if m.named {
 				all = append(all, id)
 			} else {

@@ -16,7 +16,7 @@
 //   - Before a copy is called incomplete, those that have the object are asked again: a disk may have been replaced since: [Set.Lost].
 //   - A copy becomes complete when it was compared with the complete ones and with what the volume needs, and lacks nothing: [Set.IsWhole].
 //   - A request to call a copy complete can take effect late. Until the record has another number, the copy counts as one that may be
-//     complete: [Set.Claimed].
+//     complete, for a PUT and for a head: [Set.Claimed].
 //   - Only complete copies delete objects: an incomplete one stays as it was, so that a recovery can go back to it: [Set.Complete].
 //   - Each head in the volume's log names the complete copies. After a restore of etcd, whose record may know only copies that are gone, these count:
 //     [Restored]. So a copy is removed only when the newest head names enough others: [Set.IsSpare]. An incomplete one that stays away may go earlier if the

@@ -16,6 +16,7 @@ func mutations() []mutate.Mutation {
 		one("a copy that may be called complete late counts as one that is", "put.go", "case m.Complete || m.claimed:", "case m.Complete:"),
 		one("copies are asked again before another one is called incomplete", "put.go", "		delete(p.has, id)\n", "		_ = p\n"),
 		one("a copy is compared before it is complete", "copyset.go", "m.compared && len(m.lacks) == 0 {", "len(m.lacks) == 0 {"),
+		one("a head names a copy that may be complete", "copyset.go", "m.Complete || m.mayBeComplete() ||", "m.Complete ||"),
 		one("only complete copies delete", "copyset.go", "if s.copies[id].Complete {", "if true {"),
 		one("copies that the record lacks are found by the newest head", "copyset.go", "return named, unknown", "return named, nil"),
 		one("an object is absent if all copies say so", "copyset.go", "if !lack[id] {", "if !lack[id] && len(lack) == 0 {"),
@@ -35,6 +36,7 @@ func rareMutations() []mutate.Mutation {
 		one("a copy goes only when a head names enough others", "fill.go", "m.Complete && m.named && len(m.lacks) == 0", "m.Complete && len(m.lacks) == 0"),
 		one("a copy goes only when the others lack nothing", "fill.go", "m.named && len(m.lacks) == 0 && intact(o)", "m.named && intact(o)"),
 		one("a copy goes only when as many others remain as are wanted", "fill.go", ">= s.Wanted()", ">= Wanted"),
+		one("a copy that may be complete survives a restore", "copyset.go", "s.known = append(s.known, id)", "_ = id"),
 		one("a head names the copies that a restored record lacks", "copyset.go", "len(s.Complete()) == 0 && len(s.known) > 0", "false"),
 	}
 }

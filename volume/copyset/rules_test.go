@@ -2,6 +2,7 @@ package copyset
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
 	"github.com/gravenio/graven/volume/format"
@@ -47,6 +48,50 @@ func TestCompleteBesideAHead(t *testing.T) {
 	s.Naming(next)
 	if s.Named(next); !s.IsWhole(c) {
 		t.Error("a copy that a head names again can't be called complete")
+	}
+}
+
+// claimedAndBehind returns a set with a copy that etcd may call complete, since the answer was
+// lost. The copy has not taken an object, whose PUT now waits for the control plane.
+func claimedAndBehind(t *testing.T) (*Set, format.ID) {
+	t.Helper()
+	s, a, b, c := threeCopies()
+	s.Named(s.ToName())
+	s.Claimed(c)
+	s.Next(name(2), false)
+	s.Stored(name(2), a)
+	s.Stored(name(2), b)
+	if step, _ := s.Next(name(2), false); step != Mark {
+		t.Fatalf("the PUT continues with step %d", step)
+	}
+	return s, c
+}
+
+// An operator may rely on such a copy and replace the other disks, so it has to survive a restore.
+func TestClaimedCopyStaysNamed(t *testing.T) {
+	t.Parallel()
+	marked := func(s *Set, _ format.ID) { s.Learn(Record{Number: 8, Copies: s.Record().Copies}) }
+	restored := func(s *Set, _ format.ID) { s.Learn(Record{Number: 2, Copies: []Copy{{ID: id(1)}}}) }
+	leftOut := func(s *Set, _ format.ID) { s.Naming(s.Complete()) }
+	type events []func(*Set, format.ID)
+	for what, want := range map[string]struct {
+		after events
+		named bool
+	}{
+		"without an answer":        {nil, true},
+		"after a restore of etcd":  {events{restored}, true},
+		"registered as incomplete": {events{marked}, false},
+		"incomplete, and restored": {events{marked, restored}, false},
+		"gone from its disk":       {events{(*Set).Gone}, false},
+		"left out of a head":       {events{leftOut}, false},
+	} {
+		s, c := claimedAndBehind(t)
+		for _, happen := range want.after {
+			happen(s, c)
+		}
+		if got := slices.Contains(s.ToName(), c); got != want.named {
+			t.Errorf("%s: the next head names the copy: %v, want %v", what, got, want.named)
+		}
 	}
 }
 

@@ -214,8 +214,18 @@ func (w *world) land(o lateObject) bool {
 	return true
 }
 
+// checkNamed verifies that a restore of etcd would find each complete copy again.
+func (w *world) checkNamed() {
+	for c, p := range w.record.copies {
+		if p.complete && w.at(c, p) != nil && !slices.Contains(w.headed, id(c)) {
+			w.violated("copy %d is complete, and the newest head does not name it", c)
+		}
+	}
+}
+
 // check looks whether what is promised holds.
 func (w *world) check() {
+	w.checkNamed()
 	whole := set{}
 	for _, h := range w.hosts {
 		for c, names := range h.copies {
