@@ -35,8 +35,9 @@ type cluster struct {
 
 	mu       sync.Mutex
 	hosts    []*host
-	disks    int // ever
-	ids      int // of copies
+	disks    int       // ever
+	ids      int       // of copies
+	grown    time.Time // when the newest part was placed
 	away     bool
 	life     int // the cluster generation
 	registry     // in etcd

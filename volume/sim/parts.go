@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gravenio/graven/internal/partid"
 	"github.com/gravenio/graven/volume/format"
@@ -84,9 +85,38 @@ func (c *cluster) createPart(s *copySet, id string) (removed []copyRecord, place
 			delete(s.parts, old)
 		}
 	}
-	s.parts[id] = partRecord{pending: true}
+	s.parts[id], c.grown = partRecord{pending: true}, time.Now()
 	s.setPart(one)
 	return removed, true
+}
+
+// isCreatingOn reports whether a host has a copy of a part that is being created. The gateway may
+// be about to register it as the part's only complete copy.
+func (c *cluster) isCreatingOn(h *host, volume format.ID) bool {
+	s := c.sets[volume]
+	return time.Since(c.grown) <= 3*patience && slices.ContainsFunc(s.copies, func(r copyRecord) bool {
+		_, isThere := c.listCopy(r, volume)
+		return s.parts[r.part()].pending && r.disk == h.id && isThere
+	})
+}
+
+// hasLastOfVanished reports whether only this host still has an object that another copy has lost.
+// A copy of its part that was rebuilt while the host was down is complete without that object.
+func (c *cluster) hasLastOfVanished(h *host, needed map[string]bool) bool {
+	for file := range c.vanished {
+		name, copies := c.objectIn(file), c.sets[c.origin].copies
+		here := func(r copyRecord) bool { return r.disk == h.id && c.has(r, name) }
+		elsewhere := func(r copyRecord) bool { return r.disk != h.id && c.has(r, name) }
+		if needed[name] && slices.ContainsFunc(copies, here) && !slices.ContainsFunc(copies, elsewhere) {
+			return true
+		}
+	}
+	return false
+}
+
+// objectIn returns the name of the origin's object in a file.
+func (c *cluster) objectIn(file string) string {
+	return file[strings.LastIndex(file, c.origin.String()):]
 }
 
 // shownParts returns what a gateway learns about the further parts of a volume.
@@ -104,7 +134,7 @@ func (c *cluster) checkParts(needed map[string]bool) {
 		return
 	}
 	for file := range c.vanished { // a rebuild can't know of an object that only an unavailable copy still has
-		delete(homeless, file[strings.LastIndex(file, c.origin.String()):])
+		delete(homeless, c.objectIn(file))
 	}
 	for _, one := range s.used() {
 		some, complete := map[string]bool{}, []map[string]bool{}

@@ -140,12 +140,12 @@ func (c *cluster) obey() {
 // mayGo reports whether a host's disk may fail: each volume with a copy there has another one that is complete and works. An operator would not
 // replace it else. A second fault in the moment in which a gateway deals with a first one is more than two copies can stand.
 func (c *cluster) mayGo(h *host, needed map[string]bool) bool {
-	if c.deciding.Load() > 0 {
+	if c.deciding.Load() > 0 || c.partBytes > 0 && c.hasLastOfVanished(h, needed) {
 		return false
 	}
 	for volume := range c.sets {
 		s := c.of(volume)
-		if !c.isKnown(volume) || slices.ContainsFunc(s.used(), func(one *copySet) bool { return c.dependsOn(h, volume, one, needed) }) {
+		if !c.isKnown(volume) || c.isCreatingOn(h, volume) || slices.ContainsFunc(s.used(), func(one *copySet) bool { return c.dependsOn(h, volume, one, needed) }) {
 			return false
 		}
 	}
