@@ -68,6 +68,9 @@ func (r *recovery) establish(ctx context.Context, isNew bool) error {
 	case len(complete) > 0:
 		return nil
 	case len(named) == 0:
+		if err := r.registerListed(ctx); err != nil {
+			return err
+		}
 		return r.findComplete(ctx, isNew && r.opts.GiveUp == nil, nil)
 	}
 	_, unknown := copyset.Restored(record, named)
@@ -86,6 +89,14 @@ func (r *recovery) establish(ctx context.Context, isNew bool) error {
 		return fmt.Errorf("etcd was restored to an earlier state, and no daemon has copy %v, which the volume's log names: start the daemons that were used last", named)
 	}
 	return err
+}
+
+// registerListed registers the copies of a part again if a restore of etcd has left the part without
+// any. No head names these copies yet, so only the earlier record says where they are.
+func (r *recovery) registerListed(ctx context.Context) error {
+	return r.registry.change(ctx, func() (Change, bool) {
+		return Change{Adopt: r.registry.listed}, len(r.registry.members) == 0 && len(r.registry.listed) > 0
+	})
 }
 
 // giveUp goes on without the copies that can't be read, if these are all complete ones.

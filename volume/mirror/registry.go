@@ -22,6 +22,7 @@ type registry struct {
 	set     *copyset.Set
 	state   *State
 	members map[format.ID]*member // of the set
+	listed  []format.ID           // the set when the record last had any copies
 	origins []*member
 	begun   bool                // a gateway uses the store
 	storing map[format.Name]int // the number of running PUTs of each object
@@ -63,6 +64,9 @@ func (r *registry) apply(state *State) (fresh []*member) {
 		return nil
 	}
 	r.set.Learn(state.record())
+	if len(state.Copies) > 0 {
+		r.listed = r.set.IDs()
+	}
 	r.state = state
 	old := r.members
 	r.members = make(map[format.ID]*member, len(state.Copies))

@@ -167,6 +167,17 @@ func (c *cluster) copiesOf(part int) (all []mirror.Copy) {
 	return all
 }
 
+// restore leaves no copy complete, as a restore of etcd does.
+func (c *cluster) restore() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.parts {
+		for i := range p.Copies {
+			p.Copies[i].Complete = false
+		}
+	}
+}
+
 func (c *cluster) setDown(down bool, some ...mirror.Copy) {
 	for _, o := range some {
 		c.edit(func() { c.disks[o.Daemon].down = down })

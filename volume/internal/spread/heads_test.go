@@ -1,6 +1,7 @@
 package spread
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"testing"
@@ -30,11 +31,7 @@ func (c *cluster) openSlowly(former *Store, stale ...mirror.Copy) *slowOpen {
 	named := append([]format.ID{place}, former.ToName()...)
 	c.ok(former.Close())
 	o := &slowOpen{cluster: c, unreported: c.parts[2].Copies, done: make(chan error, 1)}
-	for _, p := range c.parts {
-		for i := range p.Copies {
-			p.Copies[i].Complete = false
-		}
-	}
+	c.restore()
 	c.parts[2].Copies, c.parts[0].Copies[0].Condition, c.spare = stale, mirror.Draining, 1
 	o.parts = c.reader()
 	o.Store = move.New(move.Options{Volume: c.volume, Logger: slog.New(slog.DiscardHandler)}, move.Place{ID: place, Store: o.parts})
@@ -92,6 +89,31 @@ func TestCopyRebuiltDuringAnOpenNeedsAHead(t *testing.T) {
 		time.Sleep(time.Minute)
 		if got := c.copiesOf(0); len(got) != 2 || !got[1].Complete {
 			t.Errorf("the new copy has not replaced the draining copy: %+v", got)
+		}
+	})
+}
+
+// A gateway died before a head named its new part. While the next gateway waits for that part's
+// hosts, a second restore of etcd goes back to a time before the part.
+func TestOpenOutlastsASecondRestore(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster, s *Store) {
+		named := s.ToName()
+		c.edit(func() { c.spare = 2 })
+		c.ok(s.directory.create(t.Context(), nil))
+		c.ok(s.Close())
+		c.restore()
+		unnamed := c.copiesOf(3)
+		c.setDown(true, unnamed...)
+		time.AfterFunc(time.Minute, func() {
+			c.edit(func() { c.parts[3].Copies, c.reported = nil, unnamed })
+			time.Sleep(time.Minute)
+			c.setDown(false, unnamed...)
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		c.ok(c.reader().Begin(ctx, named, false, func() {}, func() {}))
+		if got := c.copiesOf(3); len(got) != 2 || !anyComplete(got) {
+			t.Errorf("the part has the copies %+v", got)
 		}
 	})
 }
