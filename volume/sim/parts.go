@@ -60,7 +60,7 @@ func (s *copySet) used() []*copySet {
 // isKnown reports whether each part has a complete copy.
 func (c *cluster) isKnown(volume format.ID) bool {
 	s := c.of(volume)
-	return s.life == c.life && (len(s.parts) == 0 || !slices.ContainsFunc(s.used(), func(one *copySet) bool { return one.complete() == 0 }))
+	return s.life == c.life && (len(s.parts) == 0 && c.life == 0 || !slices.ContainsFunc(s.used(), func(one *copySet) bool { return one.complete() == 0 }))
 }
 
 // keepParts registers the parts that a gateway knows.
