@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
@@ -59,7 +60,11 @@ func TestNamedPipe(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := e2e.Start(t, nil, m.Args("import images --yes "+fifo)...)
-		await.Until(t, p.Stderr, func() bool { return m.Volume("images").State == openapi.VolumeServed })
+		await.Until(t, p.Stderr, func() bool { // if it is killed before it records its lease, that lease has to expire
+			record, _ := socket.ReadRecord(socket.Default("images"))
+			w := m.Volume("images").Log.Writer
+			return w != nil && w.WriterID == record.WriterID && int(w.PID) == p.PID()
+		})
 		p.Send(t, how)
 		if status := p.Exit(t); status == 0 {
 			t.Errorf("interrupted: %d, %s", status, p.Stderr())
