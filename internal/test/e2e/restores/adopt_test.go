@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/gravenio/graven/internal/apicall"
+	"github.com/gravenio/graven/internal/description"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
@@ -107,8 +108,25 @@ func awaitNames(h e2e.IdleSite, daemon string, want ...string) {
 	h.OK(h.Agent(daemon).Start())
 	h.Until("the disk has the names", func() bool {
 		found := e2e.Shown[struct{ Items []manage.StoredVolume }](h.Site, "store", "ls", h.Disk(daemon)).Items
-		return slices.EqualFunc(found, want, func(v manage.StoredVolume, name string) bool { return v.Name == name })
+		return slices.EqualFunc(found, want, func(v manage.StoredVolume, name string) bool { return v.Name == name }) &&
+			slices.Equal(namesOnDisk(h, daemon), want)
 	})
+}
+
+// namesOnDisk returns the sorted names in the descriptions on a disk. `store ls` can't tell them,
+// because it prefers the names that the cluster knows.
+func namesOnDisk(h e2e.IdleSite, daemon string) (names []string) {
+	h.T.Helper()
+	stored, err := copies.Browse(h.Disk(daemon))
+	h.OK(err)
+	for _, one := range stored {
+		h.OK(one.Objects.Close())
+		if text := one.Description.Text; text != "" {
+			names = append(names, e2e.Decoded[description.Description](h.T, text).Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // storedIn returns what `store ls` lists, by ID.
