@@ -15,6 +15,8 @@ import (
 // ErrNoCopy ends Begin in a recovery.
 var ErrNoCopy = errors.New("no copy of the volume can be read: start one of the daemons that have them")
 
+var errNoneComplete = errors.New("no copy of the volume is known to be complete")
+
 // refusedError ends Begin.
 type refusedError struct{ error }
 
@@ -35,7 +37,7 @@ func (r *recovery) awaitComplete(ctx context.Context, isNew bool) error {
 		if refused := (*refusedError)(nil); errors.As(err, &refused) {
 			return refused.error
 		}
-		if r.opts.GiveUp != nil && r.isFurtherAndUnreadable() {
+		if r.opts.GiveUp != nil && r.isFurtherAndUnreadable(ctx, err) {
 			return ErrNoCopy
 		}
 		if !told {
@@ -50,8 +52,23 @@ func (r *recovery) awaitComplete(ctx context.Context, isNew bool) error {
 }
 
 // isFurtherAndUnreadable reports whether this is a part that a recovery may give up, and no daemon offers a copy of it.
-func (r *recovery) isFurtherAndUnreadable() bool {
-	return r.opts.Part != nil && !r.opts.Part.Claims(format.Name{Kind: format.KindCheckpoint}) && !slices.ContainsFunc(r.registry.all(), (*member).answers)
+func (r *recovery) isFurtherAndUnreadable(ctx context.Context, failure error) bool {
+	if r.opts.Part == nil || r.opts.Part.Claims(format.Name{Kind: format.KindCheckpoint}) {
+		return false
+	}
+	offered := slices.DeleteFunc(r.registry.all(), func(m *member) bool { return !m.answers() })
+	if errors.Is(failure, errNoneComplete) { // after another failure, the log may name copies that are not registered yet
+		offered = slices.DeleteFunc(offered, func(m *member) bool { return isGone(r.check(ctx, m)) })
+	}
+	return len(offered) == 0
+}
+
+// check returns why a copy can't be read, or nil.
+func (r *recovery) check(ctx context.Context, m *member) error {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.requestTimeout)
+	defer cancel()
+	_, err := m.check(ctx)
+	return err
 }
 
 // establish finds out which copies are complete, if the control plane does not know: the volume is new, or etcd was restored to an earlier state.
@@ -104,9 +121,7 @@ func (r *recovery) giveUp(ctx context.Context) error {
 	var lost []Copy
 	all := r.registry.all()
 	for _, m := range all {
-		asking, cancel := context.WithTimeout(ctx, r.opts.requestTimeout)
-		_, err := m.check(asking)
-		cancel()
+		err := r.check(ctx, m)
 		c := m.registered()
 		if err == nil && c.Complete {
 			return nil
@@ -156,7 +171,7 @@ func (r *recovery) findComplete(ctx context.Context, isNew bool, lost []format.I
 		}
 	}
 	if len(has) == 0 || len(errs) > 0 && (!isNew || most > 0) {
-		return join(append(errs, errors.New("no copy of the volume is known to be complete"))...)
+		return join(append(errs, errNoneComplete)...)
 	}
 	return r.registry.change(ctx, func() (c Change, wanted bool) {
 		for id, names := range has {

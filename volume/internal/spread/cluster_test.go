@@ -106,6 +106,8 @@ func (c *cluster) Change(_ context.Context, ch mirror.Change) (*mirror.State, er
 	case ch.IsEmpty():
 	case ch.Number != c.parts[i].Number:
 		return nil, mirror.ErrChanged
+	case ch.Abandon:
+		c.parts = slices.Delete(c.parts, i, i+1)
 	default:
 		c.apply(&c.parts[i], &ch)
 	}
@@ -184,8 +186,11 @@ func (c *cluster) setDown(down bool, some ...mirror.Copy) {
 	}
 }
 
-func (c *cluster) reader() *Store {
-	s, err := New(c.t.Context(), mirror.Options{Volume: c.volume, Control: c, Transport: c, Logger: slog.New(slog.DiscardHandler), Grace: time.Minute})
+func (c *cluster) reader() *Store { return c.recovery(nil) }
+
+// recovery returns a store that asks giveUp about the copies that it can't read.
+func (c *cluster) recovery(giveUp func(context.Context, []mirror.Copy) error) *Store {
+	s, err := New(c.t.Context(), mirror.Options{Volume: c.volume, Control: c, Transport: c, Logger: slog.New(slog.DiscardHandler), Grace: time.Minute, GiveUp: giveUp})
 	c.ok(err)
 	c.t.Cleanup(func() { c.ok(s.Close()) })
 	return s
