@@ -93,7 +93,9 @@ func TestAgentsRepairAPartOfAnIdleVolume(t *testing.T) {
 	at := c.awaitParts(d.name)[1].Copies[0]
 	file := get(filepath.Glob(filepath.Join(copies.Folder(at.Dir, at.CopyID), at.VolumeID, "s", "*")))(t)[0]
 	must(t, os.Remove(file))
-	if found, _ := d.Check(t.Context(), d.name); len(found.DamagedCopies) != 1 {
+	found := get(d.Check(t.Context(), d.name))(t)
+	repaired := errorOf(os.Stat(file)) == nil // the check starts the repair, and lists no repaired object
+	if n := len(found.DamagedCopies); n > 1 || n == 0 && !repaired {
 		t.Errorf("the check finds %+v", found)
 	}
 	await.NoError(c.t, func() error { return errorOf(os.Stat(file)) })

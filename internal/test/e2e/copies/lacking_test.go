@@ -12,6 +12,7 @@ import (
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
+	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume/copies"
 )
 
@@ -120,6 +121,12 @@ func TestCheckReadsEveryCopy(t *testing.T) {
 	e2e.Long(t)
 	h := e2e.NewIdleSite(t, e2e.LongLease)
 	h.Written("v1", 20<<20)
+	// The check's own reads would start a repair, and it lists no repaired object. Agents don't
+	// repair a volume whose log has a writer.
+	log := e2e.Shown[openapi.Volume](h.Site, "volume", "show", "v1").Log.LogID
+	writer, err := replog.Open(h.Ctx(), h.Control, replog.OpenRequest{Log: log, Volume: true}, replog.Options{})
+	h.OK(err)
+	t.Cleanup(func() { _ = writer.Close() })
 	missing, rotten := segmentsOf(h, "v1", "d1")[0], segmentsOf(h, "v1", "d2")[1]
 	b, err := os.ReadFile(rotten)
 	h.OK(err)
@@ -132,6 +139,7 @@ func TestCheckReadsEveryCopy(t *testing.T) {
 			t.Errorf("%q is not in %q", want, out)
 		}
 	}
+	h.OK(writer.Close())
 	tended(h, "both copies are repaired", func() bool {
 		now, _ := os.ReadFile(rotten) // it is being replaced
 		_, err := os.Stat(missing)
