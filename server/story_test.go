@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/openapi"
@@ -104,7 +105,7 @@ func TestDaemonComesAndGoes(t *testing.T) {
 // replica is named as too many.
 func TestLargestInventory(t *testing.T) {
 	t.Parallel()
-	c := start(t, setup{})
+	c := start(t, setup{store: store.Options{CallTimeout: time.Minute}}) // the race detector makes this call slow
 	const most, far = 4096, int64(1)<<53 - 1
 	d := daemonSpec{id: "d1", n: 1}.request()
 	for i := range most {
