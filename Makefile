@@ -167,9 +167,11 @@ stress: ## repeat the tests changed SINCE a commit, or those in RUN and PKG, wit
 	@go build -C tools -o $(TOOLS)/stress ./stress
 	@$(REQUIRE) $(RACE) $(TOOLS)/stress -since $(call typed,SINCE) -run $(call typed,RUN) -for $(STRESSTIME) $(LOAD:%=-load %) $(PKG)
 
+# The stages run one at a time. The installations would starve other tests: Linux's autogroups give each of their
+# services the CPU share of a whole stage. Two virtual machines at a time take longer than one after the other.
 .PHONY: test-all
 test-all: ## the checks and all tests, unless the same inputs have passed on this machine; as root on Debian
-	@tools/stages prereqs tools $(CHECKS) unit-and-installations long $(addsuffix -unless-passed,vmtest guesttest disktest realtest)
+	@tools/stages prereqs tools $(CHECKS) unit installations-unless-passed long $(addsuffix -unless-passed,vmtest guesttest disktest realtest)
 
 .PHONY: test-full
 test-full: ## everything, nothing from Go's cache, fresh seeds, long fuzzing, make soak: nightly and before a release
@@ -272,11 +274,6 @@ unit: $(REDOCLY) $(PASSED) ## all tests but those of make long, with the race de
 	$(call gotest-unless-passed,unit,$(RACE),-race,-p $$(($$(nproc) + 1)) $(RACED)) || status=1; \
 	$(call gotest-unless-passed,short,$(RACE),-race -short,$(SHORT_RACED:%=./%)) || status=1; \
 	exit $$status
-
-# The installations mostly wait. Virtual machines run alone: two at a time take longer than one after the other.
-.PHONY: unit-and-installations
-unit-and-installations:
-	@$(MAKE) --no-print-directory -j2 --keep-going unit installations-unless-passed
 
 .PHONY: long
 long: $(REDOCLY) $(PASSED) ## clusters of programs, crash tests, searches, large volumes

@@ -32,7 +32,7 @@ func TestWorkflowHasEveryStage(t *testing.T) {
 		if found == nil {
 			t.Fatalf("%s has no %q", name, line)
 		}
-		plain := strings.NewReplacer("$(CHECKS)", "checks", "$(addsuffix ", "", "-unless-passed", "", "-and-", " ", ",", " ", ")", "")
+		plain := strings.NewReplacer("$(CHECKS)", "checks", "$(addsuffix ", "", "-unless-passed", "", ",", " ", ")", "")
 		return strings.Join(strings.Fields(plain.Replace(found[1])), " ")
 	}
 	if stages, jobs := words("Makefile", `\ntest-all:.*\n\t@tools/stages prereqs tools (.*)`), words(".github/workflows/ci.yaml", `stage: \[(.*)\]`); stages != jobs {
