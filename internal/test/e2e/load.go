@@ -111,7 +111,7 @@ func (h *VolumeSite) Nap(most time.Duration) {
 }
 
 // Leased is what a gateway says that ends because another one has the volume.
-const Leased = "wait until its lease expires"
+const Leased = "stop that gateway; if it has crashed"
 
 // OpenGateway starts a gateway, and does not wait for it.
 func (h *VolumeSite) OpenGateway(args ...string) {

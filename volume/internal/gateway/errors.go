@@ -44,18 +44,20 @@ func InCommand(v *openapi.Volume) error {
 
 // inUse names the writer that has the volume.
 func (g *Gateway) inUse(ctx context.Context, err error) error {
+	hint := "stop that gateway; if it has crashed, wait until its lease expires"
 	if v, ferr := g.Find(ctx, g.Record.VolumeID); ferr == nil && v.Log.Writer != nil {
 		if v.Log.Writer.Name == apicall.CommandWriter && g.o.Mode != serve {
 			return InCommand(&v)
 		}
 		err = InUsef("volume %s is served by %s since %s", v.Name, words.Writer(v.Log.Writer), words.Time(v.Log.Writer.Since))
 	} else if p, ok := errors.AsType[*openapi.ProblemError](err); ok && ferr == nil && p.Problem.Writer != nil && p.Problem.Writer.Name == control.GatewayName {
-		return InUsef("%s: %w", v.Name, p) // the gateway has no lease, and the server says what to do
+		// The gateway serves without a lease, which the server explains, or its lease has ended since the refusal.
+		err, hint = InUsef("%s: %w", v.Name, p), "stop that gateway; if it has crashed or stopped, repeat the command"
 	}
-	if g.o.Mode != serve {
-		return fault.WithHint(err, "stop that gateway; if it has crashed, wait until its lease expires")
+	if g.o.Mode == serve {
+		hint += "; if its host is gone, add --takeover"
 	}
-	return fault.WithHint(err, "stop that gateway; if it has crashed, wait until its lease expires; if its host is gone, add --takeover")
+	return fault.WithHint(err, "%s", hint)
 }
 
 // notOpened tells the control plane and the user about an object without which the volume can't be opened.

@@ -2,13 +2,20 @@ package gateway
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
 	"github.com/gravenio/graven/replog"
 	"github.com/gravenio/graven/volume"
+	"github.com/gravenio/graven/volume/control"
 	"github.com/gravenio/graven/volume/nbd"
 )
 
@@ -46,6 +53,38 @@ func TestObjectPlace(t *testing.T) {
 	} {
 		if got := ObjectPlace(store, "id/c/1"); got != want {
 			t.Errorf("%s: %s, want %s", store, got, want)
+		}
+	}
+}
+
+// The other gateway's lease can end between the refusal and the look at the volume.
+func TestInUseAdvice(t *testing.T) {
+	t.Parallel()
+	other := &openapi.Writer{Name: control.GatewayName}
+	refusal := &openapi.ProblemError{Problem: openapi.Problem{Type: openapi.ProblemLogInUse, Detail: "the server's reason", Writer: other}}
+	for _, c := range []struct {
+		mode           Mode
+		leased         *openapi.Writer
+		reason, advice string
+	}{
+		{Command, other, "is served by", "wait until its lease expires"},
+		{serve, other, "is served by", "wait until its lease expires; if its host is gone, add --takeover"},
+		{Command, nil, refusal.Problem.Detail, "repeat the command"},
+		{serve, nil, refusal.Problem.Detail, "repeat the command; if its host is gone, add --takeover"},
+	} {
+		v := openapi.Volume{Name: "v1", VolumeID: "00000000-0000-4000-8000-000000000001"}
+		v.Log.Writer = c.leased
+		web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(v) }))
+		t.Cleanup(web.Close)
+		api, err := openapi.NewClientWithResponses(web.URL)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g := Gateway{Cluster: &Cluster{API: api}, Record: v, o: Options{Mode: c.mode}}
+		err = g.inUse(t.Context(), refusal)
+		hint := fault.Hint(err, func(error) string { return "" })
+		if !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), c.reason) || !strings.HasSuffix(hint, c.advice) {
+			t.Errorf("%v, with the hint %q; want %q and %q", err, hint, c.reason, c.advice)
 		}
 	}
 }
