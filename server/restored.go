@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/gravenio/graven/openapi"
@@ -45,13 +44,26 @@ func restoreAlarms(v *store.Volume) (out []alarm) {
 	}
 	switch {
 	case !v.Unreconciled, len(out) > 0:
-	case !slices.ContainsFunc(v.Log.Replicas, func(r store.Replica) bool { return !r.Missing }):
+	case isLogMissing(&v.Log):
 		out = append(out, volumeAlarm(openapi.AlarmRecordOutdated, v,
-			"no daemon has its log, so it was probably deleted, or got a new log, after etcd's backup: repeat `graven volume rm %s`, or `graven volume recover %[1]s --new-log`", v.Name))
+			"too few daemons have its log: start all agents; if it was deleted or got a new log after etcd's backup, repeat `graven volume rm %s` or `graven volume recover %[1]s --new-log`", v.Name))
 	default:
 		out = append(out, volumeAlarm(openapi.AlarmVolumeUnreconciled, v, "etcd was restored, so its name, size, snapshots and clones may be out of date: run `graven volume reconcile %s`", v.Name))
 	}
 	return out
+}
+
+// isLogMissing reports whether running daemons lack so many replicas that the others can't open
+// the log. Then neither an agent nor `graven volume reconcile` can compare its volume.
+func isLogMissing(l *store.Log) bool {
+	_, members := l.Copies()
+	left := members
+	for _, r := range l.Replicas {
+		if r.Missing && r.State != store.ReplicaLearner {
+			left--
+		}
+	}
+	return left < max(members-l.AckQuorum+1, l.AckQuorum)
 }
 
 // unknownWriterAlarms returns the alarms about writers that a restored etcd does not know.

@@ -131,6 +131,7 @@ func (l *leader) planIfDue(ctx context.Context) {
 		return
 	}
 	l.recordOutages(ctx)
+	l.adoptStranded(ctx)
 	begun := time.Now()
 	v.mu.RLock()
 	view, set := l.s.plans.update(v.t), *v.t.planner

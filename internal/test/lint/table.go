@@ -79,7 +79,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
 		{Path: "cmd/graven/internal/ui", Imports: []string{".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage"}, Tests: []string{"pmemlog/format"}},
 		{Path: "internal/test/testcluster", Imports: []string{
-			".", "agent", "internal/publisher", "internal/test/controlplane", "internal/test/testport", "internal/wait", "openapi", "store", "volume/copies", "volume/manage",
+			".", "agent", "internal/publisher", "internal/test/await", "internal/test/controlplane", "internal/test/testport", "internal/wait", "openapi", "store", "volume/copies", "volume/manage",
 		}, Harness: true},
 		{Path: ".", Imports: []string{
 			"apiclient", "identity", "internal/fault", "internal/settings", "internal/textfile", "internal/words", "openapi",

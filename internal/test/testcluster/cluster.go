@@ -15,6 +15,7 @@ import (
 
 	"github.com/gravenio/graven"
 	"github.com/gravenio/graven/agent"
+	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/controlplane"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/volume/copies"
@@ -33,6 +34,7 @@ type Cluster struct {
 
 	plane   *controlplane.Plane // runs etcd and the agents' API server; nil if it has failed to start
 	options controlplane.Options
+	dir     string         // has the folders of the agents
 	ends    []func() error // of the agents, in the order of their starts
 	repairs bool           // the agents repair idle volumes, and have the default lease
 }
@@ -83,14 +85,13 @@ func (c *Cluster) background(f func(context.Context) error) {
 func (c *Cluster) start(dir string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTime)
 	defer cancel()
-	quiet := slog.New(slog.DiscardHandler)
 	var err error
 	if c.plane, err = controlplane.Open(ctx, filepath.Join(dir, "etcd"), c.options); err != nil {
 		return err
 	}
-	c.URL = c.plane.URL
+	c.URL, c.dir = c.plane.URL, dir
 	for i := range agents {
-		if err := c.startAgent(dir, fmt.Sprintf("d%d", i+1), quiet); err != nil {
+		if err := c.startAgent(fmt.Sprintf("d%d", i+1), c.URL); err != nil {
 			return err
 		}
 	}
@@ -116,8 +117,21 @@ func (c *Cluster) AddServer(t *testing.T) (url string, stop func()) {
 	}
 }
 
-func (c *Cluster) startAgent(dir, id string, log *slog.Logger) error {
-	disk := filepath.Join(dir, id+"-store")
+// AddAgent runs another agent until the test ends, and returns when it has registered. The agent
+// reaches the API at url, which may be that of a proxy.
+func (c *Cluster) AddAgent(t *testing.T, id, url string) {
+	t.Helper()
+	if err := c.startAgent(id, url); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, "the registration of "+id, func() bool {
+		_, ok := c.plane.Store.View().Daemon(id)
+		return ok
+	})
+}
+
+func (c *Cluster) startAgent(id, url string) error {
+	disk := filepath.Join(c.dir, id+"-store")
 	if err := os.Mkdir(disk, 0o700); err != nil {
 		return err
 	}
@@ -125,8 +139,8 @@ func (c *Cluster) startAgent(dir, id string, log *slog.Logger) error {
 		return err
 	}
 	o := agent.Options{
-		ID: id, Dir: filepath.Join(dir, id), Media: agent.MediaVolatile, PoolSize: poolSize, Endpoints: []string{c.URL},
-		StoreDir: disk, Labels: map[string]string{"host": id}, LeaseTTL: time.Minute, Logger: log, TakeJobs: c.takeJobs, Publish: c.publish,
+		ID: id, Dir: filepath.Join(c.dir, id), Media: agent.MediaVolatile, PoolSize: poolSize, Endpoints: []string{url},
+		StoreDir: disk, Labels: map[string]string{"host": id}, LeaseTTL: time.Minute, Logger: slog.New(slog.DiscardHandler), TakeJobs: c.takeJobs, Publish: c.publish,
 	}
 	if c.repairs {
 		o.LeaseTTL, o.Tend = 0, func(ctx context.Context, volumeID string) error {
