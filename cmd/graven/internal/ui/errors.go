@@ -75,7 +75,7 @@ func reportDetails(w io.Writer, p *openapi.Problem) {
 			fmt.Fprintf(w, "  excluded by rule %s: %d\n", rule, c.Removed[rule])
 		}
 	}
-	if o := p.Writer; o != nil {
+	if o := p.Writer; o != nil && (o.Host != "" || o.PID != 0) { // a job's lock is no process
 		fmt.Fprintf(w, "  writer: %s, epoch %d, since %s\n", words.Writer(o), o.Epoch, words.Time(o.Since))
 	}
 }

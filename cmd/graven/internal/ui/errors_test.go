@@ -46,3 +46,13 @@ func TestProblemsAreExplained(t *testing.T) {
 		}
 	}
 }
+
+// The refusal for a job's lock names a writer only because older clients expect a writer.
+func TestWriterWithoutProcessIsNotShown(t *testing.T) {
+	t.Parallel()
+	var b strings.Builder
+	reportDetails(&b, &openapi.Problem{Type: openapi.ProblemLogInUse, Writer: &openapi.Writer{Name: "volume command", Epoch: 1}})
+	if b.Len() > 0 {
+		t.Errorf("the details are %q", b.String())
+	}
+}
