@@ -110,8 +110,8 @@ func (h *VolumeSite) Nap(most time.Duration) {
 	<-time.After(time.Duration(h.Random.Int64N(int64(most))))
 }
 
-// Leased is what a gateway says that ends because another one has the volume.
-const Leased = "stop that gateway; if it has crashed"
+// Leased is what a gateway says that ends because another gateway or a command has the volume.
+const Leased = "; if it has crashed"
 
 // OpenGateway starts a gateway, and does not wait for it.
 func (h *VolumeSite) OpenGateway(args ...string) {

@@ -46,10 +46,15 @@ func InCommand(v *openapi.Volume) error {
 func (g *Gateway) inUse(ctx context.Context, err error) error {
 	hint := "stop that gateway; if it has crashed, wait until its lease expires"
 	if v, ferr := g.Find(ctx, g.Record.VolumeID); ferr == nil && v.Log.Writer != nil {
-		if v.Log.Writer.Name == apicall.CommandWriter && g.o.Mode != serve {
+		switch w := v.Log.Writer; {
+		case w.Name != apicall.CommandWriter:
+			err = InUsef("volume %s is served by %s since %s", v.Name, words.Writer(w), words.Time(w.Since))
+		case g.o.Mode != serve:
 			return InCommand(&v)
+		default:
+			err = InUsef("volume %s is in use by a command, process %d on %s, since %s", v.Name, w.PID, w.Host, words.Time(w.Since))
+			hint = "wait until that command has ended; if it has crashed, wait until its lease expires"
 		}
-		err = InUsef("volume %s is served by %s since %s", v.Name, words.Writer(v.Log.Writer), words.Time(v.Log.Writer.Since))
 	} else if p, ok := errors.AsType[*openapi.ProblemError](err); ok && ferr == nil && p.Problem.Writer != nil && p.Problem.Writer.Name == control.GatewayName {
 		// The gateway serves without a lease, which the server explains, or its lease has ended since the refusal.
 		err, hint = InUsef("%s: %w", v.Name, p), "stop that gateway; if it has crashed or stopped, repeat the command"

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/rdmaio"
@@ -60,7 +61,7 @@ func TestObjectPlace(t *testing.T) {
 // The other gateway's lease can end between the refusal and the look at the volume.
 func TestInUseAdvice(t *testing.T) {
 	t.Parallel()
-	other := &openapi.Writer{Name: control.GatewayName}
+	other, command := &openapi.Writer{Name: control.GatewayName}, &openapi.Writer{Name: apicall.CommandWriter}
 	refusal := &openapi.ProblemError{Problem: openapi.Problem{Type: openapi.ProblemLogInUse, Detail: "the server's reason", Writer: other}}
 	for _, c := range []struct {
 		mode           Mode
@@ -69,6 +70,8 @@ func TestInUseAdvice(t *testing.T) {
 	}{
 		{Command, other, "is served by", "wait until its lease expires"},
 		{serve, other, "is served by", "wait until its lease expires; if its host is gone, add --takeover"},
+		{Command, command, "another command", apicall.AwaitCommand},
+		{serve, command, "is in use by a command", "wait until that command has ended; if it has crashed, wait until its lease expires; if its host is gone, add --takeover"},
 		{Command, nil, refusal.Problem.Detail, "repeat the command"},
 		{serve, nil, refusal.Problem.Detail, "repeat the command; if its host is gone, add --takeover"},
 	} {
