@@ -55,7 +55,8 @@ func (sw *sweeper) request() {
 	}
 }
 
-// run sweeps on request: a copy of the store that was unavailable may have missed deletions.
+// run sweeps on request: a copy of the store that was unavailable may have missed deletions or a sweep, or
+// have got deleted objects back in a power cut.
 func (sw *sweeper) run() {
 	for {
 		select {

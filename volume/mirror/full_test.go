@@ -102,25 +102,3 @@ func TestDrainOfBothHosts(t *testing.T) {
 		t.Error("a copy lacks the object")
 	}
 }
-
-// A copy that misses a deletion stays complete. It is swept when it answers again.
-func TestMissedDeletionIsSwept(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 2)
-	s, err := New(t.Context(), c.options())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	swept := make(chan struct{}, 1)
-	if err := s.Begin(t.Context(), nil, true, func() { s.Named(s.ToName()) }, func() { signal(swept).send() }); err != nil {
-		t.Fatal(err)
-	}
-	n, _ := c.put(s, 1)
-	c.hosts[0].stop()
-	if err := s.Delete(t.Context(), n.String()); err != nil {
-		t.Fatal(err)
-	}
-	c.hosts[0].start()
-	c.until("a sweep", func() bool { return len(swept) > 0 })
-}

@@ -54,6 +54,7 @@ func (r *reader) list(ctx context.Context, prefix string, visit func(name string
 			return stopped
 		}
 		if err != nil {
+			m.unswept.Store(true)
 			errs = append(errs, err)
 		}
 	}

@@ -20,7 +20,7 @@ type member struct {
 	folder           atomic.Pointer[local] // on this host; nil if the copy is elsewhere
 	opening, closed  atomic.Bool
 	doubted          atomic.Bool               // it may have lost something since it was compared
-	missedDelete     atomic.Bool               // it has missed a deletion
+	unswept          atomic.Bool               // it may have objects that the gateway has deleted, or has not seen in a list
 	failed           atomic.Int64              // when it last could not get what it lacks, in nanoseconds since 1970; 0 if it could
 	late             atomic.Pointer[time.Time] // when a gathered read has last timed out
 	outrun           atomic.Pointer[time.Time] // when a hedge has last answered before it
@@ -93,9 +93,15 @@ func (m *member) update(c Copy, grant string) {
 		m.client.SetAddress(c.Address)
 	}
 	if c.Condition != m.copy.Condition && (m.copy.Condition == Down || m.copy.Condition == Failed) { // an older agent does not say that it has restarted
-		m.doubted.Store(true)
+		m.doubt()
 	}
 	m.copy, m.newest = c, grant
+}
+
+// doubt has the copy compared and swept, because its disk may have changed unseen. Daemons don't sync deletions, so a power cut can bring objects back.
+func (m *member) doubt() {
+	m.doubted.Store(true)
+	m.unswept.Store(true)
 }
 
 // registered returns the copy as the control plane has it.
@@ -205,7 +211,7 @@ func (m *member) check(ctx context.Context) (damaged []string, err error) {
 	defer m.mu.Unlock()
 	if err == nil {
 		if m.doubts != "" && m.doubts != h.Doubts {
-			m.doubted.Store(true)
+			m.doubt()
 		}
 		m.free, m.size, m.doubts, m.checked = h.Free, h.Size, h.Doubts, time.Now()
 		m.full = m.full && h.Free < min(fullBelow, h.Size/2)

@@ -10,8 +10,8 @@ import (
 )
 
 // Begin lets the volume's gateway use the copies, when it has read its log. named are the copies that the newest head names, and isNew says that there has
-// never been one. From then on, renamed is called when the next head has to name others (see ToName), and sweep when a copy has become complete, which may have
-// objects that nothing needs. Both must return at once.
+// never been one. From then on, renamed is called when the next head has to name others (see ToName), and sweep when a copy may have objects that nothing
+// needs: it has become complete, has missed a deletion or a list, or its daemon has restarted. Both must return at once.
 func (s *Store) Begin(ctx context.Context, named []format.ID, isNew bool, renamed, sweep func()) error {
 	s.heads.begin(named, renamed, sweep)
 	if err := s.recovery.awaitComplete(ctx, isNew); err != nil {

@@ -113,7 +113,7 @@ func (r *reconciler) poll() {
 		seen := m.isSeen()
 		err := r.auditor.checkHealth(ctx, m)
 		m.syncFolder()
-		if err == nil && m.missedDelete.Swap(false) {
+		if err == nil && m.unswept.Swap(false) {
 			r.sweep()
 		}
 		if isGone(err) && (seen || m.registered().Complete) { // else it may be created just now

@@ -69,7 +69,7 @@ func (w *writer) delete(ctx context.Context, text string) error {
 			f.Forget(text)
 		}
 		if done = done || err == nil; err != nil {
-			m.missedDelete.Store(true)
+			m.unswept.Store(true)
 			errs = append(errs, err)
 		}
 	}
