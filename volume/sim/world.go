@@ -18,7 +18,7 @@ import (
 const (
 	clients = 4
 	checker = 1 << 32       // the epochs of gateways that only check the store begin here
-	endless = 6 * time.Hour // that a world with agents lasts; it ends after less than one
+	endless = 6 * time.Hour // a world that lasts so long hangs
 )
 
 // scale is how large a world is.
@@ -160,17 +160,12 @@ func run(seed uint64, s scale) string {
 			defer close(stopped)
 			c.trouble(stop)
 		}()
-		ended := make(chan struct{})
-		defer close(ended)
-		go func() {
-			select {
-			case <-ended:
-			case <-time.After(endless):
-				debug.SetTraceback("all") // the stacks show who waits
-				panic(fmt.Sprintf("seed %d: violated: the volume hangs%s", seed, c.story()))
-			}
-		}()
 	}
+	// A volume that retries for ever keeps the clock running, so synctest finds no deadlock.
+	defer time.AfterFunc(endless, func() {
+		debug.SetTraceback("all") // the stacks show who waits
+		panic(fmt.Sprintf("seed %d: violated: the volume hangs%s", seed, w.store.story()))
+	}).Stop()
 	defer func() {
 		w.calm()
 		w.log.open().end() // fences the last gateway, whose clients may still wait
