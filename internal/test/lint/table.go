@@ -202,6 +202,7 @@ func Table() []Package {
 		{Path: "internal/test/e2e/copies", Imports: []string{Everything}, Harness: true},
 		{Path: "internal/test/e2e/csidriver", Imports: []string{Everything}, Harness: true},
 		{Path: "internal/test/e2e/faults", Imports: []string{Everything}, Harness: true},
+		{Path: "internal/test/e2e/figures", Imports: []string{Everything}, Harness: true},
 		{Path: "internal/test/e2e/hypervisors", Imports: []string{Everything}, Harness: true},
 		{Path: "internal/test/e2e/logs", Imports: []string{Everything}, Harness: true},
 		{Path: "internal/test/e2e/manual", Imports: []string{Everything}, Harness: true},
