@@ -5494,6 +5494,13 @@ components:
         number: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: Rises with each change of a state.}
         shared: {type: boolean, description: Many clients may write at once.}
         restored: {type: boolean, description: The list is from before a restore of etcd. Only getVolumeClients says so.}
+        dormant:
+          type: array
+          description: |
+            Machines that have given the volume up, but on which a guest may still run that has lost its connection. They may return until
+            another client writes, or a command changes the disk. Then they are listed as `replaced`.
+          maxItems: 128
+          items: {$ref: '#/components/schemas/HostName'}
         items:
           type: array
           description: The clients, by name.
@@ -5536,7 +5543,7 @@ components:
       type: string
       description: |
         A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
-        Replaced and `evicted` clients are refused.
+        So is any machine whose guest may have cached a disk that has changed since. Replaced and `evicted` clients are refused.
       enum: [writer, joining, replaced, evicted]
       x-enum-varnames: [ClientWriter, ClientJoining, ClientReplaced, ClientEvicted]
     ClientConnection:
@@ -5606,11 +5613,22 @@ components:
         ticket: {type: string, maxLength: 64, description: From the last answer. It proves the assignment to a restored etcd.}
         gateway: {$ref: '#/components/schemas/ReportedGateway'}
         clients: {$ref: '#/components/schemas/ReportedClients'}
+        dormant:
+          type: array
+          description: The member of that name of `clients`.
+          x-go-type-skip-optional-pointer: false
+          maxItems: 128
+          items: {$ref: '#/components/schemas/HostName'}
         change: {$ref: '#/components/schemas/ClientChange'}
+        refined:
+          type: string
+          maxLength: 16
+          description: Replaces the action of `change`. `suspend` makes the client dormant; `claim` precedes a write that outdates the dormant clients.
         known: {type: integer, format: int64, minimum: 0, maximum: 9007199254740991, description: The number of the newest list of clients that the gateway has.}
         wait: {type: boolean, description: Wait up to 20 seconds for new orders.}
         exited: {type: boolean, description: The gateway's process has ended.}
-        error: {type: string, maxLength: 512, description: Why the gateway keeps failing on this agent.}
+        error: {type: string, maxLength: 512, description: 'Why the gateway keeps failing on this agent; without `exited`, which replicas it can''t reach.'}
+        unreachable: {type: boolean, description: 'The report is from another agent. Neither that agent nor its peers can reach `gateway`.'}
       example: {daemon_id: d1, entry_id: 7c9e6679-7425-40de-944b-e07fc1f90ae7}
     PublicationOrders:
       type: object
@@ -5632,12 +5650,36 @@ components:
           maxItems: 64
           items: {type: string, maxLength: 2048}
         known: {type: string, maxLength: 64, description: A `version` that the agent has. The server waits up to 20 seconds for another version.}
+        expiring:
+          type: array
+          description: The certificates of its clients that expire soon, or have expired.
+          maxItems: 32
+          items: {$ref: '#/components/schemas/ExpiringClient'}
       example: {proxy: {address: '10.0.0.1:10809', tls: true}, gateways: 64}
+    ExpiringClient:
+      type: object
+      description: The certificate with which a client of a published volume has connected.
+      required: [name, expires]
+      additionalProperties: false
+      properties:
+        name: {$ref: '#/components/schemas/HostName'}
+        expires: {type: string, format: date-time, description: The end of its validity.}
+    ProxyPeer:
+      type: object
+      description: An agent that accepts NBD clients. A proxy that can't reach a gateway connects through its peers.
+      required: [daemon_id, address]
+      properties:
+        daemon_id: {$ref: '#/components/schemas/ID'}
+        address: {type: string, description: Host and port.}
     ProxyRoutes:
       type: object
       required: [version]
       properties:
-        version: {type: string, description: Changes with the items.}
+        version: {type: string, description: Changes with the items and the peers.}
+        peers:
+          type: array
+          description: All proxies; absent if the version is the known one.
+          items: {$ref: '#/components/schemas/ProxyPeer'}
         items:
           type: array
           description: All published volumes; absent if the version is the known one.

@@ -1580,7 +1580,7 @@ type ClientKey = string
 type ClientLevel = int32
 
 // ClientState A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
-// Replaced and `evicted` clients are refused.
+// So is any machine whose guest may have cached a disk that has changed since. Replaced and `evicted` clients are refused.
 type ClientState string
 
 // Clone defines model for Clone.
@@ -2075,6 +2075,17 @@ type EventID = int64
 
 // EventKind The kind of object that `id` names and that the event carries. Ignore events of a kind that you do not know.
 type EventKind string
+
+// ExpiringClient The certificate with which a client of a published volume has connected.
+type ExpiringClient struct {
+	// Expires The end of its validity.
+	Expires time.Time `json:"expires"`
+
+	// Name The name of a host, as its gateways and commands give it.
+	//
+	// Example: h1
+	Name HostName `json:"name"`
+}
 
 // Extent defines model for Extent.
 type Extent struct {
@@ -3551,6 +3562,9 @@ type Proxy struct {
 
 // ProxyAnnouncement Example: {"gateways":64,"proxy":{"address":"10.0.0.1:10809","tls":true}}
 type ProxyAnnouncement struct {
+	// Expiring The certificates of its clients that expire soon, or have expired.
+	Expiring []ExpiringClient `json:"expiring,omitempty,omitzero"`
+
 	// Gateways How many gateways the agent runs at most. 0 moves its gateways to other agents.
 	Gateways int32 `json:"gateways"`
 
@@ -3562,6 +3576,17 @@ type ProxyAnnouncement struct {
 
 	// Stores The folders and buckets that its gateways may use.
 	Stores []string `json:"stores,omitempty,omitzero"`
+}
+
+// ProxyPeer An agent that accepts NBD clients. A proxy that can't reach a gateway connects through its peers.
+type ProxyPeer struct {
+	// Address Host and port.
+	Address string `json:"address"`
+
+	// DaemonID An ID or name.
+	//
+	// Example: d1
+	DaemonID ID `json:"daemon_id"`
 }
 
 // ProxyRoute A published volume, the agent that has to run its gateway, and who may use it.
@@ -3601,7 +3626,10 @@ type ProxyRoutes struct {
 	// Items All published volumes; absent if the version is the known one.
 	Items []ProxyRoute `json:"items,omitempty,omitzero"`
 
-	// Version Changes with the items.
+	// Peers All proxies; absent if the version is the known one.
+	Peers []ProxyPeer `json:"peers,omitempty,omitzero"`
+
+	// Version Changes with the items and the peers.
 	Version string `json:"version"`
 }
 
@@ -3651,12 +3679,15 @@ type PublicationReport struct {
 	// Example: d1
 	DaemonID ID `json:"daemon_id"`
 
+	// Dormant The member of that name of `clients`.
+	Dormant *[]HostName `json:"dormant,omitempty"`
+
 	// EntryID A UUID in lower-case hexadecimal with dashes.
 	//
 	// Example: 5d3c2f4e-8f5a-4b7e-9a55-0d7f5b0c9a11
 	EntryID UUID `json:"entry_id"`
 
-	// Error Why the gateway keeps failing on this agent.
+	// Error Why the gateway keeps failing on this agent; without `exited`, which replicas it can't reach.
 	Error string `json:"error,omitempty,omitzero"`
 
 	// Exited The gateway's process has ended.
@@ -3668,8 +3699,14 @@ type PublicationReport struct {
 	// Known The number of the newest list of clients that the gateway has.
 	Known int64 `json:"known,omitempty,omitzero"`
 
+	// Refined Replaces the action of `change`. `suspend` makes the client dormant; `claim` precedes a write that outdates the dormant clients.
+	Refined string `json:"refined,omitempty,omitzero"`
+
 	// Ticket From the last answer. It proves the assignment to a restored etcd.
 	Ticket string `json:"ticket,omitempty,omitzero"`
+
+	// Unreachable The report is from another agent. Neither that agent nor its peers can reach `gateway`.
+	Unreachable bool `json:"unreachable,omitempty,omitzero"`
 
 	// Wait Wait up to 20 seconds for new orders.
 	Wait bool `json:"wait,omitempty,omitzero"`
@@ -4970,6 +5007,10 @@ type VolumeClient struct {
 
 // VolumeClients The machines that use a published volume, or are refused.
 type VolumeClients struct {
+	// Dormant Machines that have given the volume up, but on which a guest may still run that has lost its connection. They may return until
+	// another client writes, or a command changes the disk. Then they are listed as `replaced`.
+	Dormant []HostName `json:"dormant,omitempty,omitzero"`
+
 	// Items The clients, by name.
 	Items []VolumeClient `json:"items"`
 

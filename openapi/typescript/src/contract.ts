@@ -3810,6 +3810,11 @@ export interface components {
             shared: boolean;
             /** @description The list is from before a restore of etcd. Only getVolumeClients says so. */
             restored?: boolean;
+            /**
+             * @description Machines that have given the volume up, but on which a guest may still run that has lost its connection. They may return until
+             *     another client writes, or a command changes the disk. Then they are listed as `replaced`.
+             */
+            dormant?: components["schemas"]["HostName"][];
             /** @description The clients, by name. */
             items: components["schemas"]["VolumeClient"][];
         };
@@ -3839,7 +3844,7 @@ export interface components {
         };
         /**
          * @description A `writer` uses the disk. A `joining` client is the target of a live migration; with its first write, the source is `replaced`.
-         *     Replaced and `evicted` clients are refused.
+         *     So is any machine whose guest may have cached a disk that has changed since. Replaced and `evicted` clients are refused.
          * @enum {string}
          */
         ClientState: "writer" | "joining" | "replaced" | "evicted";
@@ -3922,7 +3927,11 @@ export interface components {
             ticket?: string;
             gateway?: components["schemas"]["ReportedGateway"];
             clients?: components["schemas"]["ReportedClients"];
+            /** @description The member of that name of `clients`. */
+            dormant?: components["schemas"]["HostName"][];
             change?: components["schemas"]["ClientChange"];
+            /** @description Replaces the action of `change`. `suspend` makes the client dormant; `claim` precedes a write that outdates the dormant clients. */
+            refined?: string;
             /**
              * Format: int64
              * @description The number of the newest list of clients that the gateway has.
@@ -3932,8 +3941,10 @@ export interface components {
             wait?: boolean;
             /** @description The gateway's process has ended. */
             exited?: boolean;
-            /** @description Why the gateway keeps failing on this agent. */
+            /** @description Why the gateway keeps failing on this agent; without `exited`, which replicas it can't reach. */
             error?: string;
+            /** @description The report is from another agent. Neither that agent nor its peers can reach `gateway`. */
+            unreachable?: boolean;
         };
         PublicationOrders: {
             clients: components["schemas"]["VolumeClients"];
@@ -3962,10 +3973,29 @@ export interface components {
             stores?: string[];
             /** @description A `version` that the agent has. The server waits up to 20 seconds for another version. */
             known?: string;
+            /** @description The certificates of its clients that expire soon, or have expired. */
+            expiring?: components["schemas"]["ExpiringClient"][];
+        };
+        /** @description The certificate with which a client of a published volume has connected. */
+        ExpiringClient: {
+            name: components["schemas"]["HostName"];
+            /**
+             * Format: date-time
+             * @description The end of its validity.
+             */
+            expires: string;
+        };
+        /** @description An agent that accepts NBD clients. A proxy that can't reach a gateway connects through its peers. */
+        ProxyPeer: {
+            daemon_id: components["schemas"]["ID"];
+            /** @description Host and port. */
+            address: string;
         };
         ProxyRoutes: {
-            /** @description Changes with the items. */
+            /** @description Changes with the items and the peers. */
             version: string;
+            /** @description All proxies; absent if the version is the known one. */
+            peers?: components["schemas"]["ProxyPeer"][];
             /** @description All published volumes; absent if the version is the known one. */
             items?: components["schemas"]["ProxyRoute"][];
         };
