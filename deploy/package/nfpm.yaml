@@ -25,6 +25,7 @@ contents:
   - {src: deploy/systemd/graven-disk@.service, dst: /usr/lib/systemd/system/graven-disk@.service, file_info: {mode: 0644}}
   - {src: deploy/pacemaker/fence_graven, dst: /usr/sbin/fence_graven, file_info: {mode: 0755}}
   - {src: deploy/libvirt/hook, dst: /etc/libvirt/hooks/qemu.d/graven, file_info: {mode: 0755}}
+  - {src: deploy/package/needrestart.conf, dst: /etc/needrestart/conf.d/graven.conf, type: config|noreplace, file_info: {mode: 0644}}
   # dpkg would ask about each edited settings file at an upgrade, so postinstall copies these.
   - {src: "${FILES}/etc/*.yaml", dst: /usr/share/graven/, file_info: {mode: 0644}, expand: true}
   - {src: "${FILES}/etc/server.yaml", dst: /etc/graven/server.yaml, type: config|noreplace, packager: rpm, file_info: {mode: 0640, group: graven}, expand: true}

@@ -38,6 +38,9 @@ type Options struct {
 	Ready func(Record)
 	// ShutsDown reports whether the host does.
 	ShutsDown func() bool
+	// BlocksAdmission reports whether a service that may admit this host waits for the disk. A keeper
+	// that has no device yet then ends when the gateway refuses it. It may be nil.
+	BlocksAdmission func() bool
 
 	Logger *slog.Logger
 }
@@ -212,6 +215,8 @@ func (k *keeper) connect(ctx context.Context, impatient bool) (*nbd.Link, error)
 			return link, nil
 		case err == nil, errors.Is(err, ErrLost), impatient && errors.Is(err, nbd.ErrRefused):
 			return link, err
+		case errors.Is(err, nbd.ErrRefused) && k.blocksAdmission():
+			return nil, err
 		case !impatient && ctx.Err() == nil && time.Since(warned) > remind:
 			k.Logger.Warn("the disk waits for its gateway", "err", err)
 			warned = time.Now()
@@ -220,6 +225,11 @@ func (k *keeper) connect(ctx context.Context, impatient bool) (*nbd.Link, error)
 			return nil, err
 		}
 	}
+}
+
+func (k *keeper) blocksAdmission() bool {
+	r, _ := k.now()
+	return r.Device == "" && k.BlocksAdmission != nil && k.BlocksAdmission()
 }
 
 // dial connects to the gateway if that serves what the kernel knows.

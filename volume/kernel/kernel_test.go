@@ -4,7 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"path/filepath"
 	"testing"
+
+	"github.com/gravenio/graven/volume/nbd"
 )
 
 func TestMisfit(t *testing.T) {
@@ -59,5 +65,53 @@ func TestResizeWaitsUntilRequestsFlow(t *testing.T) {
 			t.Errorf("%s: %v, before %v", name, err, c.seen)
 		}
 		cancel(nil)
+	}
+}
+
+// refusingGateway returns the socket of a gateway that refuses each client, as after its eviction.
+func refusingGateway(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "s")
+	ln, err := net.Listen("unix", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan struct{})
+	t.Cleanup(func() { _ = ln.Close(); <-done })
+	go func() {
+		defer close(done)
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			const greeting = "NBDMAGICIHAVEOPT\x00\x03"
+			const policy = "\x00\x03\xe8\x89\x04\x55\x65\xa9\x00\x00\x00\x07\x80\x00\x00\x02\x00\x00\x00\x00"
+			_, _ = conn.Write([]byte(greeting + policy)) // the client reports a failure
+			_, _ = io.Copy(io.Discard, conn)
+			_ = conn.Close()
+		}
+	}()
+	return path
+}
+
+func TestRefusedKeeperEndsOnlyIfItBlocksItsAdmission(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		device       string
+		blocks, ends bool
+	}{{"", true, true}, {"", false, false}, {"/dev/nbd0", true, false}} {
+		ctx, cancel := context.WithCancel(t.Context())
+		attempts := 0
+		k := &keeper{record: Record{Device: c.device}, Options: Options{
+			Name: "v1", Socket: refusingGateway(t), Logger: slog.New(slog.DiscardHandler),
+			BlocksAdmission: func() bool { return c.blocks },
+			Identify: func() (Identity, error) {
+				if attempts++; attempts == 2 {
+					cancel()
+				}
+				return Identity{}, nil
+			},
+		}}
+		if _, err := k.connect(ctx, false); errors.Is(err, nbd.ErrRefused) != c.ends {
+			t.Errorf("%+v: %v", c, err)
+		}
+		cancel()
 	}
 }

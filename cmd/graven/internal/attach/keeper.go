@@ -65,9 +65,17 @@ func (t *Attachment) Keep(ctx context.Context, log *slog.Logger, ready func(kern
 			ready(r)
 			ui.NotifyReady()
 		},
+		BlocksAdmission: pacemakerWaits,
 		ShutsDown: func() bool {
 			out, _ := exec.Command("systemctl", "is-system-running").Output() // it fails in every state but "running"
 			return strings.TrimSpace(string(out)) == "stopping"
 		},
 	})
+}
+
+// pacemakerWaits reports whether systemd has yet to start Pacemaker. Its start waits until the disk's
+// unit is ready or has failed, and a fenced host is refused until Pacemaker has unfenced it.
+func pacemakerWaits() bool {
+	out, _ := exec.Command("systemctl", "list-jobs", "--no-legend", "pacemaker*.service").Output() // there may be no systemd
+	return strings.Contains(string(out), "pacemaker")
 }

@@ -1,2 +1,3 @@
-// Package systemd tests Graven's package and units on a Debian with systemd. `make realtest` runs it.
+// Package systemd tests Graven's package and units. The tests on a Debian with systemd run in
+// `make realtest`; those that only read the units run always.
 package systemd

@@ -41,6 +41,12 @@ func TestHost(t *testing.T) {
 		sync`)
 	h.awaitWrites()
 
+	l.Step("read, download and publish")
+	h.readLargeVolume(l)
+
+	l.Step("unfence")
+	h.unfence()
+
 	l.Step("upgrade")
 	before := strings.Fields(h.Run("systemctl show --value -p MainPID " + services))
 	h.Run("apt-get install --yes /share/next.deb; systemctl restart 'graven-volume@*' 'graven-disk@*'; sync")
@@ -87,6 +93,44 @@ func (h host) addAgent(l *lab.Lab) *subprocess.Process {
 		" --api https://"+lab.GuestAddress+":7070 --tls-ca ca.crt --tls-cert d2.crt --tls-key d2.key")
 	h.Await(`.*d2 +up .*`, "graven daemon ls")
 	return agent
+}
+
+// readLargeVolume has the host's agent send a volume in each way, which is long enough to pass the
+// system's cache. The other agent is no proxy, so the gateway runs on the host.
+func (h host) readLargeVolume(l *lab.Lab) {
+	h.T.Helper()
+	h.Run("graven ca issue admin lab --dir /etc/graven/authority")
+	l.Write("pki/client-cert.pem", h.Run("cat lab.crt"))
+	l.Write("pki/client-key.pem", h.Run("cat lab.key"))
+	const api = "https://" + lab.GuestAddress + ":7070"
+	const as = " --api " + api + " --tls-ca ca.crt --tls-cert pki/client-cert.pem --tls-key pki/client-key.pem"
+	l.Run(`cp ca.crt pki/ca-cert.pem; head -c 256M /dev/urandom >large.raw
+		graven volume create large --size 256MiB --replicas 2 --capacity 64MiB` + as + `
+		graven volume import large large.raw --format raw` + as + `
+		graven volume snapshot create large@s` + as)
+	l.Run(`graven volume export large@s --format raw` + as + ` | cmp - large.raw`)
+	l.Run(`curl -sSf --cacert ca.crt --cert pki/client-cert.pem --key pki/client-key.pem \
+		` + api + `/v1/volumes/large/snapshots/s/content | cmp - large.raw`)
+	l.Run(`graven volume publish large` + as + `
+		nbdcopy "nbds://` + lab.GuestAddress + `/large?tls-certificates=$PWD/pki" - | cmp - large.raw`)
+	h.Want("(0\\s*){4}", "systemctl show --value -p NRestarts "+services)
+}
+
+// unfence starts a disk and Pacemaker, as the boot of a fenced node does. The disk is ordered first,
+// but can't be attached until Pacemaker has run. A unit that only unfences plays Pacemaker.
+func (h host) unfence() {
+	h.T.Helper()
+	h.Run(`graven volume publish large --shared
+		printf 'action=off\nvolumes=large\nplug=h1\n' | fence_graven
+		printf 'action=on\nvolumes=large\nplug=h1\n' >/run/unfence
+		printf '[Unit]\nWants=graven-disk@large.service\n[Service]\nType=oneshot\nStandardInput=file:/run/unfence\n%s\n' \
+			ExecStart=/usr/sbin/fence_graven >/run/systemd/system/pacemaker.service
+		systemctl daemon-reload
+		systemctl start pacemaker`)
+	h.Await("active", "test -b /run/graven/disks/large/disk && systemctl is-active graven-disk@large")
+	h.Run(`graven volume detach large
+		systemctl stop graven-volume@large
+		graven volume unpublish large --force`)
 }
 
 // awaitWrites waits until the load has written three more files, and checks that no unit has failed.
