@@ -4,16 +4,21 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/internal/fault"
+	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/manage"
 )
@@ -23,7 +28,15 @@ import (
 //go:embed fence.xml
 var fenceMetadata string
 
-const maxFenceInput = 64 << 10
+const (
+	maxFenceInput = 64 << 10
+
+	// The agent gives up before Pacemaker's default time limits, so that it can say why: these are
+	// 60 s for off and on, and 20 s for the start of the device, which runs monitor.
+	fencePatience   = 50 * time.Second
+	monitorPatience = 15 * time.Second
+	fencePause      = 250 * time.Millisecond
+)
 
 // NewFence returns the hidden command behind fence_graven, the fence agent for Pacemaker.
 func NewFence(a *ui.App) *cobra.Command {
@@ -45,6 +58,7 @@ func NewFence(a *ui.App) *cobra.Command {
 type fenceRequest struct {
 	action, node string
 	volumes      []string
+	loginTimeout string // in seconds; "" for the default
 }
 
 // parseFence reads lines of NAME=VALUE. Pacemaker sends further names.
@@ -55,15 +69,43 @@ func parseFence(text string) fenceRequest {
 		given[strings.TrimSpace(name)] = strings.Trim(strings.TrimSpace(value), `"`)
 	}
 	volumes := strings.FieldsFunc(given["volumes"], func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
-	return fenceRequest{strings.ToLower(given["action"]), cmp.Or(given["plug"], given["port"], given["nodename"]), volumes}
+	return fenceRequest{
+		action: strings.ToLower(given["action"]), node: cmp.Or(given["plug"], given["port"], given["nodename"]),
+		volumes: volumes, loginTimeout: given["login_timeout"],
+	}
+}
+
+// patience returns for how long the agent retries while the API is unavailable.
+func (r fenceRequest) patience() (time.Duration, error) {
+	switch seconds, err := strconv.ParseUint(strings.TrimSuffix(r.loginTimeout, "s"), 10, 16); {
+	case err == nil:
+		return time.Duration(seconds) * time.Second, nil
+	case r.loginTimeout != "":
+		return 0, fault.Invalidf("login_timeout is %q: must be a number of seconds, up to 65535", r.loginTimeout)
+	case r.action == "off" || r.action == "on":
+		return fencePatience, nil
+	}
+	return monitorPatience, nil
+}
+
+// apiIsUnavailable reports whether no API server, or only a proxy before it, has answered, or a
+// server that is not ready.
+func apiIsUnavailable(err error) bool {
+	if p, ok := errors.AsType[*openapi.ProblemError](err); ok {
+		return p.Problem.Status >= http.StatusInternalServerError || p.Problem.Status == http.StatusTooManyRequests
+	}
+	return errors.Is(err, manage.ErrUnavailable)
 }
 
 // run prints "Status: OFF" for an evicted node, which fence_graven turns into the exit status 2.
 func (r fenceRequest) run(ctx context.Context, a *ui.App) error {
 	onNode := slices.Contains([]string{"off", "on", "status"}, r.action)
+	patience, err := r.patience()
 	switch {
 	case r.action == "metadata":
 		_, err := io.WriteString(a.Out, fenceMetadata)
+		return err
+	case err != nil:
 		return err
 	case !onNode && r.action != "monitor" && r.action != "validate-all":
 		return fault.Invalidf("action is %q: must be off, on, status, monitor, validate-all or metadata", r.action)
@@ -78,9 +120,12 @@ func (r fenceRequest) run(ctx context.Context, a *ui.App) error {
 	if err != nil {
 		return err
 	}
-	status := "OFF"
+	status, end := "OFF", time.Now().Add(patience)
 	for _, name := range r.volumes {
 		evicted, err := r.runOn(ctx, m, name)
+		for apiIsUnavailable(err) && time.Now().Before(end) && wait.Sleep(ctx, fencePause) == nil {
+			evicted, err = r.runOn(ctx, m, name) // after a boot, Pacemaker may be up before the API
+		}
 		if err != nil {
 			return err
 		}

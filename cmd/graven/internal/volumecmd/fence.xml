@@ -15,6 +15,10 @@
       <content type="string"/>
       <shortdesc lang="en">The node's name as a client of the volumes</shortdesc>
     </parameter>
+    <parameter name="login_timeout" unique="0" required="0">
+      <content type="second"/>
+      <shortdesc lang="en">Seconds to wait for an unavailable API (default 50 for off and on, otherwise 15)</shortdesc>
+    </parameter>
   </parameters>
   <actions>
     <action name="on" on_target="1" automatic="1"/>
