@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/gravenio/graven/grant"
+	"github.com/gravenio/graven/internal/atomicfile"
 )
 
 const (
@@ -88,14 +89,8 @@ func saveKeys(dir, cluster string, keysVersion uint64, ring grant.Ring) error {
 
 // replaceFile replaces a file's content atomically and durably.
 func replaceFile(dir, name string, b []byte) error {
-	path := filepath.Join(dir, name)
-	if err := writeSynced(path+".new", b); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return syncDir(dir)
+	o := atomicfile.Options{Temporary: name + ".new"}
+	return atomicfile.Replace(filepath.Join(dir, name), o, atomicfile.Bytes(b))
 }
 
 // readBounded reads a file of at most that many bytes; nil if there is none. Of a longer
@@ -110,21 +105,4 @@ func readBounded(dir, name string, most int64) ([]byte, error) {
 	}
 	defer file.Close()
 	return io.ReadAll(io.LimitReader(file, most+1))
-}
-
-func writeSynced(name string, b []byte) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	return errors.Join(err, f.Sync(), f.Close())
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/copies"
 )
@@ -89,7 +90,7 @@ func (d *storeDisk) createFirst() error {
 	if err == nil {
 		err = os.Rename(unfinished, d.dir)
 	}
-	return errors.Join(err, syncDir(filepath.Dir(d.dir)))
+	return errors.Join(err, atomicfile.SyncDir(filepath.Dir(d.dir)))
 }
 
 // watch opens the disk, and looks after it until ctx ends.

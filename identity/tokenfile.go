@@ -6,15 +6,20 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
+	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/textfile"
 )
 
 // AddToken appends an entry to a token file. If the file does not exist, it is created with
 // access for its owner only. An invalid file is not changed.
 func AddToken(path string, e Entry) error {
+	unlock, err := atomicfile.Lock(path)
+	if err != nil {
+		return fmt.Errorf("identity: %w", err)
+	}
+	defer unlock()
 	text, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("identity: %w", err)
@@ -29,6 +34,11 @@ func AddToken(path string, e Entry) error {
 // RemoveTokens removes all entries with that name from a token file, and returns their
 // number. The rest of the file stays as it is.
 func RemoveTokens(path, name string) (int, error) {
+	unlock, err := atomicfile.Lock(path)
+	if err != nil {
+		return 0, fmt.Errorf("identity: %w", err)
+	}
+	defer unlock()
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0, fmt.Errorf("identity: %w", err)
@@ -60,26 +70,11 @@ func replaceTokens(path string, text []byte) error {
 }
 
 // ReplaceFile writes a file atomically: readers see the old or the new contents, also after
-// a crash. A new file can be read only by its owner; an existing one keeps its mode.
-func ReplaceFile(path string, b []byte) (err error) {
-	mode := fs.FileMode(0o600)
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), ".new-")
-	if err != nil {
+// a crash. A new file can be read only by its owner. An existing file keeps its owner, group and
+// mode, or else it is not changed. A symbolic link stays, and its target is replaced.
+func ReplaceFile(path string, b []byte) error {
+	if err := atomicfile.Write(path, b); err != nil {
 		return fmt.Errorf("identity: %w", err)
 	}
-	defer func() {
-		if err != nil {
-			_ = os.Remove(f.Name()) // the first error matters more
-			err = fmt.Errorf("identity: write %s: %w", path, err)
-		}
-	}()
-	_, err = f.Write(b)
-	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
+	return nil
 }

@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"io/fs"
 	"os"
 	"path"
+
+	"github.com/gravenio/graven/internal/atomicfile"
 )
 
 const (
@@ -80,20 +81,7 @@ func save(root *os.Root, name string, v any) error {
 	if err != nil {
 		return err
 	}
-	f, err := root.OpenFile(name+beingMade, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(b); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = root.Rename(name+beingMade, name)
-	}
-	if err != nil {
-		return errors.Join(err, ignore(root.Remove(name+beingMade), fs.ErrNotExist))
-	}
-	return syncFolder(root, path.Dir(name))
+	return atomicfile.ReplaceIn(root, name, atomicfile.Options{Temporary: path.Base(name) + beingMade}, atomicfile.Bytes(b))
 }
 
 // overwrite is save for a full file system. It takes no more space, and is atomic for a file that fits into a sector and does not get shorter.

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/gravenio/graven/internal/atomicfile"
 )
 
 // Disk is the folder with what is known about one disk.
@@ -81,13 +83,10 @@ func (d Disk) Record() (r Record, err error) {
 // Store replaces the record. While a keeper runs, only that calls it.
 func (d Disk) Store(r Record) error {
 	text, err := json.Marshal(r)
-	if err == nil {
-		err = os.WriteFile(d.file("next.json"), text, 0o600)
-	}
 	if err != nil {
 		return err
 	}
-	return os.Rename(d.file("next.json"), d.file("record.json"))
+	return atomicfile.Replace(d.file("record.json"), atomicfile.Options{Temporary: "next.json"}, atomicfile.Bytes(text))
 }
 
 // Lock makes the folder, and waits until no other caller attaches or detaches the disk.

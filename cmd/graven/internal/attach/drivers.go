@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
+	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/volume/kernel"
 )
@@ -43,7 +44,7 @@ func (t *Attachment) rememberDrivers() {
 	if old, _ := os.ReadFile(path); string(old) == text {
 		return
 	}
-	if err := errors.Join(os.MkdirAll(chosenDrivers, 0o750), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+	if err := errors.Join(os.MkdirAll(chosenDrivers, 0o750), atomicfile.Write(path, []byte(text))); err != nil {
 		ui.Note(t.notes, "After a restart of the host, the disk may get another driver: %v.", err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gravenio/graven/cmd/graven/internal/ui"
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/words"
 )
@@ -96,7 +97,7 @@ func OpenAuthority(dir string) (*identity.Authority, error) {
 // the key first: a process that reads the files in between keeps the old pair until both match.
 func writePair(cert, key string, p identity.PEM, replace bool) error {
 	if replace {
-		return errors.Join(identity.ReplaceFile(key, p.Key), identity.ReplaceFile(cert, p.Cert))
+		return replacePair(cert, key, p)
 	}
 	for _, path := range []string{cert, key} {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
@@ -106,7 +107,23 @@ func writePair(cert, key string, p identity.PEM, replace bool) error {
 	if err := writeSecret(key, p.Key); err != nil {
 		return err
 	}
-	return writeSecret(cert, p.Cert)
+	if err := writeSecret(cert, p.Cert); err != nil {
+		return err
+	}
+	return atomicfile.SyncDir(filepath.Dir(cert))
+}
+
+// replacePair puts the old key back if the certificate can't be replaced, so that the files match.
+func replacePair(cert, key string, p identity.PEM) error {
+	old, unread := os.ReadFile(key)
+	if err := atomicfile.Write(key, p.Key); err != nil {
+		return err
+	}
+	err := atomicfile.Write(cert, p.Cert)
+	if err != nil && unread == nil {
+		return errors.Join(err, atomicfile.Write(key, old))
+	}
+	return err
 }
 
 // writeSecret makes a file that only its owner may read.

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/gravenio/graven/internal/atomicfile"
 )
 
 // HookState is a folder in which the hook for libvirt notes which domain uses a volume. It is empty
@@ -34,7 +36,7 @@ func (s HookState) write(volume, kind string, content []byte) error {
 	if err := os.MkdirAll(string(s), 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(s.file(volume, kind), content, 0o600)
+	return atomicfile.Write(s.file(volume, kind), content)
 }
 
 // expect notes that a domain with this volume is about to migrate here.

@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/gravenio/graven/internal/atomicfile"
 )
 
 // maxLearners lets a cluster of one member grow to five at once.
@@ -68,7 +70,7 @@ func (m *Machine) SetEtcdDataAside() error {
 	if err := m.Remove(EtcdFormer); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(m.Path(EtcdData), m.Path(EtcdFormer)), syncDir(m.Path(EtcdHome)))
+	return errors.Join(os.Rename(m.Path(EtcdData), m.Path(EtcdFormer)), atomicfile.SyncDir(m.Path(EtcdHome)))
 }
 
 // FillEtcdData replaces the data of a stopped etcd by the folder that fill creates.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -13,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/gravenio/graven/internal/atomicfile"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -48,60 +48,29 @@ func (m *Machine) Has(name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// Write replaces a file, unless it has these contents already. An existing file keeps its group and mode.
+// Write replaces a file, unless it has these contents already. An existing file keeps its owner, group and mode.
 func (m *Machine) Write(name string, r Readers, content []byte) error {
 	if old, err := m.Read(name); err == nil && bytes.Equal(old, content) {
 		return nil
 	}
-	return m.WriteFrom(name, r, func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	})
+	return m.WriteFrom(name, r, atomicfile.Bytes(content))
 }
 
 // WriteFrom replaces a file by what fill writes. If fill fails, the file stays as it was.
 func (m *Machine) WriteFrom(name string, r Readers, fill func(io.Writer) error) error {
-	path := m.Path(name)
 	group, mode := m.access(r)
-	if old := (unix.Stat_t{}); unix.Stat(path, &old) == nil {
-		group, mode = int(old.Gid), fs.FileMode(old.Mode).Perm()
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), unfinished)
-	if err != nil {
-		return err
-	}
-	if err = fill(f); err == nil {
-		err = errors.Join(f.Chown(m.Admin.UID, group), f.Chmod(mode), f.Sync())
-	}
-	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name()) // the first error matters more
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return syncDir(filepath.Dir(path))
+	o := atomicfile.Options{New: &atomicfile.Access{UID: m.Admin.UID, GID: group, Mode: mode}}
+	return atomicfile.Replace(m.Path(name), o, fill)
 }
-
-// unfinished begins the names of files that are being written.
-const unfinished = ".new-"
 
 // RemoveUnfinished removes the files that interrupted writes have left in a folder a day ago or earlier.
 func (m *Machine) RemoveUnfinished(dir string) {
-	left, _ := filepath.Glob(filepath.Join(m.Path(dir), unfinished+"*"))
+	left, _ := filepath.Glob(filepath.Join(m.Path(dir), atomicfile.Unfinished+"*"))
 	for _, path := range left {
 		if info, err := os.Stat(path); err == nil && time.Since(info.ModTime()) > 24*time.Hour {
 			_ = os.Remove(path) // the next call tries again
 		}
 	}
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // MakeDir creates a folder that root owns, and its parents. It leaves an existing folder as it is.
@@ -113,7 +82,7 @@ func (m *Machine) MakeDir(name string, r Readers) error {
 		return err
 	}
 	group, mode := m.access(r)
-	made, err := os.MkdirTemp(m.Path(filepath.Dir(name)), unfinished) // so that a folder never exists with wrong rights
+	made, err := os.MkdirTemp(m.Path(filepath.Dir(name)), atomicfile.Unfinished) // so that a folder never exists with wrong rights
 	if err != nil {
 		return err
 	}
@@ -123,7 +92,7 @@ func (m *Machine) MakeDir(name string, r Readers) error {
 			return err
 		}
 	}
-	return syncDir(filepath.Dir(made))
+	return atomicfile.SyncDir(filepath.Dir(made))
 }
 
 // Remove removes files and folders that may not exist.
