@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -40,12 +41,40 @@ func tokenExpired(at time.Time) error {
 	return &refusedError{ErrTokenExpired, "the token expired on " + at.UTC().Format(time.RFC3339) + ": get a new one"}
 }
 
+// UnconfirmedError refuses a token that was valid until the server could no longer use its token file
+// or its JWT keys. The token may have been revoked since. It wraps ErrTokenInvalid.
+type UnconfirmedError struct {
+	Principal Principal // whom the token has authenticated
+}
+
+func (e *UnconfirmedError) Error() string {
+	return "the token may have been revoked, and this server can't use the file that would tell: " +
+		"`graven status` names the file"
+}
+
+func (e *UnconfirmedError) Unwrap() error { return ErrTokenInvalid }
+
 // Authenticator authenticates the clients of an HTTP server. The zero value refuses every
 // client. It is safe for concurrent use.
 type Authenticator struct {
 	TLS    *TLS    // verifies client certificates; nil: the server accepts none
 	Tokens *Tokens // nil: the server accepts none
 	JWTs   *JWTs   // nil: the server accepts none
+}
+
+// FileProblems reads the files again, and returns an error for each that is unreadable or invalid.
+func (a *Authenticator) FileProblems() []error {
+	var all []error
+	if a.TLS != nil {
+		all = append(all, a.TLS.problem())
+	}
+	if a.Tokens != nil {
+		all = append(all, a.Tokens.file.problem())
+	}
+	if a.JWTs != nil {
+		all = append(all, a.JWTs.keys.problem())
+	}
+	return slices.DeleteFunc(all, func(err error) bool { return err == nil })
 }
 
 // Identify returns the client that has sent a request, by its connection (nil without TLS)

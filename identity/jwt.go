@@ -103,18 +103,24 @@ func (j *JWTs) find(token string) (Principal, error) {
 		return Principal{}, tokenInvalid(fmt.Sprintf("it is longer than %d bytes", maxJWTBytes))
 	}
 	claims := jwt.MapClaims{}
-	if _, err := j.parser.ParseWithClaims(token, claims, j.key); err != nil {
+	file := j.keys.current()
+	key := func(t *jwt.Token) (any, error) { return keyOf(t, file.value) }
+	if _, err := j.parser.ParseWithClaims(token, claims, key); err != nil {
 		return Principal{}, refusal(err, claims)
 	}
-	return j.principal(claims)
+	p, err := j.principal(claims)
+	if err == nil && file.stale {
+		return Principal{}, &UnconfirmedError{p}
+	}
+	return p, err
 }
 
-// key returns the key that must have signed the token. The token's header only selects one
+// keyOf returns the key that must have signed the token. The token's header only selects one
 // of the known keys; the algorithm is always the key's own.
-func (j *JWTs) key(t *jwt.Token) (any, error) {
+func keyOf(t *jwt.Token, keys []jwtKey) (any, error) {
 	id, _ := t.Header["kid"].(string)
 	var fit []jwtKey
-	for _, k := range j.keys.current() {
+	for _, k := range keys {
 		if k.alg == t.Method.Alg() && (id == "" || k.id == id) {
 			fit = append(fit, k)
 		}

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -28,6 +29,9 @@ type TLS struct {
 	mu      sync.Mutex
 	seen    [sha256.Size]byte // hash of the contents that were read last, valid or not
 	readErr string            // last error of reading the files; "" if they could be read
+	failure error             // why the files can't be used; nil if they can
+	since   time.Time         // when that began
+	invalid error             // why the contents that were read last are invalid
 	early   bool              // the certificate in those contents was not valid yet
 	client  *tls.Config       // for is; nil until CurrentClient is called
 	is      *material         // the last valid contents
@@ -97,29 +101,50 @@ func (t *TLS) current() *material {
 	return t.is
 }
 
+// renewalTime is how long the files may be unusable while they are replaced one by one.
+const renewalTime = 10 * time.Second
+
+// problem reads the files, and returns why they have been unusable for longer than a renewal takes.
+func (t *TLS) problem() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.refresh(); t.now().Sub(t.since) < renewalTime {
+		return nil
+	}
+	return t.failure
+}
+
 // refresh reads the files again. The caller holds mu.
 func (t *TLS) refresh() {
+	failed, unread := t.failure != nil, t.reload()
+	if t.failure = cmp.Or(unread, t.invalid); t.failure != nil && !failed {
+		t.since = t.now()
+	}
+}
+
+// reload returns an error if the files can't be read.
+func (t *TLS) reload() error {
 	c, err := t.files.read()
 	if err != nil {
 		if text := err.Error(); text != t.readErr {
 			t.readErr = text
 			t.log.Error("certificate files can't be read; their last valid contents stay in use", "error", err)
 		}
-		return
+		return err
 	}
 	t.readErr = ""
 	sum := c.sum()
 	changed := sum != t.seen
 	if !changed && !t.early {
-		return
+		return nil
 	}
 	m, err := t.files.parse(c, t.now())
-	t.seen, t.early = sum, errors.Is(err, errEarly)
+	t.seen, t.early, t.invalid = sum, errors.Is(err, errEarly), err
 	if err != nil {
 		if changed {
 			t.log.Error("certificate files have changed and are invalid; their last valid contents stay in use", "error", err)
 		}
-		return
+		return nil
 	}
 	t.is, t.servers, t.client = m, nil, nil
 	if m.cert != nil {
@@ -127,6 +152,7 @@ func (t *TLS) refresh() {
 	} else {
 		t.log.Info("certificate files read again", "ca", t.files.CA)
 	}
+	return nil
 }
 
 // Key returns the thumbprint of the key of the own certificate, as in Principal.Key; ""

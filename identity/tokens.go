@@ -198,11 +198,15 @@ func LoadTokens(path string, log *slog.Logger) (*Tokens, error) {
 func (t *Tokens) find(token string) (Principal, error) {
 	hash := sha256.Sum256([]byte(token))
 	var found *Entry
-	entries := t.file.current()
+	file := t.file.current()
+	entries := file.value
 	for i := range entries {
 		if subtle.ConstantTimeCompare(hash[:], entries[i].Hash[:]) == 1 {
 			found = &entries[i]
 		}
+	}
+	if found == nil && file.stale {
+		return Principal{}, tokenInvalid("this server does not know it, and can't use its present token file")
 	}
 	if found == nil {
 		return Principal{}, tokenInvalid("it is not in this server's token file: it was revoked, or belongs to another cluster")
@@ -212,5 +216,23 @@ func (t *Tokens) find(token string) (Principal, error) {
 	}
 	p := found.Principal
 	p.Via = ViaToken
+	if file.stale && !hasEntry(file.text, found) {
+		return Principal{}, &UnconfirmedError{p}
+	}
 	return p, nil
+}
+
+// hasEntry reports whether an invalid file still has an entry, so that a typing error in another
+// line does not lock its owner out.
+func hasEntry(text []byte, e *Entry) bool {
+	want, hash := e.String(), hex.EncodeToString(e.Hash[:])
+	for line := range strings.Lines(string(textfile.Decode(text))) {
+		if !strings.Contains(strings.ToLower(line), hash) {
+			continue
+		}
+		if other, err := parseEntry(line); err == nil && other.String() == want {
+			return true
+		}
+	}
+	return false
 }

@@ -95,17 +95,19 @@ func TestTokensAreReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("with bob's alone", false, true)
-	writeFile(t, path, a.String()+"\nname=x")
+	writeFile(t, path, a.String()+"\n"+b.String()+"\nname=x")
 	expect("with a line that is wrong", false, true)
 	expect("with a line that is wrong, again", false, true)
 	if n := log.count("is invalid"); n != 1 {
 		t.Errorf("the log says %d times that the file is invalid, want once", n)
 	}
+	writeFile(t, path, "#"+b.String()+"\nname=x")
+	expect("revoked, and with a line that is wrong", false, false)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	expect("without the file", false, true)
-	expect("without the file, again", false, true)
+	expect("without the file", false, false)
+	expect("without the file, again", false, false)
 	if n := log.count("can't be read"); n != 1 {
 		t.Errorf("the log says %d times that the file can't be read, want once", n)
 	}
@@ -116,6 +118,11 @@ func TestTokensAreReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect("long unchanged", true, true)
+	writeFile(t, path+".new", a.String()+"\n#"+b.String()[1:])
+	if err := errors.Join(os.Chtimes(path+".new", past, past), os.Rename(path+".new", path)); err != nil {
+		t.Fatal(err)
+	}
+	expect("another file of the same size and time", true, false)
 	writeFile(t, path, "")
 	expect("empty", false, false)
 }

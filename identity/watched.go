@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
@@ -10,8 +11,8 @@ import (
 )
 
 // watched is a file that is read again when it changes. If the new contents can't be read
-// or parsed, the last valid ones stay in use, and an error is logged once. It is safe for
-// concurrent use.
+// or parsed, it keeps the last valid ones, says that they are stale, and logs an error once. It is
+// safe for concurrent use.
 type watched[T any] struct {
 	path  string
 	log   *slog.Logger
@@ -20,14 +21,23 @@ type watched[T any] struct {
 	mu      sync.Mutex
 	at      stamp
 	seen    [sha256.Size]byte // hash of the contents that were read last, valid or not
-	readErr string            // last error of reading the file; "" if it could be read
+	readErr error             // of the last attempt to read the file
+	invalid error             // why the contents that were read last are invalid
+	text    []byte            // those contents, if they are invalid
 	value   T
+}
+
+// reading is what is known of a file.
+type reading[T any] struct {
+	value T // the last valid contents
+	// stale says that the file may differ from value, and so may have revoked a part of it.
+	stale bool
+	text  []byte // the file's present contents, if they are readable but invalid
 }
 
 // stamp is by what changed detects that a file may have changed, without reading it.
 type stamp struct {
-	size  int64
-	mtime time.Time
+	info os.FileInfo
 	// fresh says that the file was read so soon after its last change that another change
 	// may have the same mtime.
 	fresh bool
@@ -55,42 +65,58 @@ func (w *watched[T]) read() (stamp, []byte, error) {
 		return stamp{}, nil, fmt.Errorf("identity: %w", err)
 	}
 	b, err := readBounded(w.path)
-	return stamp{info.Size(), info.ModTime(), time.Since(info.ModTime()) < mtimeResolution}, b, err
+	return stamp{info, time.Since(info.ModTime()) < mtimeResolution}, b, err
 }
 
-// changed reports whether the file must be read again. The caller holds mu.
+// changed reports whether the file may differ from the contents that were read last. The caller
+// holds mu.
 func (w *watched[T]) changed() bool {
 	info, err := os.Stat(w.path)
-	return err != nil || w.at.fresh || w.readErr != "" || info.Size() != w.at.size || !info.ModTime().Equal(w.at.mtime)
+	old := w.at.info
+	return err != nil || w.at.fresh || !os.SameFile(info, old) || info.Size() != old.Size() ||
+		!info.ModTime().Equal(old.ModTime())
 }
 
-// current returns the file's parsed contents, or the last valid ones.
-func (w *watched[T]) current() T {
+// current returns what the file has now.
+func (w *watched[T]) current() reading[T] {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.changed() {
-		return w.value
-	}
-	at, b, err := w.read()
-	if err != nil {
-		if text := err.Error(); text != w.readErr {
-			w.readErr = text
-			w.log.Error("file can't be read; its last valid contents stay in use", "file", w.path, "error", err)
+	if w.changed() {
+		if w.refresh(); w.readErr != nil {
+			return reading[T]{value: w.value, stale: true}
 		}
-		return w.value
 	}
-	w.readErr, w.at = "", at
+	return reading[T]{value: w.value, stale: w.invalid != nil, text: w.text}
+}
+
+// problem reads the file, even if it seems unchanged, and returns why it can't be used.
+func (w *watched[T]) problem() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.refresh()
+	return cmp.Or(w.readErr, w.invalid)
+}
+
+// refresh reads the file. The caller holds mu.
+func (w *watched[T]) refresh() {
+	at, b, err := w.read()
+	if err != nil && (w.readErr == nil || w.readErr.Error() != err.Error()) {
+		w.log.Error("file can't be read; tokens that it may have revoked are refused", "file", w.path, "error", err)
+	}
+	if w.readErr = err; err != nil {
+		return
+	}
 	sum := sha256.Sum256(b)
-	if sum == w.seen {
-		return w.value
+	if w.at = at; sum == w.seen {
+		return
 	}
 	w.seen = sum
 	value, err := w.parse(b)
 	if err != nil {
-		w.log.Error("file has changed and is invalid; its last valid contents stay in use", "file", w.path, "error", err)
-		return w.value
+		w.invalid, w.text = fmt.Errorf("identity: %s: %w", w.path, err), b
+		w.log.Error("file has changed and is invalid; tokens that it may have revoked are refused", "file", w.path, "error", err)
+		return
 	}
-	w.value = value
+	w.value, w.invalid, w.text = value, nil, nil
 	w.log.Info("file read again", "file", w.path)
-	return value
 }

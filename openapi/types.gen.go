@@ -11,6 +11,7 @@ import (
 const (
 	AlarmCertificate        AlarmKind = "certificate"
 	AlarmClientContested    AlarmKind = "client-contested"
+	AlarmCredentialFile     AlarmKind = "credential-file"
 	AlarmDaemonDown         AlarmKind = "daemon-down"
 	AlarmDaemonFlapping     AlarmKind = "daemon-flapping"
 	AlarmDaemonUnhealthy    AlarmKind = "daemon-unhealthy"
@@ -49,6 +50,8 @@ func (e AlarmKind) Valid() bool {
 	case AlarmCertificate:
 		return true
 	case AlarmClientContested:
+		return true
+	case AlarmCredentialFile:
 		return true
 	case AlarmDaemonDown:
 		return true

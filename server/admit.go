@@ -188,8 +188,16 @@ func (s *Server) authenticate(r *http.Request, needed bool) (identity.Principal,
 	if s.isForeignPage(r) {
 		conn = nil
 	}
-	return s.o.Identities.Identify(conn, r.Header.Get("Authorization"))
+	p, err := s.o.Identities.Identify(conn, r.Header.Get("Authorization"))
+	if doubt, ok := errors.AsType[*identity.UnconfirmedError](err); ok && showsAlarms(infoOf(r).route) {
+		return doubt.Principal, nil
+	}
+	return p, err
 }
+
+// showsAlarms reports whether a route is open to tokens that may have been revoked. Otherwise a
+// cluster that has only tokens could not show the alarm about its token file.
+func showsAlarms(route string) bool { return route == "/v1/status" || route == "/metrics" }
 
 // addressOf returns the client's address, taken from the connection and never from a
 // header. For IPv6 it is the /64 prefix, because one host can use all addresses in it.

@@ -55,6 +55,10 @@ var alarmKinds = []alarmRules{
 		do("graven cluster ls", "with the built-in etcd: names the member that differs, within a minute: rebuild it"),
 		do("etcdctl endpoint hashkv --cluster", "with your own etcd: shows the member that differs: remove it, and add it again"),
 	}},
+	{
+		kind: openapi.AlarmCredentialFile, severity: critical, many: "API servers can't use {n} files with credentials",
+		steps: steps{do("graven status --alarms", "names each file: correct it, and let the server's user read it")},
+	},
 	{kind: openapi.AlarmDaemonDown, severity: warning}, // see outage
 	{
 		kind: openapi.AlarmDaemonUnreachable, severity: warning, one: "writers can't connect to daemon {daemon}", many: "writers can't connect to {n} daemons",

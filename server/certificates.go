@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,15 +28,17 @@ const (
 	probeEtcdEvery = time.Minute
 )
 
-// certificates knows which certificates in use expire soon, or have expired.
+// certificates knows which certificates in use expire soon, or have expired, and which files with
+// credentials the servers can't use.
 type certificates struct {
-	own, etcd *identity.TLS // each may be nil
-	members   []string      // the URLs of etcd
+	files     []*identity.Authenticator // whose files this server reads
+	own, etcd *identity.TLS             // each may be nil
+	members   []string                  // the URLs of etcd
 	store     *store.Store
 
 	mu     sync.Mutex
-	seen   map[string]sighting         // by owner
-	others []store.ExpiringCertificate // that other servers have seen
+	seen   map[string]sighting    // by owner
+	others store.CredentialReport // of the other servers
 }
 
 type sighting struct {
@@ -46,7 +49,10 @@ type sighting struct {
 func newCertificates(st *store.Store, o *Options) *certificates {
 	c := &certificates{etcd: o.EtcdTLS, members: o.EtcdEndpoints, store: st, seen: map[string]sighting{}}
 	if o.Identities != nil {
-		c.own = o.Identities.TLS
+		c.own, c.files = o.Identities.TLS, append(c.files, o.Identities)
+	}
+	if c.etcd != nil && c.etcd != c.own {
+		c.files = append(c.files, &identity.Authenticator{TLS: c.etcd})
 	}
 	return c
 }
@@ -91,6 +97,17 @@ func (c *certificates) here() (all []store.ExpiringCertificate) {
 	return byExpiry(all)
 }
 
+// unusable returns a text for each file that this server can't use.
+func (c *certificates) unusable() (all []string) {
+	for _, files := range c.files {
+		for _, err := range files.FileProblems() {
+			why := strings.TrimPrefix(err.Error(), "identity: ")
+			all = append(all, fmt.Sprintf("API server %s can't use a file with credentials: %.500s", c.store.ServerName(), why))
+		}
+	}
+	return all
+}
+
 // byExpiry sorts certificates, and removes repetitions.
 func byExpiry(all []store.ExpiringCertificate) []store.ExpiringCertificate {
 	order := func(a, b store.ExpiringCertificate) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Of, b.Of)) }
@@ -101,12 +118,13 @@ func byExpiry(all []store.ExpiringCertificate) []store.ExpiringCertificate {
 // run exchanges the certificates with the other servers, until ctx ends.
 func (c *certificates) run(ctx context.Context) {
 	var probed time.Time
-	for c.own != nil || c.etcd != nil {
+	for len(c.files) > 0 {
 		if c.etcd != nil && time.Since(probed) >= probeEtcdEvery {
 			c.probeEtcd(ctx)
 			probed = time.Now()
 		}
-		if others, err := c.store.ShareCertificates(ctx, c.here()); err == nil { // another alarm says that etcd fails
+		own := store.CredentialReport{Expiring: c.here(), Unusable: c.unusable()}
+		if others, err := c.store.ShareCredentialReport(ctx, own); err == nil { // another alarm says that etcd fails
 			c.mu.Lock()
 			c.others = others
 			c.mu.Unlock()
@@ -132,12 +150,18 @@ func (c *certificates) probeEtcd(ctx context.Context) {
 	}
 }
 
-// alarms returns an alarm for each certificate, the most urgent first.
+// alarms returns an alarm for each file and each certificate, the most urgent first.
 func (c *certificates) alarms() (out []alarm) {
-	all := c.here()
 	c.mu.Lock()
-	all = byExpiry(append(all, c.others...))
+	others := c.others
 	c.mu.Unlock()
+	for _, text := range append(c.unusable(), others.Unusable...) {
+		out = append(out, newAlarm(openapi.AlarmCredentialFile, text))
+	}
+	return append(out, expiryAlarms(byExpiry(append(c.here(), others.Expiring...)))...)
+}
+
+func expiryAlarms(all []store.ExpiringCertificate) (out []alarm) {
 	var owners []string
 	for _, e := range all[:min(len(all), maxExpiring)] {
 		state := "expires soon"

@@ -24,27 +24,40 @@ func (s *Store) ServerName() string { return s.opts.ServerName }
 //
 // Errors: ErrUnavailable.
 func (s *Store) ShareCertificates(ctx context.Context, own []ExpiringCertificate) (others []ExpiringCertificate, err error) {
+	all, err := s.ShareCredentialReport(ctx, CredentialReport{Expiring: own})
+	return all.Expiring, err
+}
+
+// CredentialReport is what API servers tell each other about credentials.
+type CredentialReport struct {
+	Expiring []ExpiringCertificate
+	Unusable []string // a text for each file with tokens, keys or certificates that a server can't use
+}
+
+// ShareCredentialReport is [Store.ShareCertificates] for a whole report.
+func (s *Store) ShareCredentialReport(ctx context.Context, own CredentialReport) (others CredentialReport, err error) {
 	ctx, cancel := s.call(ctx)
 	defer cancel()
 	all, err := s.client.Get(ctx, schema.PrefixCertificates, clientv3.WithPrefix())
 	if err != nil {
-		return nil, etcd.WrapError(ctx, "read the expiring certificates", err)
+		return others, etcd.WrapError(ctx, "read the expiring certificates", err)
 	}
 	published := etcd.Entry{Key: schema.PrefixCertificates + s.opts.ServerName}
 	for _, kv := range all.Kvs {
 		if e := etcd.EntryOf(kv); e.Key == published.Key {
 			published = e
 		} else if rec, err := decodeEntry[schema.CertificatesRecord](e); err == nil {
-			others = append(others, rec.Expiring...)
+			others.Expiring = append(others.Expiring, rec.Expiring...)
+			others.Unusable = append(others.Unusable, rec.Unusable...)
 		}
 	}
 	return others, s.publishCertificates(ctx, published, own)
 }
 
-func (s *Store) publishCertificates(ctx context.Context, published etcd.Entry, own []ExpiringCertificate) error {
+func (s *Store) publishCertificates(ctx context.Context, published etcd.Entry, own CredentialReport) error {
 	op := clientv3.OpDelete(published.Key)
-	if len(own) > 0 {
-		rec := schema.CertificatesRecord{Header: schema.NewHeader(), Expiring: own}
+	if len(own.Expiring)+len(own.Unusable) > 0 {
+		rec := schema.CertificatesRecord{Header: schema.NewHeader(), Expiring: own.Expiring, Unusable: own.Unusable}
 		lease, err := s.certificatesLease.ID(ctx)
 		if err != nil || lease == published.Lease && schema.Encode(rec) == string(published.Value) {
 			return err

@@ -32,6 +32,13 @@ groups:
           summary: etcd's members differ
           description: *status
           runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#etcd-corrupt
+      - alert: GravenCredentialFile
+        expr: max by (job, kind, severity) (graven_alarms{kind="credential-file"}) > 0
+        for: 1m
+        annotations:
+          summary: An API server can't use a file with tokens, keys or certificates
+          description: *status
+          runbook_url: https://github.com/gravenio/graven/blob/HEAD/docs/operate/troubleshooting.md#credential-file
       - alert: GravenLogUnavailable
         expr: max by (job, kind, severity) (graven_alarms{kind="log-unavailable"}) > 0
         for: 1m

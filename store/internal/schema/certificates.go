@@ -10,6 +10,8 @@ const PrefixCertificates = Prefix + "certificates/"
 type CertificatesRecord struct {
 	Header
 	Expiring []ExpiringCertificate `json:"expiring"`
+	// Unusable says which of its files with tokens, keys or certificates the server can't use.
+	Unusable []string `json:"unusable,omitempty"`
 }
 
 // ExpiringCertificate is a certificate that needs to be renewed.
