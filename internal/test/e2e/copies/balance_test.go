@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
@@ -47,7 +46,7 @@ func TestCopyMovesUnderLoad(t *testing.T) {
 	h.CompareStored()
 }
 
-// The old hosts run the last release, so its agents carry out the moves.
+// The old hosts run a release that does not balance, so its agents carry out the moves.
 func TestNewHostGetsItsShare(t *testing.T) {
 	e2e.Long(t)
 	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: e2e.NewSite(t, e2e.LongLease, 0)}}
@@ -55,7 +54,7 @@ func TestNewHostGetsItsShare(t *testing.T) {
 		a := h.StartAgent(true, "--pool-size", "640MiB", "--store-size", "128MiB")
 		h.Up()
 		h.OK(a.Stop())
-		a.Use(e2e.ReleasedProgram(t, release.Last().Version))
+		a.Use(e2e.ReleasedProgram(t, e2e.BeforeJobs))
 		h.OK(a.Start())
 	}
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 3 })

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
@@ -75,7 +74,7 @@ func TestSeveralDisksInAnAgent(t *testing.T) {
 func TestSecondDiskWaitsForTheLastServer(t *testing.T) {
 	h := newEmptySpreadSite(t, e2e.LongLease, 32)
 	old := h.Servers()[1]
-	h.Serves(old, e2e.ReleasedProgram(t, release.Last().Version))
+	h.Serves(old, e2e.ReleasedProgram(t, e2e.BeforeJobs))
 	h.StartAgent(true, "--store-dir", h.Disk("d1")+"b")
 	h.addHost()
 	h.StartAgent(false)

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/await"
 	"github.com/gravenio/graven/internal/test/disk"
 	"github.com/gravenio/graven/internal/test/e2e"
@@ -236,9 +235,9 @@ func TestPartsOnFullDisks(t *testing.T) {
 	}
 }
 
-func TestPartsStopTheLastRelease(t *testing.T) {
+func TestPartsStopOlderReleases(t *testing.T) {
 	h := newSpreadSite(t, e2e.LongLease, 2, 0.15)
-	old := e2e.ReleasedProgram(t, release.Last().Version)
+	old := e2e.ReleasedProgram(t, e2e.BeforeJobs)
 	use := func(id, program string) {
 		a := h.Agent(id)
 		h.OK(a.Stop())

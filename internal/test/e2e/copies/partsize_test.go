@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/e2e"
 )
 
@@ -35,7 +34,7 @@ func TestVolumeReturnsToOnePart(t *testing.T) {
 	for _, store := range []string{t.TempDir(), "cluster://"} {
 		h.Graven("volume", "move", "v1", "--store", store)
 	}
-	h.Program = e2e.ReleasedProgram(t, release.Last().Version)
+	h.Program = e2e.ReleasedProgram(t, e2e.BeforeJobs)
 	h.Serve()
 	h.verify()
 }

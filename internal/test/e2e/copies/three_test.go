@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/e2e"
 )
 
@@ -29,9 +28,9 @@ func TestThreeCopiesSurviveTwoHosts(t *testing.T) {
 	h.CompareStored()
 }
 
-func TestThreeCopiesStopTheLastRelease(t *testing.T) {
+func TestThreeCopiesStopOlderReleases(t *testing.T) {
 	e2e.Long(t)
-	old := e2e.ReleasedProgram(t, release.Last().Version)
+	old := e2e.ReleasedProgram(t, e2e.BeforeJobs)
 	h := e2e.NewCopiesSite(t, e2e.LongLease, 3, 3)
 	h.PutObjects()
 	h.Graven("volume", "set", "v1", "--copies", "3")

@@ -42,6 +42,7 @@ func TestReleasedCommands(t *testing.T) {
 type commandLines struct {
 	released
 	served *e2e.Process
+	job    string // the last job_id that was printed
 }
 
 func runCommandLines(t *testing.T, program string) {
@@ -55,7 +56,7 @@ func runCommandLines(t *testing.T, program string) {
 	c.ok(os.Mkdir(c.folder(), 0o700))
 	c.Dev = e2e.StartDevOf(t, program, filepath.Join(dir, "data"))
 	for line := range strings.Lines(strings.NewReplacer("$DIR", dir, "$CLOSED", testport.Reserve(t)).Replace(string(text))) {
-		command, want, _ := strings.Cut(line, " => ")
+		command, want, _ := strings.Cut(strings.ReplaceAll(line, "$JOB", c.job), " => ")
 		switch words := strings.Fields(command); {
 		case len(words) == 0 || words[0] == "#":
 		case words[0] == "serve":
@@ -65,8 +66,9 @@ func runCommandLines(t *testing.T, program string) {
 			if status := c.served.Exit(t); status != 0 {
 				t.Fatalf("the gateway exits with %d: %s", status, c.served.Stderr())
 			}
-		case words[0] == "GET":
-			c.expect(command, words[1], want, true, func() (int, string) { return c.get(words[2]) })
+		case slices.Contains([]string{"GET", "POST", "PUT", "DELETE"}, words[0]):
+			send := func() (int, string) { return c.send(words[0], words[2], words[3:]) }
+			c.expect(command, words[1], want, words[0] == "GET", send)
 		default:
 			reads := slices.Contains(words, "ls") || slices.Contains(words, "show")
 			c.expect(command, words[0], want, reads, func() (int, string) { return c.command(words[1:]) })
@@ -84,6 +86,12 @@ func (c *commandLines) expect(line, wantStatus, want string, reads bool, do func
 		ok := strconv.Itoa(status) == wantStatus && hasJSON(got, want)
 		if !ok && !reads {
 			c.t.Fatal(problem)
+		}
+		var named struct {
+			JobID string `json:"job_id"`
+		}
+		if json.Unmarshal([]byte(got), &named) == nil && named.JobID != "" {
+			c.job = named.JobID
 		}
 		return ok
 	})
@@ -109,11 +117,22 @@ func (c *commandLines) command(args []string) (status int, printed string) {
 	return status, errs[strings.LastIndex(errs, "\n")+1:]
 }
 
-func (c *commandLines) get(path string) (status int, body string) {
+// send makes a request. Its body is JSON, or "< FILE".
+func (c *commandLines) send(method, path string, words []string) (status int, body string) {
 	c.t.Helper()
-	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, c.API+path, http.NoBody)
+	content, contentType := []byte(strings.Join(words, " ")), "application/json"
+	if len(words) == 2 && words[0] == "<" {
+		file, err := os.ReadFile(words[1])
+		c.ok(err)
+		content, contentType = file, "application/octet-stream"
+	}
+	request, err := http.NewRequestWithContext(c.t.Context(), method, c.API+path, bytes.NewReader(content))
 	c.ok(err)
 	request.Close = true
+	request.Header.Set("Content-Type", contentType)
+	if method == http.MethodPost {
+		request.Header.Set("Prefer", "wait=25")
+	}
 	response, err := http.DefaultClient.Do(request)
 	c.ok(err)
 	defer response.Body.Close()

@@ -60,7 +60,7 @@ func TestWriteReleased(t *testing.T) {
 	for name, l := range w.logs {
 		w.expect(name, []byte(strings.Join(append(l.records, ""), "\n")))
 	}
-	w.pack(archive)
+	w.pack(archive, "raw")
 }
 
 // newArchive returns the path in a folder for the data that -write-released asks for.
@@ -69,16 +69,17 @@ func newArchive(t *testing.T, dir string) string {
 	if *writeReleased == "" {
 		t.Skip("it adds the data of a release: see testdata/released/README.md")
 	}
-	archive := repository(t, filepath.Join("cmd/graven", dir, *writeReleased+".tar.gz"))
+	archive := repository(t, filepath.Join("internal/test/e2e/releases", dir, *writeReleased+".tar.gz"))
 	if _, err := os.Stat(archive); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("%s is there, and later releases must open it: %v", archive, err)
 	}
 	return archive
 }
 
-func (r *released) pack(archive string) {
+// pack writes the archive. holes says how tar finds them: raw reads all bytes, and seek asks the file system.
+func (r *released) pack(archive, holes string) {
 	r.t.Helper()
-	out, err := exec.Command("tar", "-C", r.dir, "--sparse", "--hole-detection=raw", "--owner=0", "--group=0", "--sort=name", "--exclude=./data/logs/*",
+	out, err := exec.Command("tar", "-C", r.dir, "--sparse", "--hole-detection="+holes, "--owner=0", "--group=0", "--sort=name", "--exclude=./data/logs/*",
 		"-I", "gzip -9n", "-cf", archive, ".").CombinedOutput()
 	if err != nil {
 		r.t.Fatalf("tar: %v\n%s", err, out)

@@ -8,12 +8,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/gravenio/graven/internal/apicall"
-	"github.com/gravenio/graven/internal/release"
 	"github.com/gravenio/graven/internal/test/e2e"
 	"github.com/gravenio/graven/openapi"
 )
 
-func TestLastReleaseReadsCompressedInventories(t *testing.T) {
+func TestOlderReleaseReadsCompressedInventories(t *testing.T) {
 	e2e.Long(t)
 	s := e2e.NewSite(t, e2e.ShortLease, 0)
 	h := &e2e.CopiesSite{VolumeSite: &e2e.VolumeSite{Site: s}}
@@ -31,7 +30,7 @@ func TestLastReleaseReadsCompressedInventories(t *testing.T) {
 	}
 	s.Until("the last replica is reported", isReported)
 	etcd := s.EtcdClient()
-	h.Serves(s.Servers()[1], e2e.ReleasedProgram(t, release.Last().Version))
+	h.Serves(s.Servers()[1], e2e.ReleasedProgram(t, e2e.BeforeJobs))
 	s.API = s.URLs()[1]
 	all, err := etcd.Get(s.Ctx(), "", clientv3.WithPrefix())
 	s.OK(err)
@@ -40,6 +39,6 @@ func TestLastReleaseReadsCompressedInventories(t *testing.T) {
 		packed = packed || strings.Contains(string(kv.Value), `"packed":`)
 	}
 	if !packed || !isReported() {
-		t.Errorf("compressed: %v; the last release knows the replica: %v", packed, isReported())
+		t.Errorf("compressed: %v; the older release knows the replica: %v", packed, isReported())
 	}
 }

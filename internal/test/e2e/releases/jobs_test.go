@@ -17,13 +17,10 @@ import (
 	"github.com/gravenio/graven/openapi"
 )
 
-// beforeJobs is the last release without jobs.
-const beforeJobs = "0.8.0"
-
 // Older gateways get their work from agents and obey a job's lock. Older servers stop jobs, and a lock stops older servers.
 func TestJobsBesideAReleaseWithout(t *testing.T) {
 	e2e.Long(t)
-	old, folder, socket := e2e.ReleasedProgram(t, beforeJobs), t.TempDir(), filepath.Join(t.TempDir(), "s")
+	old, folder, socket := e2e.ReleasedProgram(t, e2e.BeforeJobs), t.TempDir(), filepath.Join(t.TempDir(), "s")
 	today, err := exec.LookPath("graven")
 	s := e2e.NewSite(t, e2e.LongLease, 0)
 	s.OK(err)

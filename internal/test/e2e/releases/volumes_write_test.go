@@ -53,7 +53,7 @@ func TestWriteReleasedVolumes(t *testing.T) {
 	e2e.WriteFile(t, filepath.Join(w.dir, "expect", "volumes.json"), w.run("volume", "ls", "-o", "json"))
 	w.KillAll("d1", "d2", "d3")
 	w.ok(os.MkdirAll(filepath.Dir(archive), 0o755))
-	w.pack(archive)
+	w.pack(archive, "raw")
 }
 
 // smallDisk is the size of most of these volumes.
