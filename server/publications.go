@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -71,9 +72,13 @@ func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPubl
 	if b.Clients != nil {
 		report.Clients = &store.Clients{}
 		report.Clients.Roster, report.Clients.Connections = apicall.RosterOf(b.Clients)
+		if b.Dormant != nil {
+			report.Clients.Dormant = *b.Dormant
+		}
 	}
 	if b.Change != nil {
 		report.Change = new(clientChange(b.Change))
+		report.Change.Action = cmp.Or(roster.Action(b.Refined), report.Change.Action)
 	}
 	var until <-chan struct{}
 	if b.Wait {

@@ -261,6 +261,10 @@
 // roster is recorded first, and succeeds when the log's writer has confirmed it. After a restore of
 // etcd, a gateway that still runs reports its assignment and its roster again.
 //
+// Clients know a volume only by its name. So a volume that is renamed or deleted leaves its roster
+// under that name, and the next volume of the name refuses those clients. Only the volume that has
+// a name writes or takes that record, and compares its own record when it does.
+//
 // # Clones
 //
 // A clone shares the objects of a snapshot of another volume, its origin, so the origin's gateway

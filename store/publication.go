@@ -22,7 +22,7 @@ import (
 // MaxPublications bounds the list that each proxy gets.
 const MaxPublications = 4096
 
-// leaveTime is how long Unpublish waits for the gateway to report that its last client has just disconnected.
+// leaveTime is how long a command waits for the gateway to report that a client has just disconnected.
 const leaveTime = time.Second
 
 // hostOfAgent returns the name of an agent in a volume's list of hosts. It differs from the name of a local gateway on that machine.
@@ -48,6 +48,14 @@ func (h *hostEntries) isRestoredPublication() bool {
 	return h.record.Publication != nil && h.publication() == nil
 }
 
+// disk identifies the disk's contents while no gateway runs. It is "" if they are unknown.
+func (h *hostEntries) disk() string {
+	if h.tenure.IsZero() || h.isRestoredPublication() {
+		return ""
+	}
+	return schema.Encode(h.tenure)
+}
+
 func publishedText(volume string) string {
 	return fmt.Sprintf("volume %s is published: stop its clients, and run `graven volume unpublish %[1]s`", volume)
 }
@@ -70,6 +78,7 @@ type publicationChange struct {
 	*schema.Publication // nil ends it
 	roster              roster.Roster
 	cmps                []clientv3.Cmp
+	ops                 []clientv3.Op
 	kind                JournalKind
 	detail              string // for the journal, or ""
 }
@@ -101,10 +110,10 @@ func (s *Store) commitPublication(ctx context.Context, h *hostEntries, c *public
 	case c.Publication != nil && list.IndexOfID(c.EntryID) < 0:
 		list.Entries = []hostlist.Entry{{ID: c.EntryID, Host: hostOfAgent(c.DaemonID), Pinned: true}}
 	case c.Publication == nil && h.record.Publication != nil:
-		list.Entries = nil
+		list.Entries, c.roster.Disk = nil, h.disk()
 	}
 	next := hostsRecord(h.generation, list, c.Publication, c.roster)
-	cmps, ops := append(c.cmps, h.hosts.Unchanged()), []clientv3.Op{put(h.hosts.Key, next)}
+	cmps, ops := append(c.cmps, h.hosts.Unchanged()), append(c.ops, put(h.hosts.Key, next))
 	if h.record.Publication == nil {
 		cmps, ops = append(cmps, h.volume.Unchanged()), append(ops, put(h.volume.Key, h.rec))
 	}
@@ -135,6 +144,17 @@ func (s *Store) awaitHosts(ctx context.Context, volumeID string, wait <-chan str
 			return h, false, nil
 		}
 	}
+}
+
+// awaitLeave waits a moment until a volume's record shows that a client has gone.
+func (s *Store) awaitLeave(ctx context.Context, idOrName string, gone func(*schema.HostsRecord) bool) {
+	v, ok := s.view.Volume(idOrName)
+	if !ok {
+		return
+	}
+	soon, cancel := context.WithTimeout(ctx, leaveTime)
+	defer cancel()
+	s.view.awaitSnapshots(soon, v.VolumeID, func(_ *tables, row *volumeRow) bool { return row == nil || row.hosts == nil || gone(row.hosts) })
 }
 
 // Publish has an agent run the volume's gateway, and waits for that gateway until wait is closed. Unless shared is nil, it
@@ -199,9 +219,10 @@ func (s *Store) beginPublication(ctx context.Context, h *hostEntries, c *publica
 		return err
 	}
 	daemonID, err := s.view.firstGatewayHost(h.id)
-	if err != nil {
+	if err = cmp.Or(err, s.inheritClients(ctx, h, c)); err != nil {
 		return err
 	}
+	c.roster = c.roster.Resume(h.disk())
 	c.Publication, c.cmps = &schema.Publication{Since: time.Now().UTC(), DaemonID: daemonID, EntryID: uuid.NewString()}, append(unused, unlocked...)
 	c.detail = fmt.Sprintf("published on agent %s; shared: %v", daemonID, c.roster.Shared)
 	return nil
@@ -211,12 +232,8 @@ func (s *Store) beginPublication(ctx context.Context, h *hostEntries, c *publica
 //
 // Errors: ErrNotFound; ErrForeignLog; ErrConflict if the volume has clients; ErrGatewaySilent while the gateway is stopping; ErrUnavailable.
 func (s *Store) Unpublish(ctx context.Context, idOrName string, force bool, wait <-chan struct{}) error {
-	if v, ok := s.view.Volume(idOrName); ok && !force {
-		soon, cancel := context.WithTimeout(ctx, leaveTime)
-		defer cancel()
-		s.view.awaitSnapshots(soon, v.VolumeID, func(_ *tables, row *volumeRow) bool {
-			return row == nil || row.hosts == nil || len(row.hosts.Roster.Active()) == 0
-		})
+	if !force {
+		s.awaitLeave(ctx, idOrName, func(rec *schema.HostsRecord) bool { return len(rec.Roster.Active()) == 0 })
 	}
 	h, err := s.changePublication(ctx, idOrName, func(ctx context.Context, h *hostEntries, c *publicationChange) error {
 		active := strings.Join(c.roster.Active(), ", ")

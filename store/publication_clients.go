@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/store/internal/schema"
 )
 
 // Clients lists the clients of a published volume.
@@ -33,7 +34,10 @@ func (s *Store) Clients(ctx context.Context, idOrName string) (*Clients, error) 
 	if err != nil {
 		return nil, err
 	}
-	return h.clients(), nil
+	c := publicationChange{roster: h.record.Roster}
+	err = s.inheritClients(ctx, h, &c)
+	h.record.Roster = c.roster
+	return h.clients(), err
 }
 
 // ClientChange is an action on one client of a published volume.
@@ -50,11 +54,18 @@ func (c *publicationChange) apply(volume string, change ClientChange) error {
 	if err != nil {
 		return &messageError{ErrOtherHost, fmt.Sprintf("volume %s: %v", volume, err)}
 	}
-	if !slices.Equal(next.Clients, c.roster.Clients) {
+	if !slices.Equal(next.Clients, c.roster.Clients) || !slices.Equal(next.Dormant, c.roster.Dormant) {
 		c.kind, c.detail = JournalVolumeClient, fmt.Sprintf("%s %s; clients now: %s", change.Action, change.Client, cmp.Or(strings.Join(next.Active(), ", "), "none"))
 	}
 	c.roster = next
 	return nil
+}
+
+func isConnected(p *schema.Publication, client string) (found bool) {
+	if p != nil {
+		_, found = p.Connections[client]
+	}
+	return found
 }
 
 // ChangeClient records a change, and returns when the log's writer has confirmed it. From then on, no request of a client that
@@ -63,6 +74,9 @@ func (c *publicationChange) apply(volume string, change ClientChange) error {
 // Errors: ErrInvalid; ErrNotFound; ErrForeignLog; ErrOtherHost if other clients don't allow the change; ErrGatewaySilent if wait is closed
 // before the confirmation; ErrConflict; ErrUnavailable.
 func (s *Store) ChangeClient(ctx context.Context, idOrName string, change ClientChange, wait <-chan struct{}) (*Clients, error) {
+	if change.Action == roster.Release {
+		s.awaitLeave(ctx, idOrName, func(rec *schema.HostsRecord) bool { return !isConnected(rec.Publication, change.Client) })
+	}
 	h, err := s.changePublication(ctx, idOrName, func(ctx context.Context, h *hostEntries, c *publicationChange) error {
 		if err := cmp.Or(h.log.mayOwn(ctx), h.checkPublicationSettled()); err != nil {
 			return err
@@ -70,8 +84,14 @@ func (s *Store) ChangeClient(ctx context.Context, idOrName string, change Client
 		if c.Publication == nil && change.Action != roster.Admit {
 			return &messageError{ErrConflict, fmt.Sprintf("volume %s is not published, so it has no clients", h.rec.Name)}
 		}
-		if c.Publication == nil && c.roster.StateOf(change.Client) == "" {
+		if err := s.inheritClients(ctx, h, c); err != nil {
+			return err
+		}
+		switch {
+		case c.Publication == nil && c.roster.StateOf(change.Client) == "" && !c.roster.IsDormant(change.Client):
 			return nil
+		case change.Action == roster.Release && h.log.writerRec != nil && isConnected(c.Publication, change.Client): // so it has not stopped
+			return c.apply(h.rec.Name, ClientChange{roster.Suspend, change.Client})
 		}
 		return c.apply(h.rec.Name, change)
 	})

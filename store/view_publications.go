@@ -134,7 +134,7 @@ func (t *tables) publicationOf(id string) *Publication {
 
 func (t *tables) clientsOf(id string) *Clients {
 	rec := t.volumes[id].hosts
-	if rec == nil || rec.Publication == nil && !rec.Roster.Shared && len(rec.Roster.Clients) == 0 {
+	if rec == nil || rec.Publication == nil && !rec.Roster.Shared && rec.Roster.Len() == 0 {
 		return nil
 	}
 	out := &Clients{Roster: rec.Roster}

@@ -100,7 +100,11 @@ func (s *Store) tryDeleteVolume(ctx context.Context, v *volumeEntries) (bool, er
 	if err != nil {
 		return false, err
 	}
-	return s.tryDeleteLog(ctx, v.rec.LogID, 0, &volumeDeletion{v, append(cmps, moreCmps...), slices.Concat(ops, discarded, v.records()), ""})
+	left, err := s.leaveName(ctx, v)
+	if err != nil {
+		return false, err
+	}
+	return s.tryDeleteLog(ctx, v.rec.LogID, 0, &volumeDeletion{v, append(cmps, moreCmps...), slices.Concat(ops, discarded, left, v.records()), ""})
 }
 
 // volumeDeletion is the change that deletes a volume, except for its log.

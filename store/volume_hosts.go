@@ -188,7 +188,7 @@ func (s *Store) changeHosts(ctx context.Context, idOrName string, change func(*h
 }
 
 func (s *Store) commitHosts(ctx context.Context, h *hostEntries, next hostlist.List) (bool, error) {
-	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, hostsRecord(h.generation, next, nil, h.record.Roster.ReleaseAll()))
+	ops, err := s.hostsOps(ctx, h.volumeEntries, h.log, h.list, hostsRecord(h.generation, next, nil, h.record.Roster.SuspendAll()))
 	if err != nil {
 		return false, err
 	}

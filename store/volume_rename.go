@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -62,11 +63,15 @@ func (s *Store) tryRename(ctx context.Context, v *volumeEntries, l *logEntries, 
 	if err != nil {
 		return false, err
 	}
+	left, err := s.leaveName(ctx, v)
+	if err != nil {
+		return false, err
+	}
 	next, free := v.rec, l.extra[0]
 	next.Name = name
 	_, ok, err := s.commit(ctx,
 		append(settled.cmps, v.volume.Unchanged(), free.Unchanged(), l.writer.Unchanged()),
-		append(settled.ops,
+		append(slices.Concat(settled.ops, left),
 			put(v.volume.Key, next), put(free.Key, schema.VolumeNameRecord{Header: schema.NewHeader(), VolumeID: v.id}),
 			clientv3.OpDelete(schema.PrefixVolumeNames+v.rec.Name), journalOp,
 		))

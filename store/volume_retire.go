@@ -110,10 +110,14 @@ func (s *Store) keepForClones(ctx context.Context, end *volumeDeletion) (*schema
 		return nil, err
 	}
 	rec.Checkpoint = last.Checkpoint
+	left, err := s.leaveName(ctx, v)
+	if err != nil {
+		return nil, err
+	}
 	// noNewerClone can't detect that a clone's record was deleted. But only a gateway deletes such
 	// a record, and the comparisons of log and writer detect the gateway.
 	end.cmps = append(unlocked, v.volume.Unchanged(), noNewerClone(v.id, seen), l.log.Unchanged(), l.writer.Unchanged())
-	end.ops = append(v.records(), put(schema.PrefixRetired+v.id, rec))
+	end.ops = append(slices.Concat(left, v.records()), put(schema.PrefixRetired+v.id, rec))
 	if copies := l.extra[1]; copies.Exists() {
 		set, err := decodeEntry[schema.CopySetRecord](copies)
 		if err != nil {

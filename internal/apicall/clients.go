@@ -10,7 +10,7 @@ const PublicationHeader = "Graven-Publication"
 
 // RosterOf returns what a list of clients says.
 func RosterOf(list *openapi.VolumeClients) (roster.Roster, map[string]roster.Connection) {
-	r, connections := roster.Roster{Number: list.Number, Shared: list.Shared}, map[string]roster.Connection{}
+	r, connections := roster.Roster{Number: list.Number, Shared: list.Shared, Dormant: list.Dormant}, map[string]roster.Connection{}
 	for _, c := range list.Items {
 		r.Clients = append(r.Clients, roster.Client{Name: c.Name, State: roster.State(c.State)})
 		if at := c.Connection; at != nil {
@@ -22,7 +22,7 @@ func RosterOf(list *openapi.VolumeClients) (roster.Roster, map[string]roster.Con
 
 // ClientsOf is the reverse of RosterOf.
 func ClientsOf(r roster.Roster, connections map[string]roster.Connection) *openapi.VolumeClients {
-	list := &openapi.VolumeClients{Number: r.Number, Shared: r.Shared, Items: make([]openapi.VolumeClient, len(r.Clients))}
+	list := &openapi.VolumeClients{Number: r.Number, Shared: r.Shared, Dormant: r.Dormant, Items: make([]openapi.VolumeClient, len(r.Clients))}
 	for i, c := range r.Clients {
 		list.Items[i] = openapi.VolumeClient{Name: c.Name, State: openapi.ClientState(c.State)}
 		if at, ok := connections[c.Name]; ok {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/rawsock"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -23,6 +24,7 @@ const (
 type Client struct {
 	Name, Address string
 	Principal     identity.Principal
+	PID           int // of its process, on a unix socket; otherwise 0
 }
 
 // Refusal is an error that says that a client may not do something. The client gets its text.
@@ -64,7 +66,7 @@ func Serve(ctx context.Context, ln net.Listener, o Options) {
 		defer conn.Close()
 		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 		address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-		c := Client{Name: address, Address: address, Principal: identity.Principal{Via: identity.ViaNothing}}
+		c := Client{Name: address, Address: address, Principal: identity.Principal{Via: identity.ViaNothing}, PID: rawsock.PeerPID(conn)}
 		known, leave, ok := p.count(address)
 		if !ok {
 			p.warn(c, fmt.Errorf("too many connections: at most %d, and %d unauthenticated ones from one address", maxConnections, maxStrangers))

@@ -35,6 +35,7 @@ type session struct {
 
 	server   *Upstream // or nil
 	volume   string    // of that server
+	traffic  *traffic  // with that server
 	snapshot bool      // the last option has named a snapshot
 }
 
@@ -45,9 +46,11 @@ func (s *session) serve(ctx context.Context) {
 		}
 		return
 	}
-	if byClient := relay(ctx, s.conn, s.server.Conn); s.server.Left != nil && !s.snapshot {
-		s.server.Left(byClient)
+	left := func(bool) {}
+	if s.server.Entered != nil && !s.snapshot {
+		left = s.server.Entered()
 	}
+	left(relay(ctx, s.conn, s.server.Conn, s.traffic))
 	s.dropServer()
 }
 
@@ -174,7 +177,7 @@ func (s *session) connect(ctx context.Context, volume string) error {
 	if err != nil {
 		return err
 	}
-	s.server, s.volume = server, volume
+	s.server, s.volume, s.traffic = server, volume, newTraffic(s.structured)
 	if s.structured {
 		err = server.setUp(ctx, func() error { return server.tell(message{option: optStructured}) })
 	}

@@ -20,8 +20,9 @@ type Upstream struct {
 	net.Conn
 	// Closed, unless nil, is called when the proxy has closed the connection.
 	Closed func()
-	// Left, unless nil, is called before that if the client has used the disk itself. byClient says that the client has hung up first.
-	Left func(byClient bool)
+	// Entered, unless nil, is called when the client has chosen the disk itself, before its first request. The proxy calls
+	// left when that connection has ended. byClient says that the client has ended it.
+	Entered func() (left func(byClient bool))
 }
 
 // Greet answers a server's greeting. It closes the connection if it fails.

@@ -23,12 +23,15 @@ type State string
 const (
 	Writer   State = "writer"
 	Joining  State = "joining"  // the target of a live migration; its first write makes it the writer
-	Replaced State = "replaced" // the source of a live migration; refused until it disconnects in order
+	Replaced State = "replaced" // the source of a live migration, or a dormant client whose disk has changed
 	Evicted  State = "evicted"
 )
 
 // IsActive reports whether a client in this state may use the disk.
 func (s State) IsActive() bool { return s == Writer || s == Joining }
+
+// IsRefused reports whether a client in this state has lost the disk.
+func (s State) IsRefused() bool { return s == Replaced || s == Evicted }
 
 // Client is a machine that uses a volume, or must not.
 type Client struct {
@@ -41,16 +44,22 @@ type Roster struct {
 	Number  int64    `json:"number,omitempty"` // rises with each change
 	Shared  bool     `json:"shared,omitempty"`
 	Clients []Client `json:"clients,omitempty"`
+	// Dormant names the machines that have left, but whose guests may still run. They are not in Clients.
+	Dormant []string `json:"dormant,omitempty"`
+	// Disk identifies the disk's contents while the volume is not published; see [Roster.Resume].
+	Disk string `json:"disk,omitempty"`
 }
 
 // Action is a change of one client.
 type Action string
 
-// The actions. The gateway requests the first three, and operators the others and Enter.
+// The actions. The gateway requests the first five, and operators the others and Enter.
 const (
-	Enter    Action = "enter" // use the disk, unless another client has it
-	Write    Action = "write" // the first write of a joining client
-	Leave    Action = "leave" // a disconnect in order
+	Enter    Action = "enter"   // use the disk, unless another client has it
+	Write    Action = "write"   // the first write of a joining client
+	Claim    Action = "claim"   // the first write of a writer, while other clients are dormant
+	Leave    Action = "leave"   // a disconnect in order
+	Suspend  Action = "suspend" // Leave or Release, although the client's guest may still run
 	Takeover Action = "takeover"
 	Join     Action = "join"
 	Release  Action = "release" // the client has stopped without a disconnect in order
@@ -86,7 +95,19 @@ func (r Roster) In(states ...State) (names []string) {
 // Active returns the names of the clients that may use the disk.
 func (r Roster) Active() []string { return r.In(Writer, Joining) }
 
+// IsDormant reports whether a client is dormant.
+func (r Roster) IsDormant(name string) bool { return slices.Contains(r.Dormant, name) }
+
+// MayWrite reports whether a client's writes need no change of the roster.
+func (r Roster) MayWrite(name string) bool {
+	return r.StateOf(name) == Writer && (r.Shared || len(r.Dormant) == 0)
+}
+
+// Len returns the number of clients, with the dormant ones.
+func (r Roster) Len() int { return len(r.Clients) + len(r.Dormant) }
+
 func (r Roster) with(state State, names ...string) Roster {
+	r.Dormant = slices.DeleteFunc(slices.Clone(r.Dormant), func(name string) bool { return slices.Contains(names, name) })
 	r.Clients = slices.DeleteFunc(slices.Clone(r.Clients), func(c Client) bool { return slices.Contains(names, c.Name) })
 	if state != "" {
 		for _, name := range names {
@@ -97,10 +118,19 @@ func (r Roster) with(state State, names ...string) Roster {
 	return r
 }
 
+func (r Roster) withDormant(names ...string) Roster {
+	r = r.with("", names...)
+	r.Dormant = slices.Sorted(slices.Values(append(r.Dormant, names...)))
+	return r
+}
+
+// outdated refuses the dormant clients, because the disk changes.
+func (r Roster) outdated() Roster { return r.with(Replaced, r.Dormant...) }
+
 // Apply returns the roster after an action. The number rises even if nothing else changes, which outdates requests that are still under way.
 func (r Roster) Apply(action Action, name string) (Roster, error) {
 	next, err := r.apply(action, name)
-	if err == nil && len(next.Clients) > MaxClients {
+	if err == nil && next.Len() > MaxClients {
 		err = fmt.Errorf("it lists %d clients, which is the maximum: admit or release those that no longer exist", MaxClients)
 	}
 	if err != nil {
@@ -119,7 +149,14 @@ func (r Roster) apply(action Action, name string) (Roster, error) {
 		if state != Joining {
 			return r, fmt.Errorf("client %s is not the target of a migration", name)
 		}
-		return r.with(Replaced, r.In(Writer)...).with(Writer, name), nil
+		return r.with(Replaced, r.In(Writer)...).with(Writer, name).outdated(), nil
+	case Claim:
+		if state != Writer {
+			return r, fmt.Errorf("client %s does not have the volume", name)
+		}
+		return r.outdated(), nil
+	case Suspend:
+		return r.suspend(name), nil
 	case Leave, Release:
 		if state == Evicted {
 			return r, nil
@@ -143,6 +180,17 @@ func (r Roster) apply(action Action, name string) (Roster, error) {
 	return r, fmt.Errorf("there is no action %q", action)
 }
 
+func (r Roster) suspend(name string) Roster {
+	switch r.StateOf(name) {
+	case Writer:
+		return r.withDormant(name).withSuccessor()
+	case Joining: // the source goes on writing
+		return r.with(Replaced, name)
+	default:
+		return r
+	}
+}
+
 // withSuccessor ends a migration whose source has gone.
 func (r Roster) withSuccessor() Roster {
 	if len(r.In(Writer)) > 0 {
@@ -155,6 +203,8 @@ func (r Roster) enter(name string) (Roster, error) {
 	switch state, writers := r.StateOf(name), r.In(Writer); {
 	case state.IsActive():
 		return r, nil
+	case state == Replaced:
+		return r, fmt.Errorf("client %s was replaced, and a guest there may know an older disk: stop that guest, then run `graven volume admit`", name)
 	case state != "":
 		return r, fmt.Errorf("client %s was %s: stop what has used the disk there, then run `graven volume admit`", name, state)
 	case !r.Shared && len(writers) > 0:
@@ -190,7 +240,7 @@ func (r Roster) Share(on bool) (Roster, error) {
 		return r, fmt.Errorf("sharing can't change while it has clients (%s): stop or release them first", strings.Join(active, ", "))
 	}
 	r.Shared, r.Number = on, r.Number+1
-	return r, nil
+	return r.outdated(), nil
 }
 
 // EvictAll evicts each client that may use the disk.
@@ -207,5 +257,29 @@ type Connection struct {
 	Contested bool `json:"contested,omitempty"`
 }
 
-// ReleaseAll forgets each client that may use the disk. It is for a roster from a backup, of a volume that is no longer published.
-func (r Roster) ReleaseAll() Roster { return r.with("", r.Active()...) }
+// SuspendAll makes each client dormant that may use the disk. It is for a roster from a backup, of a volume that is no longer published.
+func (r Roster) SuspendAll() Roster { return r.withDormant(r.Active()...) }
+
+// Resume returns the roster for a new publication. disk identifies the disk's contents, and is "" if they are unknown.
+func (r Roster) Resume(disk string) Roster {
+	if len(r.Dormant) > 0 && (disk == "" || disk != r.Disk) {
+		r = r.outdated()
+		r.Number++
+	}
+	r.Disk = ""
+	return r
+}
+
+// Inherit adds the clients of another volume that had this volume's name, as far as there is room. Their guests would take this
+// volume for the other one, so all are refused.
+func (r Roster) Inherit(former Roster) Roster {
+	former = former.SuspendAll().outdated()
+	for _, c := range former.Clients {
+		listed := r.StateOf(c.Name) != "" || r.IsDormant(c.Name)
+		if r.StateOf(c.Name) != Evicted && (listed || r.Len() < MaxClients) {
+			r = r.with(c.State, c.Name)
+		}
+	}
+	r.Number++
+	return r
+}

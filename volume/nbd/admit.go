@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/gravenio/graven/internal/rawsock"
 )
 
 // Visitor is a client that asks for an export.
@@ -48,7 +48,7 @@ func (c *conn) admit(snapshot bool) error {
 }
 
 func (c *conn) visitor(snapshot bool) Visitor {
-	v := Visitor{PID: c.peer(), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }, Refuse: c.refuseAll}
+	v := Visitor{PID: rawsock.PeerPID(c.net), Snapshot: snapshot, Reconnects: c.structured, Disconnect: func() { c.end(errDisconnected) }, Refuse: c.refuseAll}
 	v.Linger = func(d time.Duration) { c.linger.Store(int64(d)) }
 	return v
 }
@@ -76,20 +76,4 @@ func (c *conn) dismiss() {
 	for _, leave := range c.admitted {
 		leave(byClient)
 	}
-}
-
-// peer returns the ID of the client's process, or 0.
-func (c *conn) peer() (pid int) {
-	sc, ok := c.net.(syscall.Conn)
-	if !ok {
-		return 0
-	}
-	if raw, err := sc.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { // it fails for a connection that has ended
-			if cred, err := unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
-				pid = int(cred.Pid)
-			}
-		})
-	}
-	return pid
 }

@@ -55,6 +55,16 @@ func (m Memory) ForAnotherVolume() (next Memory) {
 	return next
 }
 
+// WithGuest returns the memory with a process, if that runs a program that connects again by itself.
+func (m Memory) WithGuest(pid int) Memory {
+	m.Clients = slices.DeleteFunc(slices.Clone(m.Clients), Process.hasEnded)
+	known := slices.ContainsFunc(m.Clients, func(p Process) bool { return p.PID == pid })
+	if p, found := findProcess(pid); found && pid > 0 && !known && !isTool(pid) {
+		m.Clients = append(m.Clients[max(0, len(m.Clients)+1-maxRemembered):], p)
+	}
+	return m
+}
+
 // Process is a client's process.
 type Process struct {
 	PID   int    `json:"pid"`             // 0 for all that can't be seen from here, as from a container

@@ -19,6 +19,35 @@ var ErrRefused = errors.New("the request was refused")
 // Conn is an NBD connection after its handshake, with simple replies and one request at a time. Each block holds a number.
 type Conn struct{ net.Conn }
 
+// Open negotiates structured replies, by which the server recognizes a client that may reconnect, and chooses an export. The
+// error of a refusal has the server's text. Get does not work on such a connection.
+func Open(conn net.Conn, export string) (Conn, error) {
+	const optGo, optStructured, repAck, repIsError = 7, 8, 1, 1 << 31
+	option := func(b []byte, option uint32, data []byte) []byte {
+		b = binary.BigEndian.AppendUint32(append(b, "IHAVEOPT"...), option)
+		return append(binary.BigEndian.AppendUint32(b, uint32(len(data))), data...)
+	}
+	name := append(binary.BigEndian.AppendUint32(nil, uint32(len(export))), export+"\x00\x00"...)
+	_, err := io.ReadFull(conn, make([]byte, 18))
+	if err == nil {
+		_, err = conn.Write(option(option([]byte{0, 0, 0, 3}, optStructured, nil), optGo, name))
+	}
+	for err == nil {
+		var head struct{ Magic, MoreMagic, Option, Kind, Length uint32 }
+		if err = binary.Read(conn, binary.BigEndian, &head); err != nil {
+			break
+		}
+		text := make([]byte, min(head.Length, 1<<16))
+		switch _, err = io.ReadFull(conn, text); {
+		case head.Kind&repIsError != 0:
+			err = errors.New(string(text))
+		case err == nil && head.Option == optGo && head.Kind == repAck:
+			return Conn{conn}, nil
+		}
+	}
+	return Conn{}, errors.Join(err, conn.Close())
+}
+
 func request(command uint16, at int, value uint64) []byte {
 	b, _ := binary.Append(nil, binary.BigEndian, struct { // its size is fixed
 		Magic          uint32

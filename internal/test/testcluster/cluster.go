@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -37,6 +38,8 @@ type Cluster struct {
 	dir     string         // has the folders of the agents
 	ends    []func() error // of the agents, in the order of their starts
 	repairs bool           // the agents repair idle volumes, and have the default lease
+
+	gateways sync.Map // the function that ends the newest gateway of a published volume, by its ID
 }
 
 // Main runs the tests of a package beside one cluster, and returns the exit status. It calls

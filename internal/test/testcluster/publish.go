@@ -11,6 +11,15 @@ import (
 	"github.com/gravenio/graven/volume/manage"
 )
 
+// EndGateway ends the gateway of a published volume under its clients. Its agent starts the next one.
+func (c *Cluster) EndGateway(volumeID string) {
+	if stored, ok := c.gateways.Load(volumeID); ok {
+		if end, ok := stored.(context.CancelFunc); ok {
+			end()
+		}
+	}
+}
+
 // publish serves published volumes, with gateways in this process.
 func (c *Cluster) publish(ctx context.Context, daemonID string) error {
 	const anyPort = "127.0.0.1:0"
@@ -27,6 +36,9 @@ func (c *Cluster) publish(ctx context.Context, daemonID string) error {
 		API: client.API(), DaemonID: daemonID, Listener: ln, Logger: slog.New(slog.DiscardHandler),
 		Announce: openapi.ProxyAnnouncement{Proxy: openapi.Proxy{Address: ln.Addr().String()}, Gateways: 16},
 		Gateway: func(ctx context.Context, a publisher.Assignment) error {
+			ctx, end := context.WithCancel(ctx)
+			defer end()
+			c.gateways.Store(a.VolumeID, end)
 			return c.asAgent(daemonID, func(m *manage.Manager) error {
 				agent := manage.AgentOptions{DaemonID: daemonID, TransferListen: anyPort}
 				return m.Host(ctx, manage.HostOptions{Agent: agent, VolumeID: a.VolumeID, EntryID: a.EntryID, Socket: a.Socket, Listen: anyPort})

@@ -55,6 +55,7 @@
 //	blocksizes/<volume>            BlockSizeRecord        the volume's
 //	volumereports/<volume>         VolumeReportRecord     the volume's
 //	proxies/<daemon>               ProxyRecord            the daemon's lease
+//	formerclients/<name>           FormerClientsRecord    until the next volume of that name takes it
 //	hosts/<volume>                 HostsRecord            the volume's
 //	gateways/<volume>/<entry>      GatewayRecord          one minute
 //	snapshots/<volume>             SnapshotsRecord        the volume's

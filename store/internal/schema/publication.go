@@ -36,6 +36,18 @@ type HostedGateway struct {
 	Secret  string `json:"secret"`
 }
 
+// The table of FormerClientsRecords, and their prefix.
+const (
+	TableFormerClients  = "formerclients"
+	PrefixFormerClients = Prefix + TableFormerClients + "/"
+)
+
+// FormerClientsRecord has the clients of a volume that has given up its name.
+type FormerClientsRecord struct {
+	Header
+	Roster roster.Roster `json:"roster"`
+}
+
 // The table of ProxyRecords, and their prefix.
 const (
 	TableProxies  = "proxies"

@@ -27,6 +27,7 @@ func (s *session) Start(ctx context.Context, p []byte, off uint64) nbd.Ticket {
 	if !s.writes.Load() {
 		return nil
 	}
+	s.noteWrite()
 	return s.Volume.Start(ctx, p, off)
 }
 

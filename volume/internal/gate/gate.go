@@ -46,20 +46,17 @@ type Gate struct {
 
 	mu      sync.Mutex
 	roster  roster.Roster
-	clients map[string]*client // those that the roster lists, and that have connected
+	clients map[string]*client // those that the roster lists, and that may have connected
 	changed chan struct{}      // closed and replaced
-}
-
-type client struct {
-	session   *session     // nil unless it is connected
-	leaves    roster.State // in which it has disconnected in order; "" unless that has yet to be recorded
-	doubted   int64        // the roster for which its leave was proposed, which may still be applied
-	displaced []time.Time  // its last few connections that were still open
 }
 
 // New returns a gate without connections.
 func New(v Volume, first roster.Roster, propose Propose) *Gate {
-	return &Gate{volume: v, propose: propose, roster: first, clients: map[string]*client{}, changed: make(chan struct{})}
+	g := &Gate{volume: v, propose: propose, roster: first, clients: map[string]*client{}, changed: make(chan struct{})}
+	for _, name := range first.Active() { // they may have been connected to the former gateway
+		g.clients[name] = &client{lost: true}
+	}
+	return g
 }
 
 // notify needs the lock.
@@ -78,13 +75,18 @@ func (g *Gate) Obey(r roster.Roster) {
 	for name, c := range g.clients {
 		state := r.StateOf(name)
 		if c.session != nil {
-			c.session.restrict(state, r.Shared)
+			c.session.restrict(r)
 		}
 		if state != c.leaves {
 			c.leaves = ""
 		}
 		if state == "" {
 			delete(g.clients, name)
+		}
+	}
+	for _, name := range g.roster.Dormant {
+		if r.StateOf(name).IsActive() {
+			g.clients[name] = &client{lost: true}
 		}
 	}
 	g.roster = r
@@ -123,13 +125,14 @@ func (g *Gate) Reconnect() {
 	}
 }
 
-// achieve proposes an action until done, which is called with the lock, returns true. Its error is the roster's refusal, or why the control plane has not answered.
-func (g *Gate) achieve(ctx context.Context, action roster.Action, name string, done func() bool) error {
+// achieve proposes the actions that next returns, until it returns "". next is called with the lock.
+// The error is the roster's refusal, or why the control plane has not answered.
+func (g *Gate) achieve(ctx context.Context, name string, next func() roster.Action) error {
 	for begun := time.Now(); ; {
 		g.mu.Lock()
-		ok, r, changed := done(), g.roster, g.changed
+		action, r, changed := next(), g.roster, g.changed
 		g.mu.Unlock()
-		if ok {
+		if action == "" {
 			return nil
 		}
 		_, err := r.Apply(action, name)
@@ -160,10 +163,10 @@ func (g *Gate) record(ctx context.Context, known int64, action roster.Action, na
 // recordLeaves records the clients that have disconnected in order, until ctx ends.
 func (g *Gate) recordLeaves(ctx context.Context) {
 	for ctx.Err() == nil {
-		name, known, changed := g.nextLeave()
+		name, action, known, changed := g.nextLeave()
 		var again <-chan time.Time
 		if name != "" {
-			_ = g.record(ctx, known, roster.Leave, name) // it is repeated until the roster shows it
+			_ = g.record(ctx, known, action, name) // it is repeated until the roster shows it
 			again = time.After(time.Second)
 		}
 		select {
@@ -174,14 +177,14 @@ func (g *Gate) recordLeaves(ctx context.Context) {
 	}
 }
 
-func (g *Gate) nextLeave() (name string, known int64, changed <-chan struct{}) {
+func (g *Gate) nextLeave() (name string, action roster.Action, known int64, changed <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for name, c := range g.clients {
 		if c.leaves != "" {
 			c.doubted = g.roster.Number
-			return name, c.doubted, g.changed
+			return name, c.leavesBy, c.doubted, g.changed
 		}
 	}
-	return "", 0, g.changed
+	return "", "", 0, g.changed
 }

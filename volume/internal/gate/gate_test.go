@@ -94,7 +94,8 @@ func TestFormerGatewayAdmitsNobody(t *testing.T) {
 
 func TestLateLeaveReleasesNoNewConnection(t *testing.T) {
 	w := newWorld(t, false)
-	w.connect("a")
+	w.ok(w.connect("a").Close())
+	w.awaitNoConnections()
 	w.locked(func() { w.down = true })
 	w.connect("a").Disconnect() // an admitted client needs no control plane
 	w.await(func() bool { w.down = len(w.late) == 0; return !w.down })

@@ -14,7 +14,7 @@ func without(rule, file, old, weak string) mutate.Mutation {
 // lateWrites lists the rules without which a shared disk is not linearizable.
 func lateWrites() []mutate.Mutation {
 	return []mutate.Mutation{
-		without("a client has one connection", "session.go", "former.visitor.Disconnect()", ""),
+		without("a client has one connection", "client.go", "former.visitor.Disconnect()", ""),
 		without("a handshake waits for begun writes", "session.go", "err := s.Settle(ctx); err != nil", "err := ctx.Err(); err != nil"),
 		without("a fenced gateway answers no read", "session.go", "s.alone.Store(!g.roster.Shared)", "s.alone.Store(true)"),
 		{Rule: "an evicted client is refused", Patches: slices.Concat(
@@ -29,7 +29,13 @@ func lateWrites() []mutate.Mutation {
 func oneClient() []mutate.Mutation {
 	return []mutate.Mutation{
 		without("a fenced gateway completes no handshake", "session.go", "err := s.Confirm(ctx)", "err := ctx.Err()"),
-		without("only a disconnect in order releases the disk", "session.go", "inOrder && ", ""),
+		without("only a disconnect in order releases the disk", "client.go", "case !inOrder:", "case false:"),
+		without("a second program does not release the disk", "client.go", "case c.ousted > 0:", "case false:"),
+		without("a client with a lost connection stays dormant", "client.go", "case !c.lost:", "case true:"),
+		without("a writer that closes a connection may be a second program", "client.go", "c.ousted > s.ousted, 0", "false, 0"),
+		without("a new gateway counts all connections as lost", "gate.go", "former gateway\n\t\tg.clients[name] = &client{lost: true}", "former gateway\n\t\tg.clients[name] = &client{}"),
+		without("a refused guest gets errors", "session.go", "state.IsRefused() && s.visitor.Reconnects", "false"),
+		without("a write outdates the dormant clients", "session.go", "before.MayWrite(s.name) && g.roster.MayWrite(s.name)", "true"),
 		without("a new connection outdates a leave", "session.go", "c.doubted == g.roster.Number", "false"),
 		without("a joining client's write is recorded first", "session.go", "!s.writes.Load(); {", "false; {"),
 	}

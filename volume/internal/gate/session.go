@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"sync/atomic"
-	"time"
 
 	"github.com/gravenio/graven/internal/roster"
 	"github.com/gravenio/graven/volume/nbd"
@@ -21,6 +20,12 @@ type session struct {
 	writes  atomic.Bool // the client is a writer, and former writers are drained
 	alone   atomic.Bool // and no other client writes
 	refused bool        // for as long as the connection lasts
+
+	wrote atomic.Bool
+	// These are guarded by the gate's lock.
+	client    *client // nil if the session was refused from its beginning
+	ousted    int     // client.ousted before this session
+	displaced bool    // by a newer session
 }
 
 // enter admits a connection. Unless it fails, the caller calls leave when the connection has ended.
@@ -28,7 +33,7 @@ func (g *Gate) enter(ctx context.Context, name, address string, v nbd.Visitor) (
 	s := &session{Volume: g.volume, gate: g, name: name, address: address, visitor: v}
 	recording, cancel := context.WithTimeout(ctx, recordTime)
 	defer cancel()
-	if err := g.achieve(recording, roster.Enter, name, s.register); err != nil {
+	if err := g.achieve(recording, name, s.register); err != nil {
 		return nil, err
 	}
 	err := s.Confirm(ctx)
@@ -42,49 +47,51 @@ func (g *Gate) enter(ctx context.Context, name, address string, v nbd.Visitor) (
 	return s, nil
 }
 
-// register makes this the client's only connection, if the roster allows that. It needs the lock.
-func (s *session) register() bool {
+// register makes this the client's only connection, or returns the action that has to come first. It needs the lock.
+func (s *session) register() roster.Action {
 	g := s.gate
 	c := cmp.Or(g.clients[s.name], &client{})
-	if !g.roster.StateOf(s.name).IsActive() {
-		return false
+	switch state := g.roster.StateOf(s.name); {
+	case state.IsRefused() && s.visitor.Reconnects:
+		s.restrict(g.roster)
+		return ""
+	case !state.IsActive():
+		return roster.Enter
 	}
 	if c.leaves = ""; c.doubted == g.roster.Number {
-		return false
+		return roster.Enter
 	}
-	if former := c.session; former != nil && !former.refused { // a refused guest must not reconnect
-		former.visitor.Disconnect()
-		c.displaced = append(c.displaced[max(0, len(c.displaced)+1-contests):], time.Now())
-	}
-	c.session, g.clients[s.name] = s, c
+	c.connect(s)
+	g.clients[s.name] = c
 	g.notify()
-	return true
+	return ""
 }
 
 // settle waits for the requests of all connections that were closed or refused, and then lets a writer write.
 func (s *session) settle(ctx context.Context) error {
 	g := s.gate
 	g.mu.Lock()
-	before := g.roster.StateOf(s.name)
+	before := g.roster
 	g.mu.Unlock()
 	if err := s.Settle(ctx); err != nil {
 		return err
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if before == roster.Writer && g.roster.StateOf(s.name) == roster.Writer {
-		s.writes.Store(true)
+	if before.StateOf(s.name) == roster.Writer && g.roster.StateOf(s.name) == roster.Writer {
+		s.writes.Store(before.MayWrite(s.name) && g.roster.MayWrite(s.name))
 		s.alone.Store(!g.roster.Shared)
 	}
 	return nil
 }
 
 // restrict takes away what the client's state does not allow. It needs the lock.
-func (s *session) restrict(state roster.State, shared bool) {
-	if state != roster.Writer {
+func (s *session) restrict(r roster.Roster) {
+	state := r.StateOf(s.name)
+	if !r.MayWrite(s.name) {
 		s.writes.Store(false)
 	}
-	if state != roster.Writer || shared {
+	if state != roster.Writer || r.Shared {
 		s.alone.Store(false)
 	}
 	if !state.IsActive() {
@@ -97,20 +104,16 @@ func (s *session) leave(inOrder bool) {
 	g := s.gate
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	c, state := g.clients[s.name], g.roster.StateOf(s.name)
-	if c == nil || c.session != s {
-		return
+	if s.client != nil {
+		s.client.left(s, inOrder, g.roster.StateOf(s.name))
+		g.notify()
 	}
-	if c.session = nil; inOrder && (state == roster.Replaced || !s.refused) {
-		c.leaves = state
-	}
-	g.notify()
 }
 
-// change runs a request that changes the disk. The first one of a joining client ends the migration.
+// change runs a request that changes the disk. The first one ends a migration, and outdates the dormant clients.
 func (s *session) change(ctx context.Context, f func() error) error {
 	for g := s.gate; !s.writes.Load(); {
-		err := g.achieve(ctx, roster.Write, s.name, func() bool { return g.roster.StateOf(s.name) == roster.Writer })
+		err := g.achieve(ctx, s.name, s.beforeWrite)
 		if err == nil {
 			err = s.settle(ctx)
 		}
@@ -118,7 +121,26 @@ func (s *session) change(ctx context.Context, f func() error) error {
 			return err
 		}
 	}
+	s.noteWrite()
 	return f()
+}
+
+// beforeWrite returns the action that a write needs, or "". It needs the lock.
+func (s *session) beforeWrite() roster.Action {
+	switch r := s.gate.roster; {
+	case r.MayWrite(s.name):
+		return ""
+	case r.StateOf(s.name) == roster.Writer:
+		return roster.Claim
+	default:
+		return roster.Write
+	}
+}
+
+func (s *session) noteWrite() {
+	if !s.wrote.Load() {
+		s.wrote.Store(true)
+	}
 }
 
 // current returns nil if no client can have written through a newer gateway before the call.

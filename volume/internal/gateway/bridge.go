@@ -8,11 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gravenio/graven/apiclient"
-	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/fault"
 	"github.com/gravenio/graven/internal/nbdproxy"
-	"github.com/gravenio/graven/internal/roster"
 	"github.com/gravenio/graven/internal/socket"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
@@ -39,12 +36,13 @@ type Bridge struct {
 
 	mu      sync.Mutex
 	proxies []openapi.Proxy
-	stopped bool // the last connection was ended by its client, which therefore waits for no other
+	stopped bool        // the last connection was ended by its client, which therefore waits for no other
+	open    map[int]int // connections to the disk, by process
 }
 
 // Bridge takes the socket of a published volume. The caller has to call [Bridge.Run].
 func (c *Cluster) Bridge(ctx context.Context, name string, o ServerOptions) (_ *Bridge, err error) {
-	b := &Bridge{c: c, attached: o.Attached}
+	b := &Bridge{c: c, attached: o.Attached, open: map[int]int{}}
 	v := &b.Record
 	if *v, err = c.findUsable(ctx, name); err != nil {
 		return nil, err
@@ -63,14 +61,15 @@ func (c *Cluster) Bridge(ctx context.Context, name string, o ServerOptions) (_ *
 
 func (b *Bridge) prepare(ctx context.Context, o *ServerOptions) error {
 	v := &b.Record
-	if stale := b.at.lock.Last(v.VolumeID).ForAnotherVolume().Clients; len(stale) > 0 {
+	last := b.at.lock.Last(v.VolumeID)
+	if stale := last.ForAnotherVolume().Clients; len(stale) > 0 && !last.Bridged {
 		return InUsef("process %d has used %s before volume %s was published, and knows an older disk: stop it first", stale[0].PID, b.Socket(), v.Name)
 	}
 	err := b.at.lock.Update(v.VolumeID, func(r *socket.Record) {
 		if r.Claim.Epoch != 0 { // a kernel's disk from the time of a gateway is stale
 			r.Memory = serving.Memory{Departures: r.Departures + 1}
 		}
-		r.BlockSize, r.ServesOnly = v.BlockSizeBytes, true
+		r.BlockSize, r.ServesOnly, r.Bridged = v.BlockSizeBytes, true, true
 	})
 	if err == nil && o.Takeover {
 		_, err = b.c.ChangeClient(ctx, v.VolumeID, openapi.ClientTakeover, b.c.Hostname)
@@ -87,9 +86,10 @@ func (b *Bridge) Run(ctx context.Context) (err error) {
 		nbdproxy.Serve(ctx, b.at.listener, nbdproxy.Options{Volumes: b, Default: b.Record.Name, Logger: b.c.Logger})
 	})
 	for err == nil && wait.Sleep(ctx, bridgePoll) == nil {
-		err = cmp.Or(b.refresh(ctx), b.noteLoss(ctx, func(s roster.State) bool { return s != "" && !s.IsActive() }))
+		err = cmp.Or(b.refresh(ctx), b.noteLoss(ctx, false))
 	}
-	if stop(); b.stopped && err == nil { // Linux disconnects without a word to the gateway
+	stop()
+	if b.stopped && err == nil && !b.at.lock.Last(b.Record.VolumeID).HasClients() { // Linux disconnects without a word to the gateway
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), bridgeLeaveTime)
 		defer cancel()
 		if _, err := b.c.ChangeClient(ctx, b.Record.VolumeID, openapi.ClientRelease, b.c.Hostname); err != nil {
@@ -105,27 +105,6 @@ func (b *Bridge) refresh(ctx context.Context) error {
 		return b.learn(&v)
 	}
 	return nil
-}
-
-// noteLoss tells an attached disk that it is stale, if this host has lost the volume. The disk would otherwise repeat its
-// old writes once the host is admitted again.
-func (b *Bridge) noteLoss(ctx context.Context, isLost func(roster.State) bool) error {
-	if !b.hasState(ctx, isLost) {
-		return nil
-	}
-	return b.at.lock.Update(b.Record.VolumeID, func(r *socket.Record) { r.Departures++ })
-}
-
-// hasState returns false without the control plane, since an admitted client must be able to reconnect then.
-func (b *Bridge) hasState(ctx context.Context, wanted func(roster.State) bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, bridgeAskTime)
-	defer cancel()
-	rsp, err := apicall.Checked(apiclient.VolumeOps(b.c.API).GetVolumeClientsWithResponse(ctx, b.Record.VolumeID))
-	if err != nil || rsp.JSON200 == nil || rsp.JSON200.Restored {
-		return false
-	}
-	r, _ := apicall.RosterOf(rsp.JSON200)
-	return wanted(r.StateOf(b.c.Hostname))
 }
 
 func (b *Bridge) learn(v *openapi.Volume) error {

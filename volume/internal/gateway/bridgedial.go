@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/gravenio/graven/internal/nbdproxy"
-	"github.com/gravenio/graven/internal/roster"
 	"github.com/gravenio/graven/internal/wait"
 	"github.com/gravenio/graven/openapi"
 )
@@ -21,19 +20,22 @@ import (
 func (b *Bridge) List(nbdproxy.Client) []string { return []string{b.Record.Name} }
 
 // Dial implements [nbdproxy.Volumes]. It tries the proxies in turn.
-func (b *Bridge) Dial(ctx context.Context, volume string, _ nbdproxy.Client) (u *nbdproxy.Upstream, err error) {
+func (b *Bridge) Dial(ctx context.Context, volume string, c nbdproxy.Client) (u *nbdproxy.Upstream, err error) {
 	if volume != b.Record.Name {
 		return nil, fmt.Errorf("there is no such export; this server has %s", b.Record.Name)
 	}
-	if err := b.noteLoss(ctx, func(s roster.State) bool { return !s.IsActive() }); err != nil {
+	if err := b.noteLoss(ctx, true); err != nil {
 		return nil, err
+	}
+	if b.isStale(c.PID) {
+		return b.refuseRequests(ctx)
 	}
 	for err = errors.New("none is up"); ; {
 		b.mu.Lock()
 		proxies := b.proxies
 		b.mu.Unlock()
 		for _, p := range proxies {
-			if u, err = b.dial(ctx, p); err == nil || errors.As(err, new(nbdproxy.Refusal)) {
+			if u, err = b.dial(ctx, p, c); err == nil || errors.As(err, new(nbdproxy.Refusal)) {
 				return u, err
 			}
 		}
@@ -43,7 +45,7 @@ func (b *Bridge) Dial(ctx context.Context, volume string, _ nbdproxy.Client) (u 
 	}
 }
 
-func (b *Bridge) dial(ctx context.Context, p openapi.Proxy) (*nbdproxy.Upstream, error) {
+func (b *Bridge) dial(ctx context.Context, p openapi.Proxy, c nbdproxy.Client) (*nbdproxy.Upstream, error) {
 	var config *tls.Config
 	if d, ok := b.c.Daemons.(interface{ ClientTLS(host string) *tls.Config }); ok {
 		host, _, _ := net.SplitHostPort(p.Address) // the server has checked it
@@ -59,11 +61,7 @@ func (b *Bridge) dial(ctx context.Context, p openapi.Proxy) (*nbdproxy.Upstream,
 	if err != nil {
 		return nil, err
 	}
-	u.Left = func(byClient bool) {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.stopped = byClient
-	}
+	u.Entered = func() func(bool) { return b.enter(c.PID) }
 	return u, u.Introduce(ctx, config, b.c.Hostname)
 }
 

@@ -38,7 +38,7 @@ type hostReporter struct {
 // send returns the present roster. It ends the gateway if the answer says so.
 func (r *hostReporter) send(ctx context.Context, report openapi.PublicationReport) (now roster.Roster, ticket string, err error) {
 	report.DaemonID, report.EntryID, report.Gateway, report.Ticket = r.DaemonID, r.EntryID, r.gateway, r.ticket
-	if ctx = apiclient.Repeatable(ctx); report.Wait {
+	if ctx = apiclient.Optional(apiclient.Repeatable(ctx), "dormant", "refined"); report.Wait {
 		ctx = apiclient.WithTimeout(ctx, ordersTime)
 	}
 	rsp, err := apicall.Checked(apiclient.VolumeOps(r.API).ReportPublicationWithResponse(ctx, r.VolumeID, report))
@@ -74,7 +74,15 @@ func (r *hostReporter) awaitEnd(ctx context.Context) {
 }
 
 func (r *hostReporter) propose(ctx context.Context, known int64, action roster.Action, client string) (roster.Roster, error) {
-	now, _, err := r.send(ctx, openapi.PublicationReport{Known: known, Change: &openapi.ClientChange{Action: openapi.ClientAction(action), Client: client}})
+	report := openapi.PublicationReport{Known: known, Change: &openapi.ClientChange{Action: openapi.ClientAction(action), Client: client}}
+	switch action { // a server of 0.9.0 keeps no dormant clients, and does the plain action
+	case roster.Suspend:
+		report.Change.Action, report.Refined = openapi.ClientLeave, string(action)
+	case roster.Claim:
+		report.Change.Action, report.Refined = openapi.ClientEnter, string(action)
+	default:
+	}
+	now, _, err := r.send(ctx, report)
 	return now, err
 }
 
@@ -101,6 +109,9 @@ func (r *hostReporter) followOnce(ctx context.Context, g *gate.Gate) (changed <-
 	report := openapi.PublicationReport{Known: state.Roster.Number}
 	if undrained == nil {
 		report.Clients = apicall.ClientsOf(state.Roster, state.Connections)
+		if dormant := report.Clients.Dormant; len(dormant) > 0 {
+			report.Dormant, report.Clients.Dormant = &dormant, nil
+		}
 	}
 	now, _, err := r.send(ctx, report)
 	if g.Obey(now); err != nil || undrained != nil {

@@ -151,7 +151,7 @@ func (s *Server) Abort(ctx context.Context) error {
 }
 
 func (s *Server) remember(m serving.Memory) {
-	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory, r.ServesOnly = m, !s.o.Program }); err != nil {
+	if err := s.at.lock.Update(s.record.VolumeID, func(r *socket.Record) { r.Memory, r.ServesOnly, r.Bridged = m, !s.o.Program, false }); err != nil {
 		s.c.Logger.Warn("the next gateway on this socket will not know its clients", "err", err)
 	}
 }

@@ -50,6 +50,9 @@ func showClients(a *ui.App, all *openapi.VolumeClients) error {
 				t.Row(c.Name, c.State, "-", "-")
 			}
 		}
+		for _, name := range all.Dormant {
+			t.Row(name, "dormant", "-", "-")
+		}
 	})
 }
 
@@ -62,6 +65,9 @@ func clientsText(all *openapi.VolumeClients) string {
 		case c.Connection == nil:
 			texts[i] += " (not connected)"
 		}
+	}
+	for _, name := range all.Dormant {
+		texts = append(texts, name+" (dormant)")
 	}
 	return cmp.Or(strings.Join(texts, ", "), "none")
 }
@@ -77,7 +83,8 @@ func onClient(a *ui.App, action openapi.ClientAction, cmd *cobra.Command) *cobra
 		if err != nil {
 			return err
 		}
-		if v.Clients != nil && !slices.ContainsFunc(v.Clients.Items, func(c openapi.VolumeClient) bool { return c.Name == client }) {
+		named := func(c openapi.VolumeClient) bool { return c.Name == client }
+		if v.Clients != nil && !slices.ContainsFunc(v.Clients.Items, named) && !slices.Contains(v.Clients.Dormant, client) {
 			ui.Note(a.Err, "warning: volume %s has no client %q; its clients: %s", v.Name, client, clientsText(v.Clients))
 		}
 		all, err := m.ChangeClient(ctx, v.VolumeID, action, client)
