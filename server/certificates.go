@@ -79,6 +79,15 @@ func (c *certificates) saw(owner string, expiring []store.ExpiringCertificate) {
 	}
 }
 
+// sawClients notes what expires among the certificates of an agent's NBD clients.
+func (c *certificates) sawClients(agent string, clients []openapi.ExpiringClient) {
+	var all []store.ExpiringCertificate
+	for _, client := range clients {
+		all = append(all, store.ExpiringCertificate{Of: fmt.Sprintf("NBD client %.64q", client.Name), At: client.Expires.UTC(), Held: true})
+	}
+	c.saw("the NBD clients of "+agent, all)
+}
+
 // here returns the expiring certificates that this server uses or has seen.
 func (c *certificates) here() (all []store.ExpiringCertificate) {
 	server := "API server " + c.store.ServerName()
@@ -168,8 +177,12 @@ func expiryAlarms(all []store.ExpiringCertificate) (out []alarm) {
 		if time.Until(e.At) <= 0 {
 			state = "has expired"
 		}
+		remedy := "replace its files; no restart is needed"
+		if e.Held {
+			remedy = "replace its files, then restart or migrate its guests, which can't reconnect with the certificate that they have read"
+		}
 		owners = append(owners, e.Of)
-		out = append(out, newAlarm(openapi.AlarmCertificate, fmt.Sprintf("the certificate of %s %s (%s): replace its files; no restart is needed", e.Of, state, e.At.Format(time.RFC3339))))
+		out = append(out, newAlarm(openapi.AlarmCertificate, fmt.Sprintf("the certificate of %s %s (%s): %s", e.Of, state, e.At.Format(time.RFC3339), remedy)))
 	}
 	if len(out) > 1 { // their incident names them
 		for i := range out {

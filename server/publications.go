@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/apicall"
 	"github.com/gravenio/graven/internal/roster"
 	"github.com/gravenio/graven/openapi"
@@ -65,7 +66,7 @@ func (s volumeOps) ChangeVolumeClient(ctx context.Context, r volumeops.ChangeVol
 // ReportPublication implements volumeops.StrictServerInterface.
 func (s volumeOps) ReportPublication(ctx context.Context, r volumeops.ReportPublicationRequestObject) (volumeops.ReportPublicationResponseObject, error) {
 	b := r.Body
-	report := store.PublicationReport{DaemonID: b.DaemonID, EntryID: b.EntryID, Ticket: b.Ticket, Known: b.Known, Exited: b.Exited, Error: b.Error}
+	report := store.PublicationReport{DaemonID: b.DaemonID, EntryID: b.EntryID, Ticket: b.Ticket, Known: b.Known, Exited: b.Exited, Error: b.Error, Unreachable: b.Unreachable}
 	if g := b.Gateway; g != nil {
 		report.Gateway = store.HostedGateway{Epoch: uint64(g.Epoch), Address: g.Address, Key: g.Key, Secret: g.Secret}
 	}
@@ -98,11 +99,18 @@ func (s volumeOps) AnnounceProxy(ctx context.Context, r volumeops.AnnounceProxyR
 	wait, cancel := s.held(ctx, hostsWait)
 	defer cancel()
 	b := r.Body
+	caller, _ := identity.In(ctx)
+	s.certificates.sawClients(cmp.Or(caller.Name, r.DaemonID), b.Expiring)
 	version, routes, err := s.store.AnnounceProxy(ctx, wait, r.DaemonID, store.Proxy{Address: b.Proxy.Address, TLS: b.Proxy.TLS, Gateways: int(b.Gateways), Stores: b.Stores}, b.Known)
 	if err != nil {
 		return nil, err
 	}
 	answer := volumeops.AnnounceProxy200JSONResponse{Version: version}
+	if version != b.Known {
+		for _, p := range s.store.View().Peers() {
+			answer.Peers = append(answer.Peers, openapi.ProxyPeer{DaemonID: p.DaemonID, Address: p.Address})
+		}
+	}
 	for _, r := range routes {
 		route := openapi.ProxyRoute{Volume: r.Volume, VolumeID: r.VolumeID, DaemonID: r.DaemonID, EntryID: r.EntryID, Owner: r.Owner, Groups: r.Groups}
 		if g := r.Gateway; g.Epoch > 0 {

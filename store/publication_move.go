@@ -4,54 +4,65 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"time"
 
 	"github.com/google/uuid"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/gravenio/graven/store/internal/etcd"
 	"github.com/gravenio/graven/store/internal/schema"
 )
 
-// All servers move gateways, so that a lost leader does not delay clients. A wrong move costs only time: the next gateway fences the former one.
+// All servers move gateways, so that a lost leader does not delay clients. A wrong move loses no data, since the next gateway
+// fences the former one. But it ends all connections, and some clients then get errors.
+
+// moveCause says how sure it is that a gateway has to move.
+type moveCause int
 
 const (
-	tendPublicationsEvery = 100 * time.Millisecond
-	// gatewayPatience is how long a gateway stays that may still serve its clients, as after an outage of the control plane.
-	gatewayPatience = 10 * time.Second
+	// moveOrdered: an operator or the gateway's agent wants the move.
+	moveOrdered moveCause = iota
+	// moveRestored: no gateway has reported to a restored etcd yet.
+	moveRestored
+	// moveEnded: the gateway's agent has lost its lease, and the replicas have lost the gateway.
+	moveEnded
+	// moveRestarting: the gateway has lost its lease, and its agent may be starting the next one.
+	moveRestarting
+	// moveSilent: a lease has ended, but the gateway is still connected to replicas, and may be serving.
+	moveSilent
+	// moveCutOff: the gateway can't reach the replicas, or the proxies can't reach the gateway.
+	moveCutOff
 )
 
-// whyGatewayMoves returns why a published volume needs another gateway, or "". With mayServe, its gateway may still be serving.
-func (t *tables) whyGatewayMoves(id string) (why string, mayServe bool) {
+// whyGatewayMoves returns why a published volume needs another gateway, or "".
+func (t *tables) whyGatewayMoves(id string) (why string, _ moveCause) {
 	v := t.volumes[id]
-	p, d := v.hosts.Publication, t.daemons[v.hosts.Publication.DaemonID]
+	p, d, log := v.hosts.Publication, t.daemons[v.hosts.Publication.DaemonID], t.logs[v.rec.LogID].rec
 	proxy, present := t.proxies.Get(p.DaemonID)
+	live := d != nil && d.rec != nil && d.live != nil
+	unless := func(otherwise moveCause) moveCause {
+		if t.connectedGateway(log) != nil && (otherwise == moveEnded || log.Epoch == p.Gateway.Epoch) {
+			return moveSilent
+		}
+		return otherwise
+	}
 	switch agent := hostOfAgent(p.DaemonID); {
 	case t.routes[id].EntryID == "":
-		return "etcd was restored, and no gateway has reported since", true
-	case !present || d == nil || d.rec == nil:
-		return agent + " is down", t.connectedGateway(t.logs[v.rec.LogID].rec) != nil && t.hasRecentRegistrations(v.rec.LogID, d)
+		return "etcd was restored, and no gateway has reported since", moveRestored
+	case p.Trouble != "" && !p.Stopping:
+		return "the gateway on " + agent + " is cut off: " + p.Trouble, moveCutOff
+	case !live, !present && (!t.isHosted(id) || t.connectedGateway(log) == nil): // an agent announces its proxy after it is back
+		return agent + " is down", unless(moveEnded)
 	case p.Gateway.Epoch > 0 && !t.isHosted(id):
-		return "the gateway on " + agent + " has lost its lease", true
-	case p.Stopping:
+		return "the gateway on " + agent + " has lost its lease", unless(moveRestarting)
+	case p.Stopping, !present:
 	case slices.Contains(p.Failed, p.DaemonID):
-		return "the gateway fails on " + agent + ": " + p.Error, false
+		return "the gateway fails on " + agent + ": " + p.Error, moveOrdered
 	case proxy.Gateways == 0:
-		return agent + " gives its gateways up", false
+		return agent + " gives its gateways up", moveOrdered
 	case d.rec.Draining:
-		return agent + " is draining", false
+		return agent + " is draining", moveOrdered
 	}
-	return "", false
-}
-
-// hasRecentRegistrations reports whether an absent proxy's daemon is back, or the daemons of a log have lost their leases, too.
-// Then the control plane has failed, and not that proxy's host.
-func (t *tables) hasRecentRegistrations(logID string, absent *daemonRow) bool {
-	if absent == nil || absent.live != nil || absent.downAt.IsZero() {
-		return true
-	}
-	return slices.ContainsFunc(t.logs[logID].rec.Replicas, func(r schema.ReplicaRecord) bool { return t.daemons[r.DaemonID].isNew() })
+	return "", moveOrdered
 }
 
 // gatewayHost returns the best agent for a volume's gateway, or "". It prefers agents with a copy and a replica, then those with few gateways.
@@ -112,12 +123,18 @@ func (v *View) firstGatewayHost(id string) (daemonID string, _ error) {
 
 // gatewayMove is a decision by the view.
 type gatewayMove struct {
-	from     *schema.HostsRecord
-	to, why  string // to is "" if the publication ends
-	mayServe bool
+	from    *schema.HostsRecord
+	to, why string // to is "" if the publication ends
+	cause   moveCause
+	blocked bool // no other gateway can start now
+
+	// target is the lease of the daemon to. witnesses are those of the daemons with replicas, of which the next gateway needs quorum.
+	target    clientv3.LeaseID
+	witnesses []clientv3.LeaseID
+	quorum    int
 }
 
-// gatewayMove returns nil if a gateway stays, or has to for now.
+// gatewayMove returns nil if a gateway stays.
 func (v *View) gatewayMove(id string) *gatewayMove {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -125,59 +142,52 @@ func (v *View) gatewayMove(id string) *gatewayMove {
 	if t.routes[id] == nil {
 		return nil
 	}
-	m, l := &gatewayMove{from: t.volumes[id].hosts}, t.logs[t.volumes[id].rec.LogID]
-	if m.why, m.mayServe = t.whyGatewayMoves(id); m.why == "" {
+	why, cause := t.whyGatewayMoves(id)
+	if why == "" {
 		return nil
 	}
-	p := m.from.Publication
-	switch {
-	case t.routes[id].EntryID == "" && (l.writer != nil || t.connectedGateway(l.rec) != nil): // the volume may have been unpublished after the backup
-		return nil
+	m, l := &gatewayMove{from: t.volumes[id].hosts, why: why, cause: cause}, t.logs[t.volumes[id].rec.LogID]
+	switch p := m.from.Publication; {
+	case cause == moveRestored && (l.writer != nil || t.connectedGateway(l.rec) != nil): // the volume may have been unpublished after the backup
+		m.blocked = true
 	case p.Stopping:
-		return m
-	case len(t.promises(l.rec, t.generation).silent) >= l.rec.AckQuorum: // no gateway could open the log
-		return nil
-	}
-	if m.to = cmp.Or(t.gatewayHost(id, append([]string{p.DaemonID}, p.Failed...)), t.gatewayHost(id, p.Failed)); m.to == "" && !t.offersGateways(p.DaemonID) {
-		m.to = t.gatewayHost(id, nil)
-	}
-	if m.to == "" {
-		return nil
+	default:
+		m.to = t.nextGatewayHost(id, p)
+		m.blocked = m.to == "" || len(t.promises(l.rec, t.generation).silent) >= l.rec.AckQuorum // no gateway could open the log
+		t.findWitnesses(m, l.rec)
 	}
 	return m
+}
+
+func (t *tables) nextGatewayHost(id string, p *schema.Publication) string {
+	to := t.gatewayHost(id, append([]string{p.DaemonID}, p.Failed...))
+	if to == "" && p.Trouble != "" && t.offersGateways(p.DaemonID) { // a second gateway on the same host would be cut off, too
+		return ""
+	}
+	if to = cmp.Or(to, t.gatewayHost(id, p.Failed)); to == "" && !t.offersGateways(p.DaemonID) {
+		return t.gatewayHost(id, nil)
+	}
+	return to
+}
+
+func (t *tables) findWitnesses(m *gatewayMove, log *schema.LogRecord) {
+	leaseOf := func(daemonID string) clientv3.LeaseID {
+		if d := t.daemons[daemonID]; d != nil && d.live != nil {
+			return d.live.lease
+		}
+		return clientv3.NoLease
+	}
+	m.target, m.quorum = leaseOf(m.to), log.OpenQuorum()
+	for _, r := range log.Replicas {
+		if m.cause != moveCutOff || r.DaemonID != m.from.Publication.DaemonID {
+			m.witnesses = append(m.witnesses, leaseOf(r.DaemonID))
+		}
+	}
 }
 
 func (t *tables) offersGateways(daemonID string) bool {
 	p, _ := t.proxies.Get(daemonID)
 	return p.Gateways > 0
-}
-
-// tendPublications gives gateways to other agents, until ctx ends.
-func (s *Store) tendPublications(ctx context.Context) error {
-	var dueSince map[string]time.Time
-	for {
-		var ids []string
-		s.view.awaitSnapshots(ctx, allRoutes, func(t *tables, _ *volumeRow) bool {
-			ids = slices.Collect(maps.Keys(t.routes))
-			return len(ids) > 0
-		})
-		if err := etcd.Sleep(ctx, tendPublicationsEvery); err != nil {
-			return err
-		}
-		due := map[string]time.Time{}
-		for _, id := range ids {
-			m := s.view.gatewayMove(id)
-			if m == nil || s.opts.MaxLag < s.view.Lag() || s.markOnly {
-				continue
-			}
-			if since := cmp.Or(dueSince[id], time.Now()); m.mayServe && time.Since(since) < gatewayPatience {
-				due[id] = since
-			} else if err := s.moveGateway(ctx, id, m); err != nil && ctx.Err() == nil {
-				s.log.Debug("could not move the gateway of a published volume; retrying", "volume", id, "error", err)
-			}
-		}
-		dueSince = due
-	}
 }
 
 func (s *Store) moveGateway(ctx context.Context, id string, m *gatewayMove) error {
@@ -191,6 +201,9 @@ func (s *Store) moveGateway(ctx context.Context, id string, m *gatewayMove) erro
 		}
 		p := m.from.Publication
 		c.Publication = &schema.Publication{Since: p.Since, DaemonID: m.to, EntryID: uuid.NewString(), Confirmed: p.Confirmed, Failed: p.Failed, Error: p.Error}
+		if m.cause == moveCutOff {
+			c.Failed = withFailed(p.Failed, p.DaemonID)
+		}
 		c.detail = fmt.Sprintf("agent %s runs the gateway, because %s", m.to, m.why)
 		return nil
 	})

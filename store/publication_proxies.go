@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"maps"
 	"net"
@@ -43,7 +42,7 @@ func (s *Store) AnnounceProxy(ctx, wait context.Context, daemonID string, p Prox
 		defer cancel()
 	}
 	s.view.awaitSnapshots(wait, allRoutes, func(t *tables, _ *volumeRow) bool {
-		if version = hex.EncodeToString(t.routesSum[:]); version != known {
+		if version = t.routesVersion(); version != known {
 			routes = slices.Collect(maps.Values(t.routes))
 		}
 		row, _ := t.proxies.Get(daemonID)

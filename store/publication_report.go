@@ -27,7 +27,9 @@ type PublicationReport struct {
 	Known             int64         // the number of the gateway's newest roster
 	Change            *ClientChange // made only to that roster
 	Exited            bool
-	Error             string
+	Error             string // with Exited, why the gateway fails; otherwise its Trouble
+	// Unreachable says that the report is from another agent, whose proxy can't reach Gateway.
+	Unreachable bool
 }
 
 // PublicationOrders is what the gateway of a published volume has to obey.
@@ -68,6 +70,10 @@ func (s *Store) ReportPublication(ctx context.Context, idOrName string, r Public
 		return nil, err
 	}
 	h, err := s.changePublication(ctx, idOrName, func(_ context.Context, h *hostEntries, c *publicationChange) error {
+		if r.Unreachable {
+			c.takeComplaint(h, &r)
+			return nil
+		}
 		if h.record.Generation < h.generation && hmac.Equal([]byte(r.Ticket), []byte(r.ticket(id, h.id))) {
 			return s.reinstate(h, c, &r)
 		}
@@ -82,10 +88,28 @@ func (s *Store) ReportPublication(ctx context.Context, idOrName string, r Public
 	if err != nil {
 		return nil, err
 	}
+	if r.Unreachable {
+		return &PublicationOrders{}, nil
+	}
 	if !r.isOf(h.publication()) && !r.Exited { // the repeated report finds out whether etcd was restored
 		return nil, fmt.Errorf("the publication of volume %s has changed: %w", h.rec.Name, ErrConflict)
 	}
 	return &PublicationOrders{h.record.Roster, r.ticket(id, h.id), r.Exited || h.publication().Stopping}, nil
+}
+
+// takeComplaint ignores a complaint about a gateway that already has a successor.
+func (c *publicationChange) takeComplaint(h *hostEntries, r *PublicationReport) {
+	if c.Publication != nil && c.EntryID == r.EntryID && r.Gateway.Epoch > 0 && c.Gateway == r.Gateway && r.Gateway.Epoch == h.log.rec.Epoch {
+		c.Trouble = cmp.Or(c.Trouble, fmt.Sprintf("the proxy of agent %s and its peers can't reach it", r.DaemonID))
+	}
+}
+
+// withFailed adds a daemon to Publication.Failed.
+func withFailed(failed []string, daemonID string) []string {
+	if slices.Contains(failed, daemonID) {
+		return failed
+	}
+	return append(slices.Clone(failed[max(0, len(failed)+1-maxFailed):]), daemonID)
 }
 
 // maxFailed bounds Publication.Failed.
@@ -101,17 +125,16 @@ func (c *publicationChange) takeReport(h *hostEntries, r *PublicationReport) err
 		c.Publication = nil
 		return nil
 	case r.Exited && r.Error != "":
-		if c.Error, c.Gateway = clipDetail(r.Error), (HostedGateway{}); !slices.Contains(c.Failed, r.DaemonID) {
-			c.Failed = append(slices.Clone(c.Failed[max(0, len(c.Failed)+1-maxFailed):]), r.DaemonID)
-		}
+		c.Error, c.Trouble, c.Gateway, c.Failed = clipDetail(r.Error), "", HostedGateway{}, withFailed(c.Failed, r.DaemonID)
 		return nil
 	case r.Gateway.Epoch == 0:
+		c.Trouble = clipDetail(r.Error)
 		return nil
 	case r.Gateway.Epoch < h.log.rec.Epoch:
 		return errNotHosted(h.rec.Name)
 	}
 	c.cmps = append(c.cmps, h.log.log.Unchanged()) // only the log's writer confirms
-	c.Gateway, c.Failed, c.Error = r.Gateway, nil, ""
+	c.Gateway, c.Failed, c.Error, c.Trouble = r.Gateway, nil, "", clipDetail(r.Error)
 	if r.Clients != nil {
 		c.Confirmed, c.Connections = max(c.Confirmed, min(r.Clients.Number, c.roster.Number)), stamped(r.Clients.Connections, c.Connections)
 	}

@@ -140,6 +140,7 @@ func (t *tables) setInformational(table, id string, e etcd.Entry, now time.Time)
 		_ = load(e, func(rec *schema.TransferRecord) { t.setTransfer(id, rec, e.CreateRevision) })
 	case schema.TableProxies:
 		_ = load(e, func(rec *schema.ProxyRecord) { t.proxies.Set(id, proxyRow{rec.Proxy, e.Lease}) })
+		t.noteProxies()
 	case schema.TableActivity:
 		_ = load(e, func(rec *schema.ActivityRecord) { t.addActivity(rec, now) })
 	}
@@ -246,7 +247,7 @@ func (t *tables) remove(key string, now time.Time) {
 		t.removeTransfer(id)
 	case schema.TableProxies:
 		t.proxies.Delete(id)
-		t.snapshotsChanged(allRoutes)
+		t.noteProxies()
 	}
 }
 

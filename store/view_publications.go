@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
+	"encoding/hex"
 	"maps"
 	"reflect"
 	"slices"
@@ -44,6 +45,7 @@ type publicationTables struct {
 	proxies   btree.Map[string, proxyRow] // by daemon ID
 	routes    map[string]*Route           // by volume ID
 	routesSum [16]byte                    // the XOR of their hashes, so all servers have the same
+	peersSum  [16]byte                    // the hash of the proxies' addresses
 	hosted    map[string]int              // how many routes name each daemon
 }
 
@@ -76,6 +78,39 @@ func (t *tables) noteRoute(id string) {
 		count(now, 1)
 	}
 	t.snapshotsChanged(allRoutes)
+}
+
+// Peer is a proxy, as the other proxies know it.
+type Peer struct{ DaemonID, Address string }
+
+func (t *tables) peers() (all []Peer) {
+	t.proxies.Scan(func(daemonID string, row proxyRow) bool {
+		all = append(all, Peer{daemonID, row.Address})
+		return true
+	})
+	return all
+}
+
+// Peers returns all proxies.
+func (v *View) Peers() []Peer {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return v.t.peers()
+}
+
+func (t *tables) noteProxies() {
+	sum := sha256.Sum256([]byte(schema.Encode(t.peers())))
+	copy(t.peersSum[:], sum[:])
+	t.snapshotsChanged(allRoutes)
+}
+
+// routesVersion changes with the routes, and with the peers if there is a route.
+func (t *tables) routesVersion() string {
+	sum := t.routesSum
+	if len(t.routes) > 0 {
+		subtle.XORBytes(sum[:], sum[:], t.peersSum[:])
+	}
+	return hex.EncodeToString(sum[:])
 }
 
 func (t *tables) noteAllRoutes() {
@@ -119,7 +154,7 @@ func (t *tables) publicationOf(id string) *Publication {
 	if present {
 		out.Proxies = append(out.Proxies, own.Proxy)
 	}
-	if out.Serving = present && t.isHosted(id); !out.Serving && !p.Stopping {
+	if out.Serving = present && t.isHosted(id) && p.Trouble == ""; !out.Serving && !p.Stopping {
 		why, _ := t.whyGatewayMoves(id)
 		out.Problem = cmp.Or(why, p.Error)
 	}

@@ -5,6 +5,9 @@
 // A proxy repeats no request. One connection of a client is one connection to a server, and both end together. While a server is not
 // available, a handshake waits for up to a minute. With TLS, a client learns nothing before it has sent a valid certificate.
 //
+// While a client waits for an answer, the proxy tests the way to the server. It ends a connection that has been silent for 8 s, if
+// that way has failed and a new connection would work. So a server that is merely slow keeps its clients.
+//
 // A proxy has at most 2048 connections, of which 128 from one address may be unauthenticated; it closes further connections at once.
 // A client has 10 s to authenticate, and then 10 s for each option.
 //
@@ -19,5 +22,7 @@
 // # On the wire
 //
 // The proxy itself answers STARTTLS, STRUCTURED_REPLY, LIST and ABORT, and the private option 0x47525601, by which `graven volume serve` names its host.
-// It forwards the options that name an export, and after GO or EXPORT_NAME all bytes.
+// With the private option 0x47525603, another agent's proxy names the client for which it connects, in JSON.
+// The proxy forwards the options that name an export, and after GO or EXPORT_NAME all bytes. Among these options is the private
+// 0x47525602, which names a volume as INFO does, and whose data the gateway returns.
 package nbdproxy

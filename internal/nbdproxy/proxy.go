@@ -3,6 +3,7 @@ package nbdproxy
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"net"
@@ -24,7 +25,11 @@ const (
 type Client struct {
 	Name, Address string
 	Principal     identity.Principal
-	PID           int // of its process, on a unix socket; otherwise 0
+	PID           int `json:"-"` // of its process, on a unix socket; otherwise 0
+	// Certificate is that of an NBD client that has connected itself; otherwise nil.
+	Certificate *x509.Certificate `json:"-"`
+	// Relayed says that the client has connected to another agent's proxy, which waits for a quick answer.
+	Relayed bool `json:"-"`
 }
 
 // Refusal is an error that says that a client may not do something. The client gets its text.

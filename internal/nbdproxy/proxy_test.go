@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/time/rate"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/wait"
 )
 
@@ -110,6 +111,7 @@ func FuzzHandshake(f *testing.F) {
 	f.Add(options(message{option: optStructured}, message{option: optList}, message{option: optHost, data: []byte("h")}, about(optSetMeta, "a"), about(optGo, "")))
 	f.Add(options(message{option: optStartTLS}, about(optGo, "a@s")))
 	f.Add(options(message{option: optExportName}))
+	f.Add(options(message{option: optRelay, data: []byte(`{"Name": "h"}`)}, about(optEcho, "a")))
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		play(t, nil, sent)
 		if got, _ := play(t, &tls.Config{MinVersion: tls.VersionTLS13}, sent); got != "" {
@@ -163,4 +165,15 @@ func TestTenThousandSilentClients(t *testing.T) {
 			t.Errorf("after their time, %d are greeted", n)
 		}
 	})
+}
+
+func TestOnlyAgentsConnectForOthers(t *testing.T) {
+	t.Parallel()
+	for role, want := range map[identity.Role]string{identity.RoleClient: "self", identity.RoleDaemon: "other"} {
+		s := &session{proxy: &proxy{Options: quiet(&servers{}), warnings: rate.NewLimiter(0, 0)}, conn: &script{}, known: func() {}}
+		s.client = Client{Name: "self", Principal: identity.Principal{Roles: []identity.Role{role}}}
+		if _, err := s.option(t.Context(), message{option: optRelay, data: []byte(`{"Name": "other"}`)}); err != nil || s.client.Name != want {
+			t.Errorf("a %s counts as %+v: %v", role, s.client, err)
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,14 +13,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/bulktls"
 	"github.com/gravenio/graven/internal/roster"
+	"github.com/gravenio/graven/internal/wait"
 )
 
 const (
 	optionTime = 10 * time.Second
-	serverTime = time.Minute     // for a volume's server to become available, and again for its decision
-	listTime   = 2 * time.Second // for the snapshots of all volumes
+	serverTime = time.Minute      // for a volume's server to become available, and again for its decision
+	listTime   = 2 * time.Second  // for the snapshots of all volumes
+	echoTime   = 10 * time.Second // in place of serverTime; the client also asks other proxies
 )
 
 // session is the negotiation with one client.
@@ -36,6 +40,7 @@ type session struct {
 	server   *Upstream // or nil
 	volume   string    // of that server
 	traffic  *traffic  // with that server
+	unwatch  func()    // ends the watch over that traffic
 	snapshot bool      // the last option has named a snapshot
 }
 
@@ -56,7 +61,8 @@ func (s *session) serve(ctx context.Context) {
 
 func (s *session) dropServer() {
 	if s.server != nil {
-		s.server.end()
+		s.unwatch()
+		s.server.End()
 	}
 	s.server = nil
 }
@@ -104,7 +110,7 @@ func (s *session) option(ctx context.Context, m message) (chosen bool, _ error) 
 		s.structured = true
 		s.dropServer()
 		return false, s.reply(m, repAck, "")
-	case !slices.Contains([]uint32{optExportName, optList, optInfo, optGo, optListMeta, optSetMeta, optHost}, m.option):
+	case !slices.Contains([]uint32{optExportName, optList, optInfo, optGo, optListMeta, optSetMeta, optHost, optEcho, optRelay}, m.option):
 		return false, s.reply(m, repErrUnsup, "this server does not support the option")
 	case s.stranger != nil:
 		return false, s.refuse(m, repErrPolicy, s.stranger)
@@ -115,13 +121,29 @@ func (s *session) option(ctx context.Context, m message) (chosen bool, _ error) 
 		if !roster.IsName(string(m.data)) {
 			return false, s.reply(m, repErrInvalid, "that is no name of a host")
 		}
-		s.client.Name = string(m.data)
+		s.client.Name, s.client.Certificate = string(m.data), nil // Graven reads a renewed file
 		s.dropServer()
 		return false, s.reply(m, repAck, "")
+	case optRelay:
+		return false, s.relayFor(m)
 	case optList:
 		return false, s.list(ctx, m)
 	}
 	return s.forward(ctx, m)
+}
+
+// relayFor makes this the connection of another proxy's client.
+func (s *session) relayFor(m message) error {
+	c := Client{Relayed: true}
+	switch {
+	case !s.client.Principal.Is(identity.RoleDaemon):
+		return s.refuse(m, repErrPolicy, fmt.Errorf("%s is no agent, so it can't connect for another client", s.client.Principal))
+	case json.Unmarshal(m.data, &c) != nil || !roster.IsName(c.Name):
+		return s.reply(m, repErrInvalid, "that describes no client")
+	}
+	s.client = c
+	s.dropServer()
+	return s.reply(m, repAck, "")
 }
 
 func (s *session) send(b []byte) error {
@@ -160,24 +182,28 @@ func (s *session) startTLS(ctx context.Context, m message) error {
 		return fmt.Errorf("TLS: %w", err)
 	}
 	s.conn, s.secured = secured, true
-	s.client.Principal, s.stranger = s.Identify(new(secured.ConnectionState()))
-	s.client.Name = s.client.Principal.Name
+	state := secured.ConnectionState()
+	s.client.Principal, s.stranger = s.Identify(&state)
+	if s.client.Name = s.client.Principal.Name; len(state.PeerCertificates) > 0 {
+		s.client.Certificate = state.PeerCertificates[0]
+	}
 	return nil
 }
 
 // connect makes a volume's server the present one, and repeats the client's choices there.
-func (s *session) connect(ctx context.Context, volume string) error {
+func (s *session) connect(ctx context.Context, volume string, patience time.Duration) error {
 	if s.server != nil && s.volume == volume {
 		return nil
 	}
 	s.dropServer()
-	ctx, cancel := context.WithTimeout(ctx, serverTime)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	server, err := s.Volumes.Dial(ctx, volume, s.client)
 	if err != nil {
 		return err
 	}
 	s.server, s.volume, s.traffic = server, volume, newTraffic(s.structured)
+	s.unwatch = wait.Background(context.WithoutCancel(ctx), watch{server, s.traffic, s.Logger.With("client", s.client.Name, "volume", volume)}.run)
 	if s.structured {
 		err = server.setUp(ctx, func() error { return server.tell(message{option: optStructured}) })
 	}
@@ -204,13 +230,19 @@ func (s *session) forward(ctx context.Context, m message) (chosen bool, err erro
 	if !ok {
 		return false, s.reply(m, repErrInvalid, "the option's lengths don't fit")
 	}
-	if err := s.connect(ctx, volume); errors.As(err, new(Refusal)) {
+	patience := serverTime
+	if m.option == optEcho {
+		patience = echoTime
+	}
+	if err := s.connect(ctx, volume, patience); errors.As(err, new(Refusal)) {
 		return false, s.refuse(m, repErrPolicy, err)
 	} else if err != nil {
 		return false, s.refuse(m, repErrUnknown, err)
 	}
 	server := s.server
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+	s.traffic.expect(1)
+	defer s.traffic.answered(1)
 	if allow(server, 2*serverTime); m.option == optExportName { // the server may be a proxy
 		return true, s.chooseByName(m)
 	}
@@ -241,7 +273,7 @@ func (s *session) list(ctx context.Context, m message) error {
 	defer cancel()
 	for _, volume := range s.Volumes.List(s.client) {
 		replies := message{optList, repServer, appendData(nil, []byte(volume))}.asReply()
-		if ctx.Err() == nil && s.connect(ctx, volume) == nil {
+		if ctx.Err() == nil && s.connect(ctx, volume, listTime) == nil {
 			replies = append(replies, s.snapshots(ctx)...)
 		}
 		if err := s.send(replies); err != nil {

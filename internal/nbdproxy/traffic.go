@@ -38,6 +38,11 @@ func (t *traffic) expect(n int64) {
 	}
 }
 
+func (t *traffic) answered(n int64) {
+	t.arrived.Add(1)
+	t.owed.Add(-n)
+}
+
 // sent takes the next bytes from the client.
 func (t *traffic) sent(p []byte) {
 	for {
@@ -64,10 +69,11 @@ func (t *traffic) sent(p []byte) {
 
 // received takes the next bytes from the server.
 func (t *traffic) received(p []byte) {
-	if t.arrived.Add(1); !t.structured {
-		t.owed.Add(-int64(len(p)))
+	if !t.structured {
+		t.answered(int64(len(p)))
 		return
 	}
+	t.arrived.Add(1)
 	for r := &t.replies; ; {
 		head := r.next(&p, replySize)
 		if r.last && r.payload == 0 { // the client has all of it

@@ -23,6 +23,8 @@ const (
 	optListMeta   = 9
 	optSetMeta    = 10
 	optHost       = 0x47525601
+	optEcho       = 0x47525602
+	optRelay      = 0x47525603
 
 	repAck            = 1
 	repServer         = 2

@@ -3,7 +3,8 @@
 // # What it promises
 //
 // A client opens only the volumes that it may use by the API. Its connection ends when it loses that right, or when the volume has another gateway.
-// Without the control plane, the last known routes and rights apply. Each gateway is a process of its own, which is restarted while it is assigned, and ends with the agent.
+// Without the control plane, the last known routes and rights apply. If the agent can't reach a gateway, it connects through another agent's proxy.
+// If these can't reach the gateway either, it tells the control plane. Each gateway is a process of its own, which is restarted while it is assigned, and ends with the agent.
 //
 // # What it assumes
 //

@@ -25,7 +25,8 @@ const (
 	retryPause   = 250 * time.Millisecond
 	longestPause = 2 * time.Second
 	// leaveTime is how long an agent that stops tries to give its gateways to other agents.
-	leaveTime = time.Second
+	leaveTime    = time.Second
+	complainTime = time.Second
 )
 
 // Assignment is the order to run a volume's gateway.
@@ -56,39 +57,44 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(sockets)) }()
 	r := newRoutes(o.DaemonID, sockets)
+	r.tls, r.complain = o.TLS, o.complain
 	proxy := nbdproxy.Options{Volumes: r, Logger: o.Logger}
 	if o.TLS != nil {
 		if proxy.TLS, err = o.TLS.Server(tls.RequestClientCert); err != nil {
 			return err
 		}
-		proxy.Identify = o.identify
+		proxy.Identify = r.identify
 	}
 	g := &gateways{Options: &o, routes: r, running: map[string]bool{}}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer g.all.Wait()
 	defer stop()
 	defer wait.Background(serving, func(ctx context.Context) { nbdproxy.Serve(ctx, o.Listener, proxy) })()
-	o.follow(ctx, func(all []openapi.ProxyRoute) {
-		r.set(all)
-		g.start(serving, all)
+	o.follow(ctx, r.expiring, func(now *openapi.ProxyRoutes) {
+		r.set(now.Items, now.Peers)
+		g.start(serving, now.Items)
 	})
 	o.leave(serving)
 	return nil
 }
 
-func (o *Options) identify(conn *tls.ConnectionState) (identity.Principal, error) {
+func (r *routes) identify(conn *tls.ConnectionState) (identity.Principal, error) {
 	if len(conn.PeerCertificates) == 0 {
 		return identity.Principal{}, errors.New("the client has sent no certificate of this cluster: `graven ca issue` makes one")
 	}
-	p, err := o.TLS.Verify(conn.PeerCertificates)
+	p, err := r.tls.Verify(conn.PeerCertificates)
 	if err != nil {
+		if chain := r.tls.Chain(conn.PeerCertificates); chain != nil {
+			r.expired.note(chain[0])
+		}
 		return p, errors.New(strings.TrimPrefix(err.Error(), "identity: "))
 	}
 	return p, nil
 }
 
 func (o *Options) announce(ctx context.Context, a openapi.ProxyAnnouncement) (openapi.ProxyRoutes, error) {
-	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).AnnounceProxyWithResponse(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), o.DaemonID, a))
+	ctx = apiclient.Optional(apiclient.WithTimeout(apiclient.Repeatable(ctx), pollTime), "expiring")
+	rsp, err := apicall.Checked(apiclient.VolumeOps(o.API).AnnounceProxyWithResponse(ctx, o.DaemonID, a))
 	if err != nil {
 		return openapi.ProxyRoutes{}, err
 	}
@@ -96,14 +102,15 @@ func (o *Options) announce(ctx context.Context, a openapi.ProxyAnnouncement) (op
 }
 
 // follow calls changed with each new version of the routes, until ctx ends.
-func (o *Options) follow(ctx context.Context, changed func([]openapi.ProxyRoute)) {
+func (o *Options) follow(ctx context.Context, expiring func() []openapi.ExpiringClient, changed func(*openapi.ProxyRoutes)) {
 	a, warnings := o.Announce, rate.Sometimes{Interval: 10 * time.Minute}
 	for pause := retryPause; ctx.Err() == nil; {
 		begun := time.Now()
+		a.Expiring = expiring()
 		now, err := o.announce(ctx, a)
 		if err == nil && now.Version != a.Known {
 			a.Known, pause = now.Version, retryPause
-			changed(now.Items)
+			changed(&now)
 			continue
 		}
 		if err != nil && pause == longestPause {
@@ -115,6 +122,16 @@ func (o *Options) follow(ctx context.Context, changed func([]openapi.ProxyRoute)
 		if pause = min(2*pause, longestPause); err == nil {
 			pause = retryPause
 		}
+	}
+}
+
+// complain has the control plane move a gateway that neither this proxy nor its peers reach.
+func (o *Options) complain(ctx context.Context, route *openapi.ProxyRoute) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), complainTime)
+	defer cancel()
+	report := openapi.PublicationReport{DaemonID: o.DaemonID, EntryID: route.EntryID, Gateway: route.Gateway, Unreachable: true}
+	if _, err := apicall.Checked(apiclient.VolumeOps(o.API).ReportPublicationWithResponse(apiclient.Repeatable(ctx), route.VolumeID, report)); err != nil {
+		o.Logger.Debug("an unreachable gateway was not reported", "volume", route.Volume, "err", err)
 	}
 }
 

@@ -3,36 +3,46 @@ package publisher
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
-	"github.com/gravenio/graven/internal/hop"
+	"github.com/gravenio/graven/identity"
 	"github.com/gravenio/graven/internal/nbdproxy"
 	"github.com/gravenio/graven/openapi"
 )
 
-// newsTime is how long a client waits for a volume that this agent may not have heard of yet.
-const newsTime = 500 * time.Millisecond
-
 // routes implements [nbdproxy.Volumes].
 type routes struct {
 	daemonID, sockets string
+	tls               *identity.TLS // nil without TLS
+	// complain tells the control plane that no proxy reaches a route's gateway.
+	complain func(context.Context, *openapi.ProxyRoute)
+	expired  expired
 
 	mu      sync.Mutex
 	byName  map[string]openapi.ProxyRoute // nil before the first answer; never changed
+	peers   []openapi.ProxyPeer           // without this agent; never changed
 	changed chan struct{}                 // closed and replaced
 	links   map[*link]bool
 }
 
-// link is a connection to a gateway, from before it is dialed.
+// link is a connection to a gateway, from before it is dialed. Its route has no gateway if it leads through a peer.
 type link struct {
 	route  openapi.ProxyRoute
 	client nbdproxy.Client
 	cut    context.CancelFunc
+}
+
+func (l *link) isOutdatedBy(now *openapi.ProxyRoute) bool {
+	switch {
+	case now.VolumeID != l.route.VolumeID: // a restored etcd may give the name to another volume
+		return false
+	case !mayOpen(now, l.client):
+		return true
+	}
+	return l.route.Gateway != nil && now.Gateway != nil && now.Gateway.Epoch > l.route.Gateway.Epoch
 }
 
 func newRoutes(daemonID, sockets string) *routes {
@@ -48,16 +58,17 @@ func mayOpen(route *openapi.ProxyRoute, c nbdproxy.Client) bool {
 }
 
 // set also ends the connections to former gateways, since a host that has lost its power closes none.
-func (r *routes) set(all []openapi.ProxyRoute) {
+func (r *routes) set(all []openapi.ProxyRoute, peers []openapi.ProxyPeer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.peers = slices.DeleteFunc(peers, func(p openapi.ProxyPeer) bool { return p.DaemonID == r.daemonID })
 	r.byName = make(map[string]openapi.ProxyRoute, len(all))
 	for _, route := range all {
 		r.byName[route.Volume] = route
 	}
 	for l := range r.links {
 		now, ok := r.byName[l.route.Volume]
-		if ok && (!mayOpen(&now, l.client) || now.Gateway != nil && now.Gateway.Epoch > l.route.Gateway.Epoch) {
+		if ok && l.isOutdatedBy(&now) {
 			l.cut()
 		}
 	}
@@ -81,66 +92,4 @@ func (r *routes) List(c nbdproxy.Client) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// Dial implements [nbdproxy.Volumes].
-func (r *routes) Dial(ctx context.Context, volume string, c nbdproxy.Client) (u *nbdproxy.Upstream, err error) {
-	for begun := time.Now(); ; {
-		all, changed := r.now()
-		switch route, ok := all[volume]; {
-		case all == nil:
-			err = errors.New("this agent has not reached the control plane since its start")
-		case !ok:
-			if err = fmt.Errorf("no volume %.80q is published: name a volume as the export, after `graven volume publish`", volume); time.Since(begun) > newsTime {
-				return nil, err
-			}
-		case !mayOpen(&route, c):
-			return nil, nbdproxy.Refusal(fmt.Sprintf("%s may not use volume %s: that needs the role client as its owner or in one of its groups; see `graven volume set --group`", c.Principal, volume))
-		case route.Gateway == nil:
-			err = fmt.Errorf("volume %s has no gateway yet: see `graven volume show %[1]s`", volume)
-		default:
-			if u, err = r.connect(ctx, route, c, changed); err == nil {
-				return u, nil
-			}
-			err = fmt.Errorf("the gateway of volume %s on agent %s can't be reached: %w", volume, route.DaemonID, err)
-		}
-		select {
-		case <-changed:
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-			return nil, err
-		}
-	}
-}
-
-// connect dials a route, which is current unless changed is closed.
-func (r *routes) connect(ctx context.Context, route openapi.ProxyRoute, c nbdproxy.Client, changed <-chan struct{}) (u *nbdproxy.Upstream, err error) {
-	linked, cut := context.WithCancel(context.WithoutCancel(ctx))
-	defer context.AfterFunc(ctx, cut)()
-	l := &link{route, c, cut}
-	r.mu.Lock()
-	if r.links[l] = true; changed != r.changed {
-		cut()
-	}
-	r.mu.Unlock()
-	context.AfterFunc(linked, func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.links, l)
-	})
-	network, address, key := "tcp", route.Gateway.Address, route.Gateway.Key
-	if route.DaemonID == r.daemonID {
-		network, address, key = "unix", r.socketOf(route.EntryID), ""
-	}
-	conn, err := hop.Dial(linked, network, address, key, hop.Hello{Secret: route.Gateway.Secret, Client: c.Name, Address: c.Address})
-	if err == nil {
-		u, err = nbdproxy.Greet(linked, conn)
-	}
-	if err != nil {
-		cut()
-		return nil, err
-	}
-	context.AfterFunc(linked, func() { _ = conn.Close() })
-	u.Closed = cut
-	return u, nil
 }

@@ -26,7 +26,7 @@ func TestWhichConnectionsNewRoutesEnd(t *testing.T) {
 		r, cut := newRoutes("d1", ""), false
 		client := nbdproxy.Client{Principal: identity.Principal{Name: "a", Roles: []identity.Role{identity.RoleClient}}}
 		r.links[&link{route("a", 2)[0], client, func() { cut = true }}] = true
-		if r.set(c.now); cut != c.cut {
+		if r.set(c.now, nil); cut != c.cut {
 			t.Errorf("%s: cut is %v", name, cut)
 		}
 	}

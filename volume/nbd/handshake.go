@@ -81,6 +81,10 @@ func (c *conn) option(option uint32, data []byte, noZeroes bool) (chosen bool, e
 		return false, c.reply(option, repAck, nil)
 	case optListMeta, optSetMeta:
 		return false, c.metaContext(option, data)
+	case optEcho:
+		if c.proxied != nil {
+			return false, c.reply(option, repAck, data)
+		}
 	}
 	return false, c.reply(option, repErrUnsup, []byte("this server does not support the option"))
 }

@@ -26,6 +26,8 @@ const (
 	optStructured = 8
 	optListMeta   = 9
 	optSetMeta    = 10
+	// optEcho is Graven's own. With it, a proxy tests whether large packets pass.
+	optEcho = 0x47525602
 )
 
 // Replies to options.

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/gravenio/graven/internal/test/await"
+	"github.com/gravenio/graven/internal/test/faultproxy"
 	"github.com/gravenio/graven/openapi"
 	"github.com/gravenio/graven/volume/nbd"
 )
@@ -18,20 +20,42 @@ import (
 type PublishedSite struct {
 	*CopiesSite
 	IP string
+	// ToAPI has the network between each agent and the API, in a site from NewPartitionedSite.
+	ToAPI []*faultproxy.Proxy
 }
 
 // NewPublishedSite has a volume v1 that is not yet published. proxyFlags are for d4.
 func NewPublishedSite(t *testing.T, lease time.Duration, proxyFlags ...string) *PublishedSite {
 	t.Helper()
+	return newPublishedSite(t, lease, false, proxyFlags)
+}
+
+// NewPartitionedSite is NewPublishedSite with agents that can be cut off from the API.
+func NewPartitionedSite(t *testing.T, lease time.Duration) *PublishedSite {
+	t.Helper()
+	return newPublishedSite(t, lease, true, nil)
+}
+
+func (h *PublishedSite) ownWayToAPI(wanted bool) (flags []string) {
+	if !wanted {
+		return nil
+	}
+	p := faultproxy.Start(h.T, strings.TrimPrefix(h.URLs()[0], "http://"))
+	h.ToAPI = append(h.ToAPI, p)
+	return []string{"--api", "http://" + p.Addr()}
+}
+
+func newPublishedSite(t *testing.T, lease time.Duration, partitions bool, proxyFlags []string) *PublishedSite {
+	t.Helper()
 	Long(t)
 	h := &PublishedSite{CopiesSite: &CopiesSite{&VolumeSite{Site: NewSite(t, lease, 0)}}}
 	h.IP, _, _ = net.SplitHostPort(strings.TrimPrefix(h.URLs()[0], "http://"))
 	for i := range 3 {
-		h.StartAgent(true, "--nbd-listen", h.Proxy(i), "--gateway-listen", h.IP+":0")
+		h.StartAgent(true, append(h.ownWayToAPI(partitions), "--nbd-listen", h.Proxy(i), "--gateway-listen", h.IP+":0")...)
 	}
 	h.Until("the disks are known", func() bool { return len(h.Disks()) == 3 })
 	h.Graven("volume", "create", "v1", "--size", "1GiB", "--capacity", "64MiB")
-	h.StartAgent(false, append([]string{"--nbd-listen", h.Proxy(3), "--gateways", "0"}, proxyFlags...)...)
+	h.StartAgent(false, slices.Concat(h.ownWayToAPI(partitions), []string{"--nbd-listen", h.Proxy(3), "--gateways", "0"}, proxyFlags)...)
 	h.Up()
 	return h
 }

@@ -79,7 +79,7 @@ func Table() []Package {
 		{Path: "cmd/graven/internal/cmdtest", Imports: []string{"cmd/graven/internal/ui", "openapi"}, Harness: true},
 		{Path: "cmd/graven/internal/ui", Imports: []string{".", "agent", "apiclient", "identity", "internal/apicall", "internal/fault", "internal/labels", "internal/logopen", "internal/settings", "internal/textfile", "internal/wait", "internal/words", "openapi", "pmemlog", "rdmaio/tcp", "rdmaio/verbs", "replog", "volume/manage"}, Tests: []string{"pmemlog/format"}},
 		{Path: "internal/test/testcluster", Imports: []string{
-			".", "agent", "internal/publisher", "internal/test/await", "internal/test/controlplane", "internal/test/testport", "internal/wait", "openapi", "store", "volume/copies", "volume/manage",
+			".", "agent", "internal/publisher", "internal/test/await", "internal/test/controlplane", "internal/test/testport", "internal/wait", "openapi", "rdmaio", "replog", "store", "volume/copies", "volume/manage",
 		}, Harness: true},
 		{Path: ".", Imports: []string{
 			"apiclient", "identity", "internal/fault", "internal/settings", "internal/textfile", "internal/words", "openapi",
@@ -113,7 +113,7 @@ func Table() []Package {
 		{Path: "internal/logopen", Imports: []string{
 			"internal/apicall", "internal/fault", "openapi", "rdmaio", "replog", "replog/control", "replog/core",
 		}, Tests: []string{"apiclient"}},
-		{Path: "internal/publisher", Imports: []string{"apiclient", "identity", "internal/apicall", "internal/hop", "internal/nbdproxy", "internal/wait", "openapi"}},
+		{Path: "internal/publisher", Imports: []string{"apiclient", "identity", "internal/apicall", "internal/hop", "internal/nbdproxy", "internal/roster", "internal/wait", "openapi"}},
 		{Path: "volume/internal/gate", Imports: []string{"internal/hop", "internal/roster", "internal/wait", "volume/internal/fastread", "volume/nbd"}},
 		{Path: "internal/nbdproxy", Imports: []string{"identity", "internal/bulktls", "internal/rawsock", "internal/roster", "internal/wait"}},
 		{Path: "internal/hop", Imports: []string{"grant", "internal/bulktls", "internal/roster"}, Tests: []string{"identity", "internal/wait"}},

@@ -40,6 +40,7 @@ type Cluster struct {
 	repairs bool           // the agents repair idle volumes, and have the default lease
 
 	gateways sync.Map // the function that ends the newest gateway of a published volume, by its ID
+	detours  sync.Map // the argument of Redirect, by daemon ID
 }
 
 // Main runs the tests of a package beside one cluster, and returns the exit status. It calls
@@ -171,7 +172,7 @@ func (c *Cluster) asAgent(daemonID string, f func(*manage.Manager) error) error 
 		return err
 	}
 	defer client.Close()
-	m, err := manage.New(manage.Options{API: client.API(), Daemons: client.Daemons, Hostname: daemonID})
+	m, err := manage.New(manage.Options{API: client.API(), Daemons: redirected{client.Daemons, c, daemonID}, Hostname: daemonID})
 	if err != nil {
 		return err
 	}

@@ -49,6 +49,20 @@ func (c *Client) RenewLease(ctx context.Context, id clientv3.LeaseID) (time.Dura
 	return ttl, err
 }
 
+// LeaseAge returns the time since a lease was last renewed, rounded up to seconds, and its time to live.
+func (c *Client) LeaseAge(ctx context.Context, id clientv3.LeaseID) (age, ttl time.Duration, _ error) {
+	left, err := OnAnyMember(ctx, c, func(ctx context.Context) (*clientv3.LeaseTimeToLiveResponse, error) {
+		return c.client.TimeToLive(ctx, id)
+	})
+	switch {
+	case err != nil:
+		return 0, 0, WrapError(ctx, "read lease", err)
+	case left.GrantedTTL == 0:
+		return 0, 0, ErrLeaseLost
+	}
+	return time.Duration(left.GrantedTTL-left.TTL) * time.Second, time.Duration(left.GrantedTTL) * time.Second, nil
+}
+
 // RevokeLease revokes a lease, even if the caller's context has ended. If that fails, the lease
 // expires.
 func (c *Client) RevokeLease(ctx context.Context, id clientv3.LeaseID) {

@@ -18,4 +18,6 @@ type CertificatesRecord struct {
 type ExpiringCertificate struct {
 	Of string    `json:"of"` // its owner, in words
 	At time.Time `json:"at"` // when it expires
+	// Held says that its owner does not read a renewed file.
+	Held bool `json:"held,omitempty"`
 }

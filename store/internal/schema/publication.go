@@ -26,6 +26,8 @@ type Publication struct {
 	// Failed has the daemons on which the gateway has failed since it last served, and Error the last reason.
 	Failed []string `json:"failed,omitempty"`
 	Error  string   `json:"error,omitempty"`
+	// Trouble says why the gateway can't serve although it runs: the network has cut it off.
+	Trouble string `json:"trouble,omitempty"`
 }
 
 // HostedGateway says how proxies reach the gateway of a published volume.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gravenio/graven/internal/roster"
@@ -41,8 +42,9 @@ type Propose func(ctx context.Context, known int64, action roster.Action, client
 
 // Gate has the connections to a disk. Make it with New.
 type Gate struct {
-	volume  Volume
-	propose Propose
+	volume    Volume
+	propose   Propose
+	withdrawn atomic.Bool
 
 	mu      sync.Mutex
 	roster  roster.Roster
@@ -113,6 +115,9 @@ func (g *Gate) Drained(ctx context.Context) (State, error) {
 	g.mu.Unlock()
 	return now, g.volume.Settle(ctx)
 }
+
+// Withdraw sets whether the gateway refuses new connections of proxies. They then look for another gateway.
+func (g *Gate) Withdraw(on bool) { g.withdrawn.Store(on) }
 
 // Reconnect ends the connections of the clients that may connect again, and so learn the disk's size.
 func (g *Gate) Reconnect() {

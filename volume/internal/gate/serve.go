@@ -32,7 +32,7 @@ func (g *Gate) Serve(ctx context.Context, o nbd.Options, secret string, entrance
 		greetings := semaphore.NewWeighted(maxGreetings)
 		jobs = append(jobs, func(ctx context.Context) {
 			wait.Accept(ctx, e.Listener, func(raw net.Conn) {
-				if !greetings.TryAcquire(1) {
+				if g.withdrawn.Load() || !greetings.TryAcquire(1) {
 					_ = raw.Close()
 					return
 				}

@@ -22,6 +22,7 @@ var ErrPublished = errors.New("the volume is published")
 const (
 	bridgePause     = 250 * time.Millisecond
 	bridgeAskTime   = 2 * time.Second
+	bridgeHeadStart = time.Second // of a proxy over the next one; the first runs the gateway
 	bridgePoll      = 5 * time.Second
 	bridgeLeaveTime = 10 * time.Second
 )

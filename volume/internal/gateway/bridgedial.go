@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -19,7 +20,7 @@ import (
 // List implements [nbdproxy.Volumes].
 func (b *Bridge) List(nbdproxy.Client) []string { return []string{b.Record.Name} }
 
-// Dial implements [nbdproxy.Volumes]. It tries the proxies in turn.
+// Dial implements [nbdproxy.Volumes].
 func (b *Bridge) Dial(ctx context.Context, volume string, c nbdproxy.Client) (u *nbdproxy.Upstream, err error) {
 	if volume != b.Record.Name {
 		return nil, fmt.Errorf("there is no such export; this server has %s", b.Record.Name)
@@ -30,19 +31,34 @@ func (b *Bridge) Dial(ctx context.Context, volume string, c nbdproxy.Client) (u 
 	if b.isStale(c.PID) {
 		return b.refuseRequests(ctx)
 	}
-	for err = errors.New("none is up"); ; {
-		b.mu.Lock()
-		proxies := b.proxies
-		b.mu.Unlock()
-		for _, p := range proxies {
-			if u, err = b.dial(ctx, p, c); err == nil || errors.As(err, new(nbdproxy.Refusal)) {
-				return u, err
-			}
+	for {
+		if u, err = b.dialAny(ctx, c, ""); err == nil || errors.As(err, new(nbdproxy.Refusal)) {
+			return u, err
 		}
 		if wait.Sleep(ctx, bridgePause) != nil {
-			return nil, fmt.Errorf("no proxy of volume %s answers: %w", volume, err)
+			return nil, err
 		}
 	}
+}
+
+// dialAny connects through the first proxy that reaches the gateway, except the one at an address.
+func (b *Bridge) dialAny(ctx context.Context, c nbdproxy.Client, except string) (*nbdproxy.Upstream, error) {
+	var ways []nbdproxy.Way
+	b.mu.Lock()
+	for _, p := range b.proxies {
+		if p.Address != except {
+			ways = append(ways, func(ctx context.Context) (*nbdproxy.Upstream, error) { return b.dial(ctx, p, c) })
+		}
+	}
+	b.mu.Unlock()
+	u, errs := nbdproxy.First(ctx, bridgeHeadStart, ways...)
+	if u != nil {
+		return u, nil
+	}
+	if refusal, ok := errors.AsType[nbdproxy.Refusal](errors.Join(errs...)); ok {
+		return nil, refusal
+	}
+	return nil, fmt.Errorf("no proxy of volume %s reaches its gateway: %w", b.Record.Name, cmp.Or(append(errs, errors.New("none is up"))...))
 }
 
 func (b *Bridge) dial(ctx context.Context, p openapi.Proxy, c nbdproxy.Client) (*nbdproxy.Upstream, error) {
@@ -62,7 +78,12 @@ func (b *Bridge) dial(ctx context.Context, p openapi.Proxy, c nbdproxy.Client) (
 		return nil, err
 	}
 	u.Entered = func() func(bool) { return b.enter(c.PID) }
-	return u, u.Introduce(ctx, config, b.c.Hostname)
+	u.Again = func(ctx context.Context) (*nbdproxy.Upstream, error) { return b.dial(ctx, p, c) }
+	u.Elsewhere = func(ctx context.Context) (*nbdproxy.Upstream, error) { return b.dialAny(ctx, c, p.Address) }
+	if err := u.Introduce(ctx, config, b.c.Hostname); err != nil {
+		return nil, err
+	}
+	return u, u.Reach(ctx, b.Record.Name)
 }
 
 func limitSilence(_, _ string, c syscall.RawConn) (err error) {

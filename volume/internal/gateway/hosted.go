@@ -26,7 +26,7 @@ type Hosting struct {
 func (c *Cluster) Host(ctx context.Context, h Hosting, o ServerOptions) (err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	r := &hostReporter{Cluster: c, Hosting: h, end: end}
+	r := &hostReporter{Cluster: c, Hosting: h, end: end, cutOff: newCutOff()}
 	err = c.host(ctx, r, o)
 	if why := context.Cause(ctx); errors.Is(why, errUnpublished) || errors.Is(why, errReassigned) || errors.Is(why, serving.ErrFenced) {
 		c.Logger.Info("the gateway exits", "why", why)
@@ -39,10 +39,11 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 	if _, err := r.insist(ctx); err != nil {
 		return err
 	}
-	s := &Server{c: c, o: o}
+	s := &Server{c: c, o: o, cutOff: r.cutOff}
 	if s.record, err = c.findUsable(ctx, r.VolumeID); err != nil {
 		return err
 	}
+	r.cutOff.describe(&s.record.Log, nil)
 	c.Logger = c.Logger.With("volume", s.Name())
 	if s.at, err = s.takeSocket(ctx); err != nil {
 		return err
@@ -67,6 +68,7 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 		case <-ctx.Done():
 		}
 	})()
+	r.cutOff.describe(&v.g.Record.Log, func() bool { return v.g.writer.Waiting() != "" })
 	network, err := r.listen(v)
 	if err != nil {
 		return err
@@ -78,7 +80,7 @@ func (c *Cluster) host(ctx context.Context, r *hostReporter, o ServerOptions) (e
 	}
 	g := gate.New(v, first, r.propose)
 	clients.Store(g)
-	defer wait.Background(ctx, func(ctx context.Context) { r.follow(ctx, g) })()
+	defer wait.Background(ctx, func(ctx context.Context) { r.follow(ctx, g) }, func(ctx context.Context) { r.reportCutOff(ctx, g) })()
 	return g.Serve(ctx, nbd.Options{Name: s.Name(), Code: NBDCode, Logger: c.Logger, Snapshots: v}, r.gateway.Secret, network, gate.Entrance{Listener: s.at.listener})
 }
 

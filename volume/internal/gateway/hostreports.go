@@ -33,11 +33,13 @@ type hostReporter struct {
 	end     context.CancelCauseFunc
 	gateway *openapi.HostedGateway // nil until the volume is open
 	ticket  string
+	cutOff  *cutOff
 }
 
 // send returns the present roster. It ends the gateway if the answer says so.
 func (r *hostReporter) send(ctx context.Context, report openapi.PublicationReport) (now roster.Roster, ticket string, err error) {
 	report.DaemonID, report.EntryID, report.Gateway, report.Ticket = r.DaemonID, r.EntryID, r.gateway, r.ticket
+	report.Error, _ = r.cutOff.trouble()
 	if ctx = apiclient.Optional(apiclient.Repeatable(ctx), "dormant", "refined"); report.Wait {
 		ctx = apiclient.WithTimeout(ctx, ordersTime)
 	}

@@ -83,6 +83,7 @@ type reach struct {
 	answered  sync.Map // has the addresses of the daemons that have accepted the last connection
 	logOpen   atomic.Bool
 	unwatched atomic.Bool // the log has its default dialer
+	cutOff    *cutOff     // or nil
 }
 
 // watching returns a dialer that notes which daemons answer.
@@ -92,7 +93,11 @@ func (r *reach) watching(dial replog.Dialer) replog.Dialer {
 		return nil
 	}
 	return func(ctx context.Context, address string, h rdmaio.Hello, ev rdmaio.Events) (rdmaio.Session, rdmaio.Welcome, error) {
+		begun := time.Now()
 		session, welcome, err := dial(ctx, address, h, ev)
+		if r.cutOff != nil {
+			r.cutOff.dialed(address, begun, err)
+		}
 		if err == nil {
 			r.answered.Store(address, nil)
 		} else {

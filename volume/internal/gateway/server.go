@@ -53,6 +53,7 @@ type Server struct {
 	o         ServerOptions
 	record    openapi.Volume
 	at        *boundSocket
+	cutOff    *cutOff // nil unless the volume is published
 	ran       bool
 	saidTight sync.Once // that the gateway has little memory
 }

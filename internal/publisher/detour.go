@@ -1,0 +1,93 @@
+package publisher
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/gravenio/graven/identity"
+	"github.com/gravenio/graven/internal/nbdproxy"
+	"github.com/gravenio/graven/openapi"
+)
+
+// A proxy that can't reach a gateway connects through another agent's proxy. Either the network
+// between the two hosts has failed, or this proxy has no API and does not know that the gateway has moved.
+
+const (
+	maxDetours = 4 // peers that are tried at once
+	greetTime  = 2 * time.Second
+	detourTime = directTime + 3*time.Second/2
+)
+
+// detour connects through any peer but one.
+func (t target) detour(ctx context.Context, except string) (*nbdproxy.Upstream, error) {
+	t.mu.Lock()
+	route, err := t.find()
+	peers := somePeers(t.peers, route.DaemonID, except)
+	t.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	ways := make([]nbdproxy.Way, len(peers))
+	for i, p := range peers {
+		ways[i] = func(ctx context.Context) (*nbdproxy.Upstream, error) { return t.through(ctx, p) }
+	}
+	u, errs := nbdproxy.First(ctx, 0, ways...)
+	switch {
+	case u != nil:
+		return u, nil
+	case ctx.Err() != nil:
+	case slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, nbdproxy.ErrUnreached) }):
+		if route.Gateway != nil && route.DaemonID != t.daemonID { // the fault is not this host's
+			t.complain(ctx, &route)
+		}
+	case slices.ContainsFunc(errs, func(err error) bool { return errors.As(err, new(nbdproxy.Refusal)) }):
+	case slices.ContainsFunc(peers, func(p openapi.ProxyPeer) bool { return p.DaemonID != route.DaemonID }):
+		return nil, nbdproxy.ErrIsolated
+	}
+	return nil, errors.Join(errors.New("no other proxy reaches the gateway"), errors.Join(errs...))
+}
+
+// somePeers includes the agent that runs the gateway.
+func somePeers(all []openapi.ProxyPeer, host, except string) []openapi.ProxyPeer {
+	all = slices.DeleteFunc(slices.Clone(all), func(p openapi.ProxyPeer) bool { return p.DaemonID == except })
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	if i := slices.IndexFunc(all, func(p openapi.ProxyPeer) bool { return p.DaemonID == host }); i >= 0 {
+		all[0], all[i] = all[i], all[0]
+	}
+	return all[:min(len(all), maxDetours)]
+}
+
+func (t target) through(ctx context.Context, p openapi.ProxyPeer) (*nbdproxy.Upstream, error) {
+	ctx, cancel := context.WithTimeout(ctx, detourTime)
+	defer cancel()
+	return t.connect(ctx, true, func(ctx context.Context, _ *openapi.ProxyRoute) (*nbdproxy.Upstream, error) {
+		var config *tls.Config
+		if t.tls != nil {
+			config = t.tls.ClientOf(identity.RoleDaemon, p.DaemonID)
+		}
+		conn, err := (&net.Dialer{Timeout: greetTime}).DialContext(ctx, "tcp", p.Address)
+		if err != nil {
+			return nil, err
+		}
+		u, err := nbdproxy.Greet(ctx, conn)
+		if err == nil {
+			err = u.Relay(ctx, config, t.client)
+		}
+		if err == nil {
+			err = u.Reach(ctx, t.volume)
+		}
+		u.Again = func(ctx context.Context) (*nbdproxy.Upstream, error) { return t.through(ctx, p) }
+		u.Elsewhere = func(ctx context.Context) (*nbdproxy.Upstream, error) { return t.anyWayBut(ctx, p) }
+		return u, err
+	})
+}
+
+func (t target) anyWayBut(ctx context.Context, p openapi.ProxyPeer) (*nbdproxy.Upstream, error) {
+	u, errs := nbdproxy.First(ctx, 0, t.direct, func(ctx context.Context) (*nbdproxy.Upstream, error) { return t.detour(ctx, p.DaemonID) })
+	return u, errors.Join(errs...)
+}
